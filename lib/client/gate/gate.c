@@ -185,9 +185,8 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
         return gate_ask(nodes->cluster, gate, question, &(struct gate_memory){0}, ret_result,
                         diag);
     struct cache cache = {gate, question};
-    struct gate_memory memory = {.is_reversed = cache_is_reversed,
-                                 .context = &cache,
-                                 .brief = gate->source == TALLY_CACHE_OFFLINE};
+    struct gate_memory memory = {
+        .is_reversed = cache_is_reversed, .context = &cache, .brief = gate_in_outage(gate)};
     struct tally_diag why = {"the nodes are taken to be unreachable"};
     struct gate_result *result = NULL;
     enum tally_err err = memory.brief && !nodes->reachable
@@ -215,7 +214,7 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
                             const struct tally_question *question,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    struct nodes nodes = {.cluster = cluster};
+    struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF};
     const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true};
     struct tally_question asked = *question;
     struct gate_result *result = NULL;
@@ -227,8 +226,13 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
     enum tally_err err = check_arguments(gate, &asked, diag);
 
     if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, diag);
-    if (err == TALLY_OK) *ret_result = &result->public;
-    return err;
+    if (err != TALLY_OK) return err;
+    if (result->public.cached || gate_in_outage(gate))
+        result->public.next_source = nodes.reachable ? TALLY_CACHE_BRIEF : TALLY_CACHE_OFFLINE;
+    else
+        result->public.next_source = TALLY_CACHE_ONLINE;
+    *ret_result = &result->public;
+    return TALLY_OK;
 }
 
 enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,

@@ -348,7 +348,7 @@ static bool may_unfollow(const struct checking *checking, enum tally_err err)
         return false;
     if (!checking->source.has_nodes) return err == TALLY_E_LEVEL;
     return err == TALLY_E_TIMEOUT && checking->gate.cache != NULL &&
-           checking->gate.source == TALLY_CACHE_OFFLINE &&
+           gate_in_outage(&checking->gate) &&
            !cache_saw_no(&(struct cache){&checking->gate, &checking->question});
 }
 
@@ -608,7 +608,9 @@ static bool may_be_prompts(struct gate_source source, const struct tally_gate *g
         (manifest != NULL && prompts_weights_file(manifest) != NULL))
         return false;
     if (plain == NULL)
-        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
+        return !source.has_nodes ||
+               (gate->cache != NULL && gate->source != TALLY_CACHE_ONLINE &&
+                err == TALLY_E_TIMEOUT);
     return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
 }
 

@@ -31,6 +31,12 @@ TALLY_NODISCARD enum tally_err gate_ask(struct cluster cluster, const struct tal
                                         struct gate_result **ret_result,
                                         struct tally_diag *diag);
 
+/* Returns true if the gate does not wait for the servers before it reads its cache. */
+static inline bool gate_in_outage(const struct tally_gate *gate)
+{
+    return gate->source == TALLY_CACHE_OFFLINE || gate->source == TALLY_CACHE_BRIEF;
+}
+
 /* Where the answers come from. */
 struct gate_source {
     /* Answers one question, without looking at the gate's files. */

@@ -107,6 +107,9 @@ struct tally_gate_result {
     /* The behaviour key of the artifact's files, or zero if the gate neither was given it nor
      * had to compute it. A watch compares it with the key in each later yes. */
     struct tally_hash behaviour;
+    /* The gate's `source` for further questions of the same decision. They then do not wait
+     * for an outage again, and still go to a node that is reachable. */
+    enum tally_cache_source next_source;
 };
 
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be

@@ -110,6 +110,9 @@ enum tally_cache_source {
     TALLY_CACHE_FALLBACK = 0, /* From a node, or from the cache if no node answers. */
     TALLY_CACHE_ONLINE = 1,   /* Only from a node. The cache is still updated. */
     TALLY_CACHE_OFFLINE = 2,  /* Only from the cache. */
+    /* Like TALLY_CACHE_FALLBACK, but a node gets at most 3 seconds for each question, and the
+     * tile server is not asked to confirm a yes. */
+    TALLY_CACHE_BRIEF = 3,
 };
 
 /* A directory of status proofs that answers while the ledger is unreachable. Threads and

@@ -11,6 +11,7 @@
 #include "client/gate/gate.h"
 #include "client/gate/result.h"
 #include "formats/event/level.h"
+#include "formats/event/prompts.h"
 #include "formats/note/cosignature.h"
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
@@ -33,6 +34,8 @@ static struct tally_answer node_answer;
 static struct tally_status_result node_status;
 static struct tally_bytes served;             /* by the tile server */
 static enum tally_err node_error, tile_error; /* of a server that has no proof */
+static bool node_down;
+static enum tally_cache_source next_source; /* of the last result */
 
 /* ---- the node and the tile server ---- */
 
@@ -40,6 +43,7 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
                              const struct tally_answer **ret_answer, struct tally_diag *diag)
 {
     (void)client, (void)diag;
+    if (node_down) return TALLY_E_TIMEOUT;
     if (asked->check.proof && node_answer.check.proof.size == 0) return node_error;
     *ret_answer = &node_answer;
     return TALLY_OK;
@@ -176,6 +180,7 @@ static void open_level(uint32_t level)
         .check = {.manifest_root = root.bytes, .environment = "production"}};
     gate = (struct tally_gate){0};
     served = (struct tally_bytes){0};
+    node_down = false;
     node_error = TALLY_E_BUSY;
     tile_error = TALLY_E_NOT_FOUND;
 }
@@ -197,6 +202,7 @@ static int outcome(enum tally_err err, struct tally_gate_result *result)
     const int found = (int)result->answer->check.answer;
     const bool verified = result->verified;
 
+    next_source = result->next_source;
     tally_gate_result_free(result);
     return found == TALLY_OK && !verified ? UNVERIFIED_YES : found;
 }
@@ -395,6 +401,63 @@ START_TEST(a_cached_yes_needs_the_outside_witness)
 }
 END_TEST
 
+START_TEST(a_further_question_goes_to_a_reachable_node)
+{
+    char folder[PATH_MAX];
+
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    require_outsider();
+    prove(1);
+    served = witnessed(1);
+    ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(next_source, TALLY_CACHE_ONLINE);
+    served.size = 0;
+    tile_error = TALLY_E_TIMEOUT;
+    node_down = true;
+    ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(next_source, TALLY_CACHE_OFFLINE);
+    node_down = false;
+    ck_assert_int_eq(check(), TALLY_OK);
+    gate.source = next_source;
+    ck_assert_int_eq(check(), TALLY_OK);
+    revoke_base();
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+    ck_assert_int_eq(next_source, TALLY_CACHE_BRIEF);
+    folder_remove(folder);
+}
+END_TEST
+
+START_TEST(an_online_check_of_prompts_does_not_read_the_cache)
+{
+    const struct tally_hash files = fixture_hash(7), base = fixture_hash(STAGE_BASE_BYTES);
+    const struct fixture_spec spec = {.type = EVENT_VERSION_REGISTERED,
+                                      .subject = "model/m/version/2",
+                                      .manifest_root = &root,
+                                      .base = &run.base,
+                                      .who = FIXTURE_AUTHOR};
+    char folder[PATH_MAX];
+
+    teardown();
+    open_level(LEVEL_ENDPOINTS);
+    prompts_root(&base, &files, &root);
+    ck_assert(ledger_run_event(&run.run, &spec, NULL)->allowed);
+    (void)stage_run_reach(&run, (struct stage_step){.version = spec.subject, .root = &root});
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    question.base_root = base.bytes;
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+    root = files;
+    node_down = true;
+    ck_assert_int_eq(check(), TALLY_OK);
+    gate.source = TALLY_CACHE_ONLINE;
+    ck_assert_int_eq(check(), TALLY_E_TIMEOUT);
+    folder_remove(folder);
+}
+END_TEST
+
 static void deploy_another_version(void)
 {
     const char *version = "model/m/version/2";
@@ -515,6 +578,8 @@ int main(void)
     tcase_add_test(tc, a_yes_needs_the_outside_witness);
     tcase_add_test(tc, the_witness_dates_the_proof);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
+    tcase_add_test(tc, a_further_question_goes_to_a_reachable_node);
+    tcase_add_test(tc, an_online_check_of_prompts_does_not_read_the_cache);
     tcase_add_loop_test(tc, a_strict_mismatch_removes_the_cached_yes, 0, 2 * OUTAGES);
     tcase_add_test(tc, a_node_may_add_warnings_but_not_replace_one);
     suite_add_tcase(suite, tc);

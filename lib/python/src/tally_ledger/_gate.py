@@ -107,8 +107,8 @@ class Gate:
         self.struct.source = lib.TALLY_CACHE_OFFLINE
         return self
 
-    def is_offline(self) -> bool:
-        return bool(self.struct.source == lib.TALLY_CACHE_OFFLINE)
+    def in_outage(self) -> bool:
+        return self.struct.source in (lib.TALLY_CACHE_OFFLINE, lib.TALLY_CACHE_BRIEF)
 
     def ask(
         self, client: Any, question: Question, permits: Callable[[Answer], bool] | None
@@ -144,9 +144,8 @@ class Gate:
         question.learn(result)
         answer = self.answer_of(result, question.struct.check.proof)
         if self.struct.cache:
-            # A repeated question must not read the cache after a node answered, or wait again.
             cached, warning = result.cached, text(result.warning)
-            self.struct.source = lib.TALLY_CACHE_OFFLINE if cached else lib.TALLY_CACHE_ONLINE
+            self.struct.source = result.next_source
             if cached:
                 log.warning("using a cached answer that is %s old: %s", answer.age, warning)
             elif warning:

@@ -422,8 +422,8 @@ class Gate:
             if artifact.lease.watch is None or not artifact.loaded:
                 if gate is None:
                     self._ledger._next_node()
-                # After a cached answer, the rest of the round does not wait for nodes.
-                gate = gate if gate and gate.is_offline() else self._new_gate()
+                # After a cached answer, the rest of the round does not wait again.
+                gate = gate if gate and gate.in_outage() else self._new_gate()
                 self._renew(artifact, gate)
 
     def watch(self) -> None:

@@ -132,9 +132,7 @@ static enum tally_err ask_gate(struct check *check, struct tally_gate_result **r
         question_files(&check->question.artifact, cli_text(check->cli, "copy") != NULL);
     gate.base =
         question_files(&check->question.base, cli_text(check->cli, "copy-base") != NULL);
-    /* A repeated query must not read the cache after a node answered, or wait a second time. */
-    if (check->result != NULL)
-        gate.source = check->result->cached ? TALLY_CACHE_OFFLINE : TALLY_CACHE_ONLINE;
+    if (check->result != NULL) gate.source = check->result->next_source;
     return gate_check(cluster_of(check->client), &gate, &check->question.asked, ret_result,
                       diag);
 }
@@ -328,7 +326,7 @@ static enum tally_err ask_after_copy(struct check *check)
     struct tally_gate gate = check->gate;
     struct tally_diag diag = {""};
 
-    if (check->result->cached) gate.source = TALLY_CACHE_OFFLINE;
+    if (check->result->cached) gate.source = check->result->next_source;
     gate.artifact.behaviour = check->result->behaviour;
     const enum tally_err err =
         gate_check(cluster_of(check->client), &gate, check->result->question, &result, &diag);
