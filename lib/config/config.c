@@ -25,15 +25,40 @@
 #include "base/text/redact.h"
 #include "base/text/text.h"
 
+enum {
+    FAULTS_MAX = 64,  /* further errors are counted but not stored */
+    FAULT_SIZE = 320, /* size of one message; longer ones are truncated */
+    PATH_SIZE = 4096,
+    TEXT_SIZE = 1024, /* maximum size of a string in a list */
+
+    /* The memory limit for reading is a flat amount plus a multiple of the file size. The flat
+     * part covers a policy's clauses, whose structs are much larger than their text and whose
+     * number is bounded by the list limits. */
+    ARENA_FLAT = 4 * 1024 * 1024,
+    ARENA_FACTOR = 96, /* bytes per byte of text: "{}," creates a whole struct */
+};
+
+struct fault {
+    struct config_location location;
+    char text[FAULT_SIZE];
+};
+
+struct config {
+    struct arena *arena;
+    yaml_document_t document;
+    bool valid_yaml; /* the file is one acceptable YAML document */
+    char path[PATH_SIZE];
+    uint32_t faults_count, faults_lost;
+    bool refused_list;
+    struct fault faults[FAULTS_MAX];              /* sorted by location */
+    char report[FAULTS_MAX * (FAULT_SIZE + 320)]; /* the last result of config_faults() */
+};
+
 /* ---- YAML documents -------------------------------------------------------------------- */
 
 enum {
     PAIRS_MAX = 256, /* of one mapping: keys are compared pair by pair */
     DEPTH_MAX = 16,
-};
-
-struct config_yaml {
-    yaml_document_t document;
 };
 
 static struct config_location location_of(yaml_mark_t mark)
@@ -45,14 +70,12 @@ static struct config_location location_of(yaml_mark_t mark)
 struct scan {
     struct config *config;
     uint32_t documents, depth;
-    uint32_t faults;
     bool ended;
 };
 
 static void scan_fault(struct scan *scan, yaml_mark_t mark, const char *text)
 {
     config_fault(scan->config, location_of(mark), "%s", text);
-    scan->faults++;
 }
 
 static void scan_tag(struct scan *scan, const yaml_event_t *event, const yaml_char_t *tag,
@@ -149,7 +172,7 @@ static enum tally_err scan_text(struct scan *scan, struct bytes text)
 }
 
 /* Reject mappings that have more keys than any table. */
-static void check_sizes(struct config *config, yaml_document_t *document, uint32_t *faults)
+static void check_sizes(struct config *config, const yaml_document_t *document)
 {
     for (yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {
         if (node->type != YAML_MAPPING_NODE) continue;
@@ -157,58 +180,40 @@ static void check_sizes(struct config *config, yaml_document_t *document, uint32
             continue;
         config_fault(config, location_of(node->start_mark), "the mapping has more than %d keys",
                      PAIRS_MAX);
-        (*faults)++;
     }
 }
 
-enum tally_err config_yaml_load(struct config *config, struct bytes text,
-                                struct config_yaml **ret_yaml)
+/* Load exactly one document without aliases, anchors or tags, or else add faults. Errors:
+ * TALLY_E_NO_MEMORY. */
+static enum tally_err load_document(struct config *config, struct bytes text)
 {
     struct scan scan = {.config = config};
     yaml_parser_t parser;
-    struct config_yaml *yaml = NULL;
     struct tally_diag diag = {""};
 
-    *ret_yaml = NULL;
     if (lines_utf8(&text, &diag) != TALLY_OK) {
         config_fault(config, (struct config_location){1, 1}, "%s", diag.text);
         return TALLY_OK;
     }
     if (scan_text(&scan, text) != TALLY_OK) return TALLY_E_NO_MEMORY;
-    if (scan.faults == 0 && scan.documents == 0)
+    if (config->faults_count == 0 && scan.documents == 0)
         scan_fault(&scan, (yaml_mark_t){0}, "the file is empty");
-    if (scan.faults > 0) return TALLY_OK;
+    if (config->faults_count > 0) return TALLY_OK;
 
-    yaml = calloc(1, sizeof *yaml);
-    if (yaml == NULL || !parser_open(&parser, text)) {
-        free(yaml);
-        return TALLY_E_NO_MEMORY;
-    }
-    const bool loaded = yaml_parser_load(&parser, &yaml->document) != 0;
+    if (!parser_open(&parser, text)) return TALLY_E_NO_MEMORY;
+    const bool loaded = yaml_parser_load(&parser, &config->document) != 0;
     const enum tally_err err = parser_close(&scan, &parser, text);
-    if (!loaded) {
-        free(yaml);
-        return scan.faults > 0 ? err : TALLY_E_NO_MEMORY;
-    }
-    check_sizes(config, &yaml->document, &scan.faults);
-    if (scan.faults > 0)
-        config_yaml_free(yaml);
-    else
-        *ret_yaml = yaml;
+
+    if (!loaded) return config->faults_count > 0 ? err : TALLY_E_NO_MEMORY;
+    check_sizes(config, &config->document);
+    config->valid_yaml = config->faults_count == 0;
     return TALLY_OK;
 }
 
-void config_yaml_free(struct config_yaml *yaml)
-{
-    if (yaml == NULL) return;
-    yaml_document_delete(&yaml->document);
-    free(yaml);
-}
-
 /* Look up a node by the `id` of an earlier result. */
-static struct config_yaml_node config_yaml_node(struct config_yaml *yaml, uint32_t id)
+static struct config_yaml_node config_yaml_node(struct config *config, uint32_t id)
 {
-    const yaml_node_t *node = yaml_document_get_node(&yaml->document, (int)id);
+    const yaml_node_t *node = yaml_document_get_node(&config->document, (int)id);
     struct config_yaml_node result = {.id = id, .text = ""};
 
     ASSERT(node != NULL);
@@ -236,60 +241,32 @@ static struct config_yaml_node config_yaml_node(struct config_yaml *yaml, uint32
     UNREACHABLE("a YAML node of no kind");
 }
 
-struct config_yaml_node config_yaml_root(struct config_yaml *yaml)
+struct config_yaml_node config_yaml_root(struct config *config)
 {
-    return config_yaml_node(yaml, 1); /* libyaml numbers nodes from 1 */
+    return config_yaml_node(config, 1); /* libyaml numbers nodes from 1 */
 }
 
-struct config_yaml_node config_yaml_item(struct config_yaml *yaml,
+struct config_yaml_node config_yaml_item(struct config *config,
                                          const struct config_yaml_node *list, uint32_t index)
 {
-    const yaml_node_t *node = yaml_document_get_node(&yaml->document, (int)list->id);
+    const yaml_node_t *node = yaml_document_get_node(&config->document, (int)list->id);
 
     ASSERT(list->kind == CONFIG_YAML_LIST && index < list->count);
-    return config_yaml_node(yaml, (uint32_t)node->data.sequence.items.start[index]);
+    return config_yaml_node(config, (uint32_t)node->data.sequence.items.start[index]);
 }
 
-void config_yaml_pair(struct config_yaml *yaml, const struct config_yaml_node *map,
-                      uint32_t index, struct config_yaml_node *ret_key,
-                      struct config_yaml_node *ret_value)
+void config_yaml_pair(struct config *config, const struct config_yaml_node *map, uint32_t index,
+                      struct config_yaml_node *ret_key, struct config_yaml_node *ret_value)
 {
-    const yaml_node_t *node = yaml_document_get_node(&yaml->document, (int)map->id);
+    const yaml_node_t *node = yaml_document_get_node(&config->document, (int)map->id);
 
     ASSERT(map->kind == CONFIG_YAML_MAP && index < map->count);
-    *ret_key = config_yaml_node(yaml, (uint32_t)node->data.mapping.pairs.start[index].key);
-    *ret_value = config_yaml_node(yaml, (uint32_t)node->data.mapping.pairs.start[index].value);
+    *ret_key = config_yaml_node(config, (uint32_t)node->data.mapping.pairs.start[index].key);
+    *ret_value =
+        config_yaml_node(config, (uint32_t)node->data.mapping.pairs.start[index].value);
 }
 
 /* ---- the reader ------------------------------------------------------------------------ */
-
-enum {
-    FAULTS_MAX = 64,  /* further errors are counted but not stored */
-    FAULT_SIZE = 320, /* size of one message; longer ones are truncated */
-    PATH_SIZE = 4096,
-    TEXT_SIZE = 1024, /* maximum size of a string in a list */
-
-    /* The memory limit for reading is a flat amount plus a multiple of the file size. The flat
-     * part covers a policy's clauses, whose structs are much larger than their text and whose
-     * number is bounded by the list limits. */
-    ARENA_FLAT = 4 * 1024 * 1024,
-    ARENA_FACTOR = 96, /* bytes per byte of text: "{}," creates a whole struct */
-};
-
-struct fault {
-    struct config_location location;
-    char text[FAULT_SIZE];
-};
-
-struct config {
-    struct arena *arena;
-    struct config_yaml *yaml; /* NULL if the file is not a valid YAML document */
-    char path[PATH_SIZE];
-    uint32_t faults_count, faults_lost;
-    bool refused_list;
-    struct fault faults[FAULTS_MAX];              /* sorted by location */
-    char report[FAULTS_MAX * (FAULT_SIZE + 320)]; /* the last result of config_faults() */
-};
 
 /* A mapping that has not been read yet. A work list replaces recursion, so nesting uses no
  * stack. */
@@ -371,7 +348,7 @@ enum tally_err config_open_text(const char *path, struct bytes text, struct conf
     if (config == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(config->path, sizeof config->path, "%s", path);
     err = arena_open(ARENA_FLAT + ARENA_FACTOR * text.size, &config->arena);
-    if (err == TALLY_OK) err = config_yaml_load(config, text, &config->yaml);
+    if (err == TALLY_OK) err = load_document(config, text);
     if (err != TALLY_OK) {
         config_close(config);
         return err;
@@ -403,7 +380,7 @@ enum tally_err config_open(const char *path, struct config **ret_config,
 void config_close(struct config *config)
 {
     if (config == NULL) return;
-    config_yaml_free(config->yaml);
+    yaml_document_delete(&config->document);
     arena_close(config->arena);
     free(config);
 }
@@ -535,7 +512,7 @@ static enum tally_err read_texts(struct config *config, const struct config_yaml
     struct config_text *items = arena_zalloc(config->arena, node->count, sizeof *items);
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < node->count; i++) {
-        const struct config_yaml_node item = config_yaml_item(config->yaml, node, i);
+        const struct config_yaml_node item = config_yaml_item(config, node, i);
 
         items[i].location = item.location;
         items[i].text =
@@ -574,7 +551,7 @@ static enum tally_err read_maps(struct config *config, struct job **jobs,
     uint8_t *items = arena_zalloc(config->arena, node->count, field->table->size);
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < node->count; i++) {
-        const struct config_yaml_node item = config_yaml_item(config->yaml, node, i);
+        const struct config_yaml_node item = config_yaml_item(config, node, i);
 
         if (job_add(config, jobs, &item, field, items + i * field->table->size) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
@@ -644,7 +621,7 @@ static bool key_seen(struct config *config, const struct config_yaml_node *map, 
     struct config_yaml_node earlier, value;
 
     for (uint32_t i = 0; i < pair; i++) {
-        config_yaml_pair(config->yaml, map, i, &earlier, &value);
+        config_yaml_pair(config, map, i, &earlier, &value);
         if (earlier.kind == CONFIG_YAML_SCALAR && strcmp(earlier.text, key) == 0) return true;
     }
     return false;
@@ -653,12 +630,12 @@ static bool key_seen(struct config *config, const struct config_yaml_node *map, 
 /* Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err read_map(struct config *config, struct job **jobs, const struct job *job)
 {
-    const struct config_yaml_node map = config_yaml_node(config->yaml, job->node);
+    const struct config_yaml_node map = config_yaml_node(config, job->node);
     struct config_yaml_node key, value;
 
     *(struct config_location *)(void *)job->to = map.location;
     for (uint32_t i = 0; i < map.count; i++) {
-        config_yaml_pair(config->yaml, &map, i, &key, &value);
+        config_yaml_pair(config, &map, i, &key, &value);
         const struct config_field *field =
             key.kind == CONFIG_YAML_SCALAR ? find_field(job->table, key.text) : NULL;
 
@@ -686,8 +663,8 @@ enum tally_err config_read(struct config *config, const struct config_table *tab
     struct job *jobs = NULL;
 
     memset(to, 0, table->size);
-    if (config->yaml == NULL) return config_result(config);
-    const struct config_yaml_node node = config_yaml_root(config->yaml);
+    if (!config->valid_yaml) return config_result(config);
+    const struct config_yaml_node node = config_yaml_root(config);
     if (job_add(config, &jobs, &node, &root, to) != TALLY_OK) return TALLY_E_NO_MEMORY;
     while (jobs != NULL) {
         const struct job *job = jobs;

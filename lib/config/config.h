@@ -119,8 +119,6 @@ const char *config_faults(struct config *config);
  * No other module uses libyaml. A node's text belongs to the document, and a document belongs
  * to one thread at a time. */
 
-struct config_yaml;
-
 enum config_yaml_kind { CONFIG_YAML_SCALAR, CONFIG_YAML_LIST, CONFIG_YAML_MAP };
 
 struct config_yaml_node {
@@ -133,19 +131,13 @@ struct config_yaml_node {
     bool quoted; /* or a block scalar; then never a number, boolean or null */
 };
 
-/* Load exactly one document without aliases, anchors or tags. If the text is invalid, faults
- * are added to `config` and *ret_yaml is NULL. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err config_yaml_load(struct config *config, struct bytes text,
-                                                struct config_yaml **ret_yaml);
-void config_yaml_free(struct config_yaml *yaml); /* NULL is accepted */
-
-struct config_yaml_node config_yaml_root(struct config_yaml *yaml);
+/* config_result() must have been TALLY_OK when the config was opened. */
+struct config_yaml_node config_yaml_root(struct config *config);
 /* index < list->count */
-struct config_yaml_node config_yaml_item(struct config_yaml *yaml,
+struct config_yaml_node config_yaml_item(struct config *config,
                                          const struct config_yaml_node *list, uint32_t index);
 /* index < map->count */
-void config_yaml_pair(struct config_yaml *yaml, const struct config_yaml_node *map,
-                      uint32_t index, struct config_yaml_node *ret_key,
-                      struct config_yaml_node *ret_value);
+void config_yaml_pair(struct config *config, const struct config_yaml_node *map, uint32_t index,
+                      struct config_yaml_node *ret_key, struct config_yaml_node *ret_value);
 
 #endif

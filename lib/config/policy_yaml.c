@@ -8,6 +8,7 @@
 #include "config/policy_yaml.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
@@ -144,21 +145,19 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
 {
     const char **sorted = arena_zalloc(arena, texts->count, sizeof *sorted);
 
-    for (uint32_t i = 0; sorted != NULL && i < texts->count; i++) {
+    if (sorted == NULL) return NULL;
+    for (uint32_t i = 0; i < texts->count; i++) {
         const struct config_text *text = &texts->items[i];
-        uint32_t at = i;
 
         if (text->text[0] != '\0' && !valid(text->text))
             config_fault(config, text->location, "'%.60s': %s", text->text, remedy);
         for (uint32_t k = 0; k < i; k++)
             if (text->text[0] != '\0' && strcmp(texts->items[k].text, text->text) == 0)
                 config_fault(config, text->location, "'%.60s' appears twice", text->text);
-        const char *copy = arena_strdup(arena, text->text);
-        if (copy == NULL) return NULL;
-        for (; at > 0 && strcmp(sorted[at - 1], text->text) > 0; at--)
-            sorted[at] = sorted[at - 1];
-        sorted[at] = copy;
+        sorted[i] = arena_strdup(arena, text->text);
+        if (sorted[i] == NULL) return NULL;
     }
+    qsort(sorted, texts->count, sizeof *sorted, text_compare);
     return sorted;
 }
 

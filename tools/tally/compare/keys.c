@@ -375,7 +375,7 @@ static json_t *spelled(const struct config_yaml_node *node, bool quoted, const c
 /* Sets `to[path]` to each value below the node. Returns false if a key is ambiguous. The parser
  * limits the depth. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static bool flatten(struct config_yaml *yaml, const struct config_yaml_node *node,
+static bool flatten(struct config *config, const struct config_yaml_node *node,
                     const char *path, json_t *to)
 {
     const bool is_map = node->kind == CONFIG_YAML_MAP;
@@ -392,7 +392,7 @@ static bool flatten(struct config_yaml *yaml, const struct config_yaml_node *nod
         json_t *below = NULL;
 
         if (is_map) {
-            config_yaml_pair(yaml, node, i, &key, &value);
+            config_yaml_pair(config, node, i, &key, &value);
             json_t *name =
                 key.kind == CONFIG_YAML_SCALAR ? spelled(&key, key.size == 0, ".[\"") : NULL;
 
@@ -401,10 +401,10 @@ static bool flatten(struct config_yaml *yaml, const struct config_yaml_node *nod
                                      json_string_value(name));
             (void)json_object_set_new(seen, key.text, name);
         } else {
-            value = config_yaml_item(yaml, node, i);
+            value = config_yaml_item(config, node, i);
             below = json_sprintf("%s[%u]", path, i);
         }
-        valid = flatten(yaml, &value, json_string_value(below), to);
+        valid = flatten(config, &value, json_string_value(below), to);
         json_decref(below);
     }
     json_decref(seen);
@@ -414,23 +414,19 @@ static bool flatten(struct config_yaml *yaml, const struct config_yaml_node *nod
 /* *ret_values is NULL unless the text is a mapping that the parser accepts. */
 static enum tally_err parse_settings(struct bytes text, json_t **ret_values)
 {
-    struct config *faults = NULL;
-    struct config_yaml *yaml = NULL;
-    enum tally_err err = config_open_text("", text, &faults, NULL);
+    struct config *config = NULL;
+    enum tally_err err = config_open_text("", text, &config, NULL);
 
     *ret_values = NULL;
-    if (err == TALLY_OK && config_result(faults) == TALLY_OK)
-        err = config_yaml_load(faults, text, &yaml);
-    if (yaml != NULL) {
-        const struct config_yaml_node root = config_yaml_root(yaml);
+    if (err == TALLY_OK && config_result(config) == TALLY_OK) {
+        const struct config_yaml_node root = config_yaml_root(config);
         json_t *values = json_object();
 
-        if (root.kind == CONFIG_YAML_MAP && flatten(yaml, &root, "", values))
+        if (root.kind == CONFIG_YAML_MAP && flatten(config, &root, "", values))
             *ret_values = json_incref(values);
         json_decref(values);
     }
-    config_yaml_free(yaml);
-    config_close(faults);
+    config_close(config);
     return err;
 }
 
