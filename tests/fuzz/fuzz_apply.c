@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 #include "formats/merkle/merkle.h"
 #include "formats/record/record.h"
@@ -142,7 +143,7 @@ static const char *drawn_payload(struct machine *m, enum event_type type, uint32
     struct bytes json = {0};
     char *text, *key;
 
-    must(event_example(type, m->fixture.arena, &json));
+    must(message_json_text(event_example(type), true, m->fixture.arena, &json));
     text = (char *)arena_copy(m->fixture.arena, json).data;
     ASSERT(text != NULL);
     key = text;

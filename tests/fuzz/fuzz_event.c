@@ -16,7 +16,7 @@ static void round_trip(struct bytes bytes, struct arena *arena)
     struct event event, same;
 
     if (event_decode(bytes, arena, &event, NULL) != TALLY_OK) return;
-    ASSERT(event_json_encode(bytes, false, arena, &json, NULL) == TALLY_OK);
+    ASSERT(message_json_text(event_json_tree(bytes, arena), false, arena, &json) == TALLY_OK);
     ASSERT(event_json_decode(json, arena, &again, NULL) == TALLY_OK);
     ASSERT(bytes_equal(bytes, again));
     ASSERT(event_decode(again, arena, &same, NULL) == TALLY_OK);

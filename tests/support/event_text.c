@@ -19,7 +19,7 @@ json_t *event_text_example(enum event_type type, struct arena *arena)
     struct bytes text = {0};
     json_t *event;
 
-    ASSERT(event_example(type, arena, &text) == TALLY_OK);
+    ASSERT(message_json_text(event_example(type), true, arena, &text) == TALLY_OK);
     event = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
     ASSERT(event != NULL && envelope != NULL);
     ASSERT(json_object_update_missing(event, envelope) == 0);

@@ -78,9 +78,7 @@ static bool is_same_payload(enum event_type type, json_t *earlier, const json_t 
  * a model card and a list of files. */
 static bool is_same(enum event_type type, const json_t *earlier, const json_t *wanted)
 {
-    char name[EVENT_PAYLOAD_NAME_SIZE];
-
-    (void)event_payload_name(type, name);
+    const char *name = event_payload_name(type);
     return agree(earlier, wanted, "subject") && agree(earlier, wanted, "actor") &&
            agree(earlier, wanted, "refs") &&
            agree(json_array_get(json_object_get(earlier, "artifacts"), 0),

@@ -692,9 +692,7 @@ static enum tally_err take_artifact(struct workflow_run *run)
 static enum tally_err find_again(struct workflow_run *run)
 {
     static const char *const around[] = {"expected_head", "refs"};
-    char name[EVENT_PAYLOAD_NAME_SIZE];
-    const json_t *payload =
-        json_object_get(run->earlier, event_payload_name(run->row->type, name));
+    const json_t *payload = json_object_get(run->earlier, event_payload_name(run->row->type));
     int status = 0;
 
     for (size_t i = 0; i < run->fields->fields_count; i++) {
@@ -824,7 +822,6 @@ static enum tally_err begin_event(struct workflow_run *run)
 {
     const bool by_root =
         run->row->type == EVENT_ROOT_ROTATED || context_flag(run->context, "as-root");
-    char payload[EVENT_PAYLOAD_NAME_SIZE];
 
     run->now_ms = clock_wall_ms();
     run->fields = event_payload(run->row->type);
@@ -832,8 +829,8 @@ static enum tally_err begin_event(struct workflow_run *run)
     if (err != TALLY_OK) return err;
     run->payload = json_object();
     run->event = json_pack("{s:s, s:o, s:O}", "subject", run->subject, "claimed_time_ms",
-                           out_json_number(run->now_ms),
-                           event_payload_name(run->row->type, payload), run->payload);
+                           out_json_number(run->now_ms), event_payload_name(run->row->type),
+                           run->payload);
     if (run->event == NULL ||
         (by_root && json_object_set_new(run->event, "actor", json_string("")) != 0))
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);

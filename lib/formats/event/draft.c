@@ -38,9 +38,7 @@ enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
 const struct event_type_info *draft_type(struct json_t *draft)
 {
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
-        char key[EVENT_PAYLOAD_NAME_SIZE];
-
-        if (json_object_get(draft, event_payload_name(event_types[i]->type, key)) != NULL)
+        if (json_object_get(draft, event_payload_name(event_types[i]->type)) != NULL)
             return event_types[i];
     }
     return NULL;
@@ -65,9 +63,8 @@ static json_t *signer_json(const uint8_t *public_key, uint8_t meaning)
 
     pubkey_id(pubkey_unwrap(public_key), &key_id);
     meaning_text(meaning, text);
-    return json_pack("{s:o, s:s}", "key_id",
-                     message_json_bytes(bytes_of(key_id.bytes, TALLY_HASH_BYTES)), "meaning",
-                     text);
+    return json_pack("{s:o, s:s}", "key_id", out_json_hex(key_id.bytes, TALLY_HASH_BYTES),
+                     "meaning", text);
 }
 
 enum tally_err draft_signers(struct json_t *draft, enum event_type type,
@@ -127,7 +124,6 @@ static int fill_identity(json_t *draft, const struct draft_fill *fill)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];
     uint64_t time_ms = fill->time_ms;
-    int status = 0;
 
     secret_random(random, sizeof random);
     event_id_make(fill->time_ms, random, id);
@@ -135,13 +131,9 @@ static int fill_identity(json_t *draft, const struct draft_fill *fill)
         memcpy(id, fill->earlier->id, sizeof id);
         time_ms = fill->earlier->claimed_time_ms;
     }
-    if (absent(draft, "event_id"))
-        status |=
-            json_object_set_new(draft, "event_id", message_json_bytes(bytes_of(id, sizeof id)));
-    if (absent(draft, "claimed_time_ms"))
-        status |=
-            json_object_set_new(draft, "claimed_time_ms", json_integer((json_int_t)time_ms));
-    return status;
+    return json_object_update_missing_new(
+        draft, json_pack("{s:o, s:I}", "event_id", out_json_hex(id, sizeof id),
+                         "claimed_time_ms", (json_int_t)time_ms));
 }
 
 static enum tally_err fill_envelope(json_t *draft, const struct draft_fill *fill,
@@ -161,9 +153,8 @@ static enum tally_err fill_envelope(json_t *draft, const struct draft_fill *fill
     if (absent(draft, "schema"))
         status |= json_object_set_new(draft, "schema", json_integer(1));
     if (absent(draft, "ledger_id"))
-        status |= json_object_set_new(
-            draft, "ledger_id",
-            message_json_bytes(bytes_of(fill->ledger_id->bytes, TALLY_HASH_BYTES)));
+        status |= json_object_set_new(draft, "ledger_id",
+                                      out_json_hex(fill->ledger_id->bytes, TALLY_HASH_BYTES));
     if (absent(draft, "actor")) {
         (void)snprintf(actor, sizeof actor, "principal/%s", fill->signers[0].name);
         status |= json_object_set_new(draft, "actor", json_string(actor));

@@ -33,18 +33,14 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
                                       struct arena *arena, struct tally_diag *diag)
 {
     json_t *body = json_object_get(json, "event");
-    ProtobufCMessage *message = NULL;
     struct event event;
     enum tally_err err = record_event(record, arena, &event, diag);
 
-    if (err == TALLY_OK) {
-        err =
-            canon_unpack(&tally__event__descriptor, record->event.event, arena, &message, diag);
-    }
     if (err != TALLY_OK) return err;
-    json_object_set_new(body, "event", message_json(message));
+    if (json_object_set_new(body, "event", event_json_tree(event.bytes, arena)) != 0)
+        return TALLY_E_NO_MEMORY;
     add_passkeys(json_object_get(body, "signers"), record);
-    json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
+    json_object_set_new(body, "event_hash", out_json_hex(event.hash.bytes, 32));
     if (event.type != 0)
         json_object_set_new(body, "type", json_string(event_type_name(event.type)));
     for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++)
@@ -61,21 +57,17 @@ enum tally_err record_json_encode(struct bytes record, bool pretty,
     ProtobufCMessage *message = NULL;
     struct tally_hash leaf_hash;
     struct record view;
-    json_t *json, *index;
     enum tally_err err = record_decode(record, arena, &view, diag);
 
     if (err == TALLY_OK) {
         err = canon_unpack(&tally__record__descriptor, record, arena, &message, diag);
     }
     if (err != TALLY_OK) return err;
-    json = json_object();
-    index = message_json(message);
-    json_object_set_new(json, "index",
-                        json_integer((json_int_t)view.index)); /* 0 is shown, too */
-    json_object_update_missing(json, index);
-    json_decref(index);
+    json_t *json = json_pack("{s:I}", "index", (json_int_t)view.index); /* 0 is shown, too */
+
+    json_object_update_missing_new(json, message_json(message));
     hash_leaf(record.data, record.size, &leaf_hash);
-    json_object_set_new(json, "leaf_hash", message_json_bytes(bytes_of(leaf_hash.bytes, 32)));
+    json_object_set_new(json, "leaf_hash", out_json_hex(leaf_hash.bytes, 32));
     if (view.kind == RECORD_EVENT) err = add_event_facts(json, &view, rule_name, arena, diag);
     if (err != TALLY_OK) {
         json_decref(json);

@@ -20,7 +20,8 @@ static Tally__Event *example_of(struct fixture *fixture, const struct fixture_sp
     if (spec->payload != NULL)
         json = bytes_of(spec->payload, strlen(spec->payload));
     else
-        ASSERT(event_example(spec->type, fixture->arena, &json) == TALLY_OK);
+        ASSERT(message_json_text(event_example(spec->type), true, fixture->arena, &json) ==
+               TALLY_OK);
     if (event_json_decode(json, fixture->arena, &bytes, &diag) != TALLY_OK) {
         fprintf(stderr, "%.*s: %s\n", (int)json.size, (const char *)json.data, diag.text);
         UNREACHABLE("a wrong payload in a test");

@@ -165,7 +165,9 @@ START_TEST(json_round_trip)
     open_arena();
     bytes = honest();
     for (int pretty = 0; pretty < 2; pretty++) {
-        ck_assert_int_eq(event_json_encode(bytes, pretty == 1, arena, &json, NULL), TALLY_OK);
+        ck_assert_int_eq(
+            message_json_text(event_json_tree(bytes, arena), pretty == 1, arena, &json),
+            TALLY_OK);
         ck_assert_int_eq(event_json_decode(json, arena, &again, NULL), TALLY_OK);
         ck_assert(bytes_equal(bytes, again));
     }

@@ -31,9 +31,10 @@ START_TEST(row_is_whole)
     const struct event_type_info *info = event_types[_i];
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
         &tally__event__descriptor, (unsigned)info->type);
-    char name[EVENT_PAYLOAD_NAME_SIZE];
 
-    ck_assert_str_eq(field->name, event_payload_name(info->type, name));
+    ck_assert_str_eq(field->name, event_payload_name(info->type));
+    for (size_t at = 0; at <= strlen(info->name); at++)
+        ck_assert_int_eq(field->name[at], info->name[at] == '.' ? '_' : info->name[at]);
     ck_assert_ptr_eq(event_payload(info->type)->descriptor, field->descriptor);
     ck_assert_ptr_eq(event_type_info(info->type), info);
     ck_assert_ptr_eq(event_type_named(info->name), info);
@@ -257,7 +258,7 @@ static void wrong_lists(const struct event_type_info *info, const struct event_f
 {
     json_t *json = example(info->type), *one, *many = json_array();
     struct tally_diag diag = {{0}};
-    json_t *payload = json_object_get(json, event_payload_name(info->type, (char[48]){""}));
+    json_t *payload = json_object_get(json, event_payload_name(info->type));
 
     one = json_object_get(payload, row->name);
     for (size_t i = 0; i <= LIMIT_REPEATED && one != NULL; i++) {
@@ -325,12 +326,11 @@ static void check_fields(const struct event_type_info *info, const struct event_
 START_TEST(every_field_is_checked)
 {
     const struct event_type_info *info = event_types[_i];
-    char name[EVENT_PAYLOAD_NAME_SIZE];
     json_t *json;
 
     open_arena();
     json = example(info->type);
-    (void)event_payload_name(info->type, name);
+    const char *name = event_payload_name(info->type);
     check_fields(info, event_payload(info->type), name, json_object_get(json, name));
     json_decref(json);
     close_arena();

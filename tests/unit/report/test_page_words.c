@@ -18,6 +18,7 @@
 #include "evidence/page/page.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
@@ -175,15 +176,15 @@ START_TEST(fields)
     enum { ENUM_VALUES_MAX = 16 };
     const enum event_type type = types[_i];
     const struct event_message *message = event_payload(type);
-    char name[EVENT_PAYLOAD_NAME_SIZE];
     struct bytes text;
     const char *key;
     json_t *value;
 
     page.edition = page_edition(PACK_EDITION);
-    ck_assert_int_eq(event_example(type, fixture.arena, &text), TALLY_OK);
+    ck_assert_int_eq(message_json_text(event_example(type), true, fixture.arena, &text),
+                     TALLY_OK);
     json_t *example = json_loads((const char *)text.data, 0, NULL);
-    json_object_foreach(json_object_get(example, event_payload_name(type, name)), key, value)
+    json_object_foreach(json_object_get(example, event_payload_name(type)), key, value)
         check_field(type, key, value);
     json_decref(example);
     for (size_t i = 0; i < message->fields_count * ENUM_VALUES_MAX; i++) {

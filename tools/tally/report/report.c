@@ -242,12 +242,9 @@ static json_t *event_json(const struct replay_item *item)
 
 json_t *report_payload(const struct replay_item *item)
 {
-    char name[EVENT_PAYLOAD_NAME_SIZE];
-
     if (item->record.event.cut) return json_object();
     json_t *event = event_json(item);
-    json_t *payload =
-        json_incref(json_object_get(event, event_payload_name(item->event.type, name)));
+    json_t *payload = json_incref(json_object_get(event, event_payload_name(item->event.type)));
 
     if (event != NULL && payload == NULL) payload = json_object();
     json_decref(event);
@@ -258,13 +255,11 @@ json_t *report_details(const struct replay_item *item)
 {
     static const char *const names[] = {"artifacts", "refs", "commitments", "reason",
                                         "expected_head"};
-    char name[EVENT_PAYLOAD_NAME_SIZE];
 
     if (item->record.event.cut) return json_pack("{s:b}", "cut", true);
     json_t *event = event_json(item), *all = event == NULL ? NULL : json_object();
 
-    (void)json_object_update(
-        all, json_object_get(event, event_payload_name(item->event.type, name)));
+    (void)json_object_update(all, json_object_get(event, event_payload_name(item->event.type)));
     if (item->event.type == EVENT_LEDGER_GENESIS)
         out_put_authorities(all, "reader_authorities", item->event.genesis.reader_authorities);
     out_put_readers(all, &item->event);

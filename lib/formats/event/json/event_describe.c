@@ -21,7 +21,6 @@
 #include "formats/event/canon.h"
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
-#include "formats/event/json/event_json.h"
 #include "formats/event/roles.h"
 
 /* ---- names ----------------------------------------------------------------------------- */
@@ -29,13 +28,10 @@
 /* Payloads nest a few levels; a field's whole name is short. */
 enum { NAME_SIZE = 96 };
 
-const char *event_payload_name(enum event_type type, char to[EVENT_PAYLOAD_NAME_SIZE])
+const char *event_payload_name(enum event_type type)
 {
-    (void)snprintf(to, EVENT_PAYLOAD_NAME_SIZE, "%s", event_type_name(type));
-    for (char *c = to; *c != '\0'; c++) {
-        if (*c == '.') *c = '_';
-    }
-    return to;
+    if (event_type_info(type) == NULL) return event_type_name(type);
+    return protobuf_c_message_descriptor_get_field(&tally__event__descriptor, type)->name;
 }
 
 static json_t *enum_names(const ProtobufCEnumDescriptor *values)
@@ -58,7 +54,7 @@ static json_t *example_hash(const char *of, size_t size)
     hash_sha256(of, strlen(of), &hash);
     memcpy(bytes, hash.bytes, sizeof hash.bytes);
     memcpy(bytes + sizeof hash.bytes, hash.bytes, sizeof hash.bytes);
-    return message_json_bytes(bytes_of(bytes, size));
+    return out_json_hex(bytes, size);
 }
 
 static json_t *example_message(const struct event_message *rows);
@@ -115,10 +111,10 @@ static const char *rel_name(uint8_t rel)
     return protobuf_c_enum_descriptor_get_value(&tally__rel__descriptor, rel)->name;
 }
 
-static json_t *example_of(const struct event_type_info *info)
+json_t *event_example(enum event_type type)
 {
+    const struct event_type_info *info = event_type_info(type);
     json_t *event = json_pack("{s:s}", "subject", event_subject_example(info->subject));
-    char name[EVENT_PAYLOAD_NAME_SIZE];
     size_t rules_count;
     const struct event_ref_rule *rules = event_ref_rules(info->type, &rules_count);
 
@@ -143,14 +139,9 @@ static json_t *example_of(const struct event_type_info *info)
                    json_pack("{s:s, s:o}", "rel", rel_name(rules[i].rel), "event_hash",
                              example_hash(rules[i].text, 32)));
     }
-    (void)json_object_set_new(event, event_payload_name(info->type, name),
+    (void)json_object_set_new(event, event_payload_name(info->type),
                               example_message(event_payload(info->type)));
     return event;
-}
-
-enum tally_err event_example(enum event_type type, struct arena *arena, struct bytes *ret_json)
-{
-    return message_json_text(example_of(event_type_info(type)), true, arena, ret_json);
 }
 
 /* ---- descriptions ---------------------------------------------------------------------- */
@@ -227,8 +218,7 @@ static json_t *describe_roles(const struct event_type_info *info)
     return list;
 }
 
-enum tally_err event_description(enum event_type type, struct arena *arena,
-                                 struct bytes *ret_json)
+json_t *event_description(enum event_type type)
 {
     static const char *const needs[] = {[NEED_NOTHING] = "what the rules of the type say",
                                         [NEED_NEW] = "not registered",
@@ -241,7 +231,6 @@ enum tally_err event_description(enum event_type type, struct arena *arena,
                                           [EFFECT_RETRACTS] =
                                               "the event that it corrects is retracted"};
     const struct event_type_info *info = event_type_info(type);
-    char payload[EVENT_PAYLOAD_NAME_SIZE];
     json_t *fields = json_array(), *json;
 
     describe_fields(event_payload(type), "", fields);
@@ -253,12 +242,12 @@ enum tally_err event_description(enum event_type type, struct arena *arena,
         event_meaning_name(event_actor_meaning(info->type)), "may_append", describe_roles(info),
         "becomes_head", info->head != HEAD_STAYS, "expected_head", info->head == HEAD_CLAIMED,
         "subject_must_be", needs[info->need], "effect", effects[info->effect], "artifact",
-        info->artifact, "refs", describe_refs(info), "payload",
-        event_payload_name(type, payload), "fields", fields);
+        info->artifact, "refs", describe_refs(info), "payload", event_payload_name(type),
+        "fields", fields);
     if (json != NULL && type != EVENT_LEDGER_GENESIS) {
-        (void)json_object_set_new(json, "example", example_of(info));
+        (void)json_object_set_new(json, "example", event_example(type));
     }
-    return message_json_text(json, true, arena, ret_json);
+    return json;
 }
 
 /* ---- JSON Schemas ---------------------------------------------------------------------- */
@@ -270,9 +259,8 @@ enum { PATTERN_SIZE = 1024 };
 
 static json_t *string_schema(const char *pattern, uint64_t min, uint64_t max)
 {
-    json_t *schema = json_pack("{s:s}", "type", "string");
+    json_t *schema = json_pack("{s:s, s:s*}", "type", "string", "pattern", pattern);
 
-    if (pattern != NULL) (void)json_object_set_new(schema, "pattern", json_string(pattern));
     if (min > 0) (void)json_object_set_new(schema, "minLength", json_integer((json_int_t)min));
     if (max > 0) (void)json_object_set_new(schema, "maxLength", json_integer((json_int_t)max));
     return schema;
@@ -419,13 +407,13 @@ static void must_contain(json_t *schema, const char *list, const char *key, cons
     (void)json_array_append_new(json_object_get(schema, "required"), json_string(list));
 }
 
-static json_t *schema_of(const struct event_type_info *info)
+json_t *event_schema(enum event_type type)
 {
+    const struct event_type_info *info = event_type_info(type);
     json_t *schema = message_schema(&event_envelope);
     json_t *properties = json_object_get(schema, "properties");
     json_t *required = json_object_get(schema, "required");
     json_t *payload = message_schema(event_payload(info->type));
-    char name[EVENT_PAYLOAD_NAME_SIZE];
     size_t rules_count;
     const struct event_ref_rule *rules = event_ref_rules(info->type, &rules_count);
 
@@ -433,7 +421,7 @@ static json_t *schema_of(const struct event_type_info *info)
     (void)json_object_set_new(schema, "title", json_string(info->name));
     (void)json_object_set_new(schema, "description", json_string(info->text));
     (void)json_object_set_new(properties, "subject", subject_schema(info->subject, false));
-    (void)event_payload_name(info->type, name);
+    const char *name = event_payload_name(info->type);
     (void)json_object_set_new(properties, name, payload);
     (void)json_array_append_new(required, json_string(name));
     if (info->head == HEAD_CLAIMED) {
@@ -445,9 +433,4 @@ static json_t *schema_of(const struct event_type_info *info)
         must_contain(schema, "refs", "rel", rel_name(rules[i].rel));
     }
     return schema;
-}
-
-enum tally_err event_schema(enum event_type type, struct arena *arena, struct bytes *ret_json)
-{
-    return message_json_text(schema_of(event_type_info(type)), true, arena, ret_json);
 }

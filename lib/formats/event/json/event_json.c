@@ -24,16 +24,12 @@
 
 /* ---- message to JSON ------------------------------------------------------------------- */
 
-json_t *message_json_bytes(struct bytes bytes)
-{
-    return out_json_hex(bytes.data, bytes.size);
-}
-
 static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
 {
     switch (field->type) {
     case PROTOBUF_C_TYPE_BYTES:
-        return message_json_bytes(canon_bytes(*(const ProtobufCBinaryData *)at));
+        return out_json_hex(((const ProtobufCBinaryData *)at)->data,
+                            ((const ProtobufCBinaryData *)at)->len);
     case PROTOBUF_C_TYPE_STRING:
         return json_string(*(char *const *)at);
     case PROTOBUF_C_TYPE_MESSAGE:
@@ -129,7 +125,7 @@ enum tally_err message_json_text(json_t *json, bool pretty, struct arena *arena,
 
 /* ---- JSON to message ------------------------------------------------------------------- */
 
-enum { DEPTH_MAX = 8, KEY_PATH_SIZE = 128 }; /* schemas nest less deep */
+enum { KEY_PATH_SIZE = 128 };
 
 /* A key path in the JSON text, for error messages: "event.artifacts[1].role". */
 struct key_path {
@@ -143,34 +139,27 @@ struct walk {
     struct tally_diag *diag;
 };
 
-static void key_path_text(const struct key_path *key_path, char text[KEY_PATH_SIZE])
+/* The recursion is bounded: messages nest a few levels and have no cycles. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static void put_key_path(const struct key_path *key_path, struct bytes_writer *writer)
 {
-    struct bytes_writer writer = bytes_writer(text, KEY_PATH_SIZE - 1);
-    const struct key_path *chain[DEPTH_MAX + 2];
-    size_t depth = 0;
+    char element[24];
 
-    for (; key_path != NULL && depth < DEPTH_MAX + 2; key_path = key_path->above)
-        chain[depth++] = key_path;
-    while (depth > 0) {
-        const struct key_path *next = chain[--depth];
-        char element[24];
-
-        if (next->key == NULL) continue;
-        if (writer.at > 0) bytes_put(&writer, ".", 1);
-        bytes_put(&writer, next->key, strlen(next->key));
-        if (next->element == SIZE_MAX) continue;
-        snprintf(element, sizeof element, "[%zu]", next->element);
-        bytes_put(&writer, element, strlen(element));
-    }
-    text[writer.at] = '\0'; /* truncated if too long */
+    if (key_path->key == NULL) return;
+    put_key_path(key_path->above, writer);
+    if (writer->at > 0) bytes_put_text(writer, ".");
+    bytes_put_text(writer, key_path->key);
+    snprintf(element, sizeof element, "[%zu]", key_path->element);
+    if (key_path->element != SIZE_MAX) bytes_put_text(writer, element);
 }
 
 static enum tally_err fail_at(const struct walk *walk, const struct key_path *key_path,
                               const char *what)
 {
-    char text[KEY_PATH_SIZE];
+    char text[KEY_PATH_SIZE] = ""; /* truncated if too long */
+    struct bytes_writer writer = bytes_writer(text, sizeof text - 1);
 
-    key_path_text(key_path, text);
+    put_key_path(key_path, &writer);
     return fail(walk->diag, TALLY_E_MALFORMED, "%s: %s",
                 text[0] == '\0' ? "the JSON text" : text, what);
 }
@@ -394,29 +383,19 @@ enum tally_err event_json_decode(struct bytes json, struct arena *arena,
     return TALLY_OK;
 }
 
-enum tally_err event_json_encode(struct bytes event, bool pretty, struct arena *arena,
-                                 struct bytes *ret_json, struct tally_diag *diag)
-{
-    ProtobufCMessage *message = NULL;
-    enum tally_err err = canon_unpack(&tally__event__descriptor, event, arena, &message, diag);
-
-    if (err != TALLY_OK) return err;
-    return message_json_text(message_json(message), pretty, arena, ret_json);
-}
-
 json_t *event_json_tree(struct bytes event, struct arena *arena)
 {
-    struct bytes text = {0};
+    ProtobufCMessage *message = NULL;
 
-    if (event_json_encode(event, false, arena, &text, NULL) != TALLY_OK) return NULL;
-    return json_loadb((const char *)text.data, text.size, 0, NULL);
+    if (canon_unpack(&tally__event__descriptor, event, arena, &message, NULL) != TALLY_OK)
+        return NULL;
+    return message_json(message);
 }
 
 json_t *event_json_payload(const struct event *event, struct arena *arena)
 {
-    char name[EVENT_PAYLOAD_NAME_SIZE];
     json_t *json = event_json_tree(event->bytes, arena);
-    json_t *payload = json_incref(json_object_get(json, event_payload_name(event->type, name)));
+    json_t *payload = json_incref(json_object_get(json, event_payload_name(event->type)));
 
     json_decref(json);
     return payload;

@@ -22,11 +22,6 @@
 TALLY_NODISCARD enum tally_err event_json_decode(struct bytes json, struct arena *arena,
                                                  struct bytes *ret_event,
                                                  struct tally_diag *diag);
-/* The JSON text of an encoded event; NUL-terminated, data NULL on error. `pretty`: indented by
- * two spaces, else on one line. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err event_json_encode(struct bytes event, bool pretty,
-                                                 struct arena *arena, struct bytes *ret_json,
-                                                 struct tally_diag *diag);
 
 struct event;
 /* Return an event, or only its payload, as a new JSON value; NULL after an error. */
@@ -43,8 +38,6 @@ struct json_t *event_json_payload(const struct event *event, struct arena *arena
 struct json_t; /* of jansson */
 
 struct json_t *message_json(const ProtobufCMessage *message);
-/* Bytes as lower-case hex. */
-struct json_t *message_json_bytes(struct bytes bytes);
 /* Serialise `json` with a terminating NUL, and release it. With `pretty` the text is indented
  * by two spaces; otherwise it is one line. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err message_json_text(struct json_t *json, bool pretty,

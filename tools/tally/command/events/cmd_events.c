@@ -214,8 +214,8 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
     free(example);
 }
 
-/* Generates the JSON description or the schema of the type named on the command line. */
-static enum tally_err make_text(struct cli *cli, bool schema, struct bytes *ret_text)
+/* Prints the description or the schema of the type named on the command line. */
+static enum tally_err print_named_type(struct cli *cli, bool schema)
 {
     const struct event_type_info *info = event_type_named(cli->arguments[0]);
 
@@ -223,28 +223,22 @@ static enum tally_err make_text(struct cli *cli, bool schema, struct bytes *ret_
         return cli_failf(cli, TALLY_E_NOT_FOUND,
                          "unknown event type '%s'; run 'tally events' to list the types",
                          cli->arguments[0]);
-    const enum tally_err err = schema ? event_schema(info->type, cli->arena, ret_text)
-                                      : event_description(info->type, cli->arena, ret_text);
+    json_t *json = schema ? event_schema(info->type) : event_description(info->type);
 
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, NULL);
+    if (json == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (schema || cli_flag(cli, "json")) {
+        (void)json_dumpf(json, cli->output->out, JSON_INDENT(2));
+        (void)fputc('\n', cli->output->out);
+    } else {
+        print_description(cli, info, json);
+    }
+    json_decref(json);
+    return TALLY_OK;
 }
 
 static enum tally_err run_describe(struct cli *cli)
 {
-    struct bytes text = {0};
-    const enum tally_err err = make_text(cli, false, &text);
-
-    if (err != TALLY_OK) return err;
-    if (cli_flag(cli, "json")) {
-        (void)fprintf(cli->output->out, "%s\n", (const char *)text.data);
-        return TALLY_OK;
-    }
-    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
-
-    if (json == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    print_description(cli, event_type_named(cli->arguments[0]), json);
-    json_decref(json);
-    return TALLY_OK;
+    return print_named_type(cli, false);
 }
 
 static const struct cli_option describe_options[] = {CLI_JSON};
@@ -269,11 +263,7 @@ const struct cli_command command_events_describe = {
 
 static enum tally_err run_schema(struct cli *cli)
 {
-    struct bytes text = {0};
-    const enum tally_err err = make_text(cli, true, &text);
-
-    if (err == TALLY_OK) (void)fprintf(cli->output->out, "%s\n", (const char *)text.data);
-    return err;
+    return print_named_type(cli, true);
 }
 
 const struct cli_command command_schema = {

@@ -29,7 +29,6 @@
 #include "crypto/x509/issuer.h"
 #include "crypto/x509/pem.h"
 #include "formats/event/event_types.h"
-#include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 #include "output/out.h"
 #include "submit/members.h"
@@ -95,9 +94,10 @@ static enum tally_err record_revocation(struct cli *cli, struct bytes serials,
     *ret_index = 0;
     if (err == TALLY_OK &&
         (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0) {
-        err = append_event(&recording, EVENT_READER_REVOKED,
-                           event_segment_valid(reason) ? reason : NULL, "reader_revoked",
-                           json_pack("{s:o}", "serials", message_json_bytes(serials)));
+        err = append_event(
+            &recording, EVENT_READER_REVOKED, event_segment_valid(reason) ? reason : NULL,
+            "reader_revoked",
+            json_pack("{s:o}", "serials", out_json_hex(serials.data, serials.size)));
         if (err == TALLY_OK) *ret_index = recording.submit.index;
     }
     return end_recording(&recording, err);
@@ -216,8 +216,11 @@ static enum tally_err run_restrict(struct cli *cli)
     return change_reading(
         cli,
         json_pack("{s:s, s:o, s:o*}", "reading", "READING_RESTRICTED", "authorities",
-                  message_json_bytes(admission.authorities), "revoked",
-                  admission.revoked.size == 0 ? NULL : message_json_bytes(admission.revoked)),
+                  out_json_hex(admission.authorities.data, admission.authorities.size),
+                  "revoked",
+                  admission.revoked.size == 0
+                      ? NULL
+                      : out_json_hex(admission.revoked.data, admission.revoked.size)),
         &admission, "restricted",
         "restricted to the readers of these authorities, on every present and future member");
 }

@@ -375,14 +375,12 @@ static json_t *fields_of(struct page *page, const struct replay_item *item)
 {
     static const char *const envelope[] = {"artifacts", "refs", "commitments", "reason"};
     const struct event *event = &item->event;
-    char name[EVENT_PAYLOAD_NAME_SIZE];
 
     if (item->record.event.cut) return json_pack("{s:b}", "cut", true);
     json_t *json = event_json_tree(event->bytes, page->scratch),
            *fields = json == NULL ? NULL : json_object();
 
-    (void)json_object_update(fields,
-                             json_object_get(json, event_payload_name(event->type, name)));
+    (void)json_object_update(fields, json_object_get(json, event_payload_name(event->type)));
     out_put_readers(fields, event);
     for (size_t i = 0; i < COUNT(envelope); i++)
         (void)json_object_set(fields, envelope[i], json_object_get(json, envelope[i]));

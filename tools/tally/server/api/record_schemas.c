@@ -2,23 +2,8 @@
  * are generated from their definitions. */
 #include <jansson.h>
 
-#include "base/alloc.h"
 #include "formats/event/json/event_describe.h"
 #include "server/api/schemas.h"
-
-/* Returns the JSON Schema of an event type, as `tally schema` prints it. */
-static json_t *schema_of(enum event_type type)
-{
-    struct arena *arena = NULL;
-    struct bytes text;
-
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
-    ALLOCATED(event_schema(type, arena, &text) == TALLY_OK);
-    json_t *schema = json_loadb((const char *)text.data, text.size, 0, NULL);
-
-    arena_close(arena);
-    return schema;
-}
 
 static json_t *property(const json_t *schema, const char *name)
 {
@@ -28,10 +13,9 @@ static json_t *property(const json_t *schema, const char *name)
 /* Returns the schema of the member `config` of an event type's payload. */
 static json_t *config_of(enum event_type type)
 {
-    char name[EVENT_PAYLOAD_NAME_SIZE];
-    json_t *schema = schema_of(type);
+    json_t *schema = event_schema(type);
     json_t *config =
-        json_incref(property(property(schema, event_payload_name(type, name)), "config"));
+        json_incref(property(property(schema, event_payload_name(type)), "config"));
 
     json_decref(schema);
     return config;
@@ -62,10 +46,10 @@ static json_t *build_event(json_t *components)
     json_t *properties = json_object();
 
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
-        char name[EVENT_PAYLOAD_NAME_SIZE];
-        json_t *schema = schema_of(event_types[i]->type);
+        json_t *schema = event_schema(event_types[i]->type);
         json_t *own = json_object_get(schema, "properties");
-        json_t *payload = json_object_get(own, event_payload_name(event_types[i]->type, name));
+        const char *name = event_payload_name(event_types[i]->type);
+        json_t *payload = json_object_get(own, name);
 
         (void)json_object_set(payload, "description", json_object_get(schema, "description"));
         (void)json_object_set(components, name, payload);
