@@ -25,24 +25,23 @@ size_t canon_value_size(const ProtobufCFieldDescriptor *field)
     case PROTOBUF_C_TYPE_STRING:
     case PROTOBUF_C_TYPE_MESSAGE:
         return sizeof(void *);
-    case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
-    case PROTOBUF_C_TYPE_SFIXED64:
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
-    case PROTOBUF_C_TYPE_DOUBLE:
         return 8;
-    case PROTOBUF_C_TYPE_INT32:
-    case PROTOBUF_C_TYPE_SINT32:
-    case PROTOBUF_C_TYPE_SFIXED32:
-    case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_FIXED32:
-    case PROTOBUF_C_TYPE_FLOAT:
-    case PROTOBUF_C_TYPE_BOOL:
-    case PROTOBUF_C_TYPE_ENUM:
+    default: /* proto/README.md: canonical messages have no other wide numbers */
         return 4;
     }
-    return 1;
+}
+
+const void *canon_values(const void *message, const ProtobufCFieldDescriptor *field,
+                         size_t *ret_count)
+{
+    const uint8_t *base = message;
+    const bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
+
+    *ret_count = is_list ? *(const size_t *)(base + field->quantifier_offset) : 1;
+    return is_list ? *(void *const *)(base + field->offset) : base + field->offset;
 }
 
 /* ---- reading ----
@@ -264,12 +263,11 @@ static enum wire wire_of(const ProtobufCFieldDescriptor *field)
     }
 }
 
-/* Is this the default value, which means absent and is not encoded? */
-static bool is_default(const ProtobufCFieldDescriptor *field, const void *value)
+bool canon_is_default(const ProtobufCFieldDescriptor *field, const void *value)
 {
     switch (field->type) {
     case PROTOBUF_C_TYPE_MESSAGE:
-        return false;
+        return *(void *const *)value == NULL;
     case PROTOBUF_C_TYPE_STRING:
         return **(char *const *)value == '\0';
     case PROTOBUF_C_TYPE_BYTES:
@@ -295,7 +293,7 @@ static bool read_field(struct reading *reading, const ProtobufCFieldDescriptor *
         *which = field->id;
         return read_value(reading, field, rest, value);
     }
-    return read_value(reading, field, rest, value) && !is_default(field, value);
+    return read_value(reading, field, rest, value) && !canon_is_default(field, value);
 }
 
 /* The schemas nest a few levels and are not recursive, which bounds the depth. */

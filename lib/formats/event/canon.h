@@ -29,6 +29,12 @@ struct bytes canon_pack(const void *message, struct arena *arena);
 
 /* Bytes that one value of this field takes in the generated struct. */
 size_t canon_value_size(const ProtobufCFieldDescriptor *field);
+/* Return the field's *ret_count values in a generated struct: the elements of a list, or else
+ * one value, even if it is absent. */
+const void *canon_values(const void *message, const ProtobufCFieldDescriptor *field,
+                         size_t *ret_count);
+/* Is this the default value, which means absent and is not encoded? */
+bool canon_is_default(const ProtobufCFieldDescriptor *field, const void *value);
 /* Convert between protobuf-c's byte strings and Tally's. */
 struct bytes canon_bytes(ProtobufCBinaryData data);
 ProtobufCBinaryData canon_data(const void *data, size_t size);

@@ -191,8 +191,8 @@ static enum tally_err check_list(const struct event_field *row,
                                  const ProtobufCMessage *message,
                                  const struct key_path *key_path)
 {
-    const size_t count = *(const size_t *)((const uint8_t *)message + field->quantifier_offset);
-    const uint8_t *items = *(uint8_t *const *)((const uint8_t *)message + field->offset);
+    size_t count;
+    const uint8_t *items = canon_values(message, field, &count);
     const size_t size = canon_value_size(field);
     struct event_field element = *row;
 
@@ -242,15 +242,10 @@ static enum tally_err event_check_fields(const struct ProtobufCMessage *message,
 
 /* ---- the event --------------------------------------------------------------------------- */
 
-/* An error in the envelope, as static strings. `none` has no field. */
-struct fault {
-    const char *field, *text;
-};
-static const struct fault none = {0};
-
-static struct fault fault(const char *field, const char *text)
+/* Report an error in the envelope. */
+static enum tally_err fault(struct tally_diag *diag, const char *text)
 {
-    return (struct fault){field, text};
+    return fail(diag, TALLY_E_MALFORMED, "%s", text);
 }
 
 bool event_hash_plausible(struct bytes hash)
@@ -267,71 +262,74 @@ bool event_hash_plausible(struct bytes hash)
     return false;
 }
 
-static struct fault check_principal(const char *field, const char *text)
+static bool is_principal_or_empty(const char *text)
 {
-    if (text[0] == '\0' || event_subject_kind(text, NULL) == SUBJECT_PRINCIPAL) return none;
-    return fault(field, "must be principal/<id>");
+    return text[0] == '\0' || event_subject_kind(text, NULL) == SUBJECT_PRINCIPAL;
 }
 
-static struct fault check_signers(const Tally__Event *event, bool genesis)
+static enum tally_err check_signers(const Tally__Event *event, struct tally_diag *diag)
 {
+    const bool genesis = event->payload_case == TALLY__EVENT__PAYLOAD_LEDGER_GENESIS;
     const size_t max = genesis ? LIMIT_GENESIS_SIGNERS : LIMIT_EVENT_SIGNERS;
 
-    if (event->n_required_signers == 0) return fault("required_signers", "is empty");
+    if (event->n_required_signers == 0) return fault(diag, "required_signers is empty");
     if (event->n_required_signers > max)
-        return fault("required_signers", "has too many elements");
+        return fault(diag, "required_signers has too many elements");
     for (size_t i = 0; i < event->n_required_signers; i++) {
         const Tally__RequiredSigner *signer = event->required_signers[i];
 
         if (signer->key_id.len != 32)
-            return fault("required_signers.key_id", "must have 32 bytes");
+            return fault(diag, "required_signers.key_id must have 32 bytes");
         if (signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
-            return fault("required_signers.meaning", "is missing");
+            return fault(diag, "required_signers.meaning is missing");
         }
         if (i > 0 &&
             memcmp(event->required_signers[i - 1]->key_id.data, signer->key_id.data, 32) >= 0) {
-            return fault("required_signers", "must be sorted by key id, without duplicates");
+            return fault(diag, "required_signers must be sorted by key id, without duplicates");
         }
     }
-    return none;
+    return TALLY_OK;
 }
 
-static struct fault check_envelope(const Tally__Event *event, bool genesis,
-                                   enum event_subject_kind *ret_subject)
+static enum tally_err check_envelope(const Tally__Event *event,
+                                     enum event_subject_kind *ret_subject,
+                                     struct tally_diag *diag)
 {
     const uint8_t *id = event->event_id.data;
-    struct fault found = none;
     const char *why;
 
-    if (event->schema != 1) return fault("schema", "must be 1");
-    if (event->ledger_id.len != 32) return fault("ledger_id", "must have 32 bytes");
-    if (event->event_id.len != EVENT_ID_BYTES) return fault("event_id", "must have 16 bytes");
+    if (event->schema != 1) return fault(diag, "schema must be 1");
+    if (event->ledger_id.len != 32) return fault(diag, "ledger_id must have 32 bytes");
+    if (event->event_id.len != EVENT_ID_BYTES)
+        return fault(diag, "event_id must have 16 bytes");
     if ((id[6] >> 4) != 7 || (id[8] >> 6) != 2) {
-        return fault("event_id", "must be a version 7 UUID");
+        return fault(diag, "event_id must be a version 7 UUID");
     }
     if (event->n_required_signers > LIMIT_REPEATED || event->n_artifacts > LIMIT_REPEATED ||
         event->n_refs > LIMIT_REPEATED || event->n_commitments > LIMIT_REPEATED) {
-        return fault("a list", "has more than 256 elements");
+        return fault(diag, "a list has more than 256 elements");
     }
     *ret_subject = event_subject_kind(event->subject, &why);
-    if (*ret_subject == SUBJECT_NONE) return fault("subject is invalid:", why);
-    found = check_principal("actor", event->actor); /* "" means the root keys */
-    if (found.field == NULL) {
-        found = check_principal("on_behalf_of", event->on_behalf_of);
-    }
-    if (found.field != NULL) return found;
+    if (*ret_subject == SUBJECT_NONE)
+        return fail(diag, TALLY_E_MALFORMED, "subject is invalid: %s", why);
+    if (!is_principal_or_empty(event->actor)) /* "" means the root keys */
+        return fault(diag, "actor must be principal/<id>");
+    if (!is_principal_or_empty(event->on_behalf_of))
+        return fault(diag, "on_behalf_of must be principal/<id>");
     if (event->expected_head.len > 0) {
-        if (event->expected_head.len != 32) return fault("expected_head", "must have 32 bytes");
+        if (event->expected_head.len != 32)
+            return fault(diag, "expected_head must have 32 bytes");
         if (!event_hash_plausible(canon_bytes(event->expected_head))) {
-            return fault("expected_head",
-                         "is a placeholder; give the hash of the subject's latest change");
+            return fault(
+                diag,
+                "expected_head is a placeholder; give the hash of the subject's latest change");
         }
     }
     if (event->reason[0] != '\0' && !event_segment_valid(event->reason)) {
-        return fault("reason",
-                     "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
+        return fault(diag,
+                     "reason must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
     }
-    return check_signers(event, genesis);
+    return check_signers(event, diag);
 }
 
 /* Check the elements of artifacts, refs and commitments against their rows, and that artifact
@@ -428,18 +426,13 @@ static enum tally_err check_payload(const Tally__Event *event, enum event_subjec
 
 enum tally_err event_check(const struct Tally__Event *event, bool cut, struct tally_diag *diag)
 {
-    const bool genesis = event->payload_case == TALLY__EVENT__PAYLOAD_LEDGER_GENESIS;
     enum event_subject_kind subject = SUBJECT_NONE;
-    struct fault found = check_envelope(event, genesis, &subject);
-    enum tally_err err;
+    enum tally_err err = check_envelope(event, &subject, diag);
 
-    if (cut && found.field == NULL &&
-        (event->payload_case != 0 || event->n_artifacts > 0 || event->n_refs > 0 ||
-         event->n_commitments > 0)) {
-        found = fault("payload", "must be absent from a truncated event");
-    }
-    if (found.field != NULL)
-        return fail(diag, TALLY_E_MALFORMED, "%s %s", found.field, found.text);
+    if (err != TALLY_OK) return err;
+    if (cut && (event->payload_case != 0 || event->n_artifacts > 0 || event->n_refs > 0 ||
+                event->n_commitments > 0))
+        return fault(diag, "payload must be absent from a truncated event");
     if (cut) return TALLY_OK;
     err = check_lists(event, diag);
     return err == TALLY_OK ? check_payload(event, subject, diag) : err;

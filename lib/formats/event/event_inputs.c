@@ -63,13 +63,9 @@ static void visit_message(const uint8_t *message, const struct event_message *ro
 {
     for (size_t i = 0; message != NULL && i < rows->fields_count; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
-        const uint8_t *values = message + field->offset;
-        size_t count = 1;
+        size_t count;
+        const uint8_t *values = canon_values(message, field, &count);
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-            memcpy(&count, message + field->quantifier_offset, sizeof count);
-            memcpy((void *)&values, message + field->offset, sizeof values);
-        }
         for (size_t k = 0; k < count; k++)
             visit_value(&rows->fields[i], values + k * canon_value_size(field), visitor);
     }

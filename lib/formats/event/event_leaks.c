@@ -19,14 +19,10 @@ static void mask(const void *message, const struct event_message *rows, struct f
     for (size_t i = 0; message != NULL && i < rows->fields_count; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
         const struct event_field *row = &rows->fields[i];
-        const uint8_t *values = (const uint8_t *)message + field->offset;
-        size_t count = 1;
+        size_t count;
+        const uint8_t *values = canon_values(message, field, &count);
 
         if (row->form != FORM_TEXT && row->form != FORM_PART) continue;
-        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-            memcpy(&count, (const uint8_t *)message + field->quantifier_offset, sizeof count);
-            memcpy((void *)&values, (const uint8_t *)message + field->offset, sizeof values);
-        }
         for (size_t k = 0; k < count; k++) {
             char *value;
 

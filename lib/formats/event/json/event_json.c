@@ -40,58 +40,43 @@ static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
     case PROTOBUF_C_TYPE_BOOL:
         return json_boolean(*(const protobuf_c_boolean *)at);
     case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_FIXED32:
         return json_integer((json_int_t) * (const uint32_t *)at);
-    case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
-    case PROTOBUF_C_TYPE_SFIXED32:
         return json_integer((json_int_t) * (const int32_t *)at);
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
         return out_json_number(*(const uint64_t *)at);
-    case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
-    case PROTOBUF_C_TYPE_SFIXED64:
         return json_integer((json_int_t) * (const int64_t *)at);
-    case PROTOBUF_C_TYPE_FLOAT:
-    case PROTOBUF_C_TYPE_DOUBLE:
-        break;
+    default:
+        UNREACHABLE("proto/README.md: canonical messages have no other numbers");
     }
-    UNREACHABLE("no schema has fractions");
 }
 
 /* Is the field on the wire? Zero and absent are the same. */
 static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
-    const uint8_t *at = (const uint8_t *)message + field->offset;
+    size_t count;
+    const void *at = canon_values(message, field, &count);
 
-    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return *(const size_t *)((const uint8_t *)message + field->quantifier_offset) > 0;
-    }
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) return count > 0;
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         return *(const uint32_t *)((const uint8_t *)message + field->quantifier_offset) ==
                field->id;
     }
-    if (field->type == PROTOBUF_C_TYPE_BYTES) return ((const ProtobufCBinaryData *)at)->len > 0;
-    if (field->type == PROTOBUF_C_TYPE_STRING) return (*(char *const *)at)[0] != '\0';
-    if (field->type == PROTOBUF_C_TYPE_MESSAGE) return *(void *const *)at != NULL;
-    for (size_t i = 0; i < canon_value_size(field); i++) {
-        if (at[i] != 0) return true;
-    }
-    return false;
+    return !canon_is_default(field, at);
 }
 
 static json_t *give_field(const ProtobufCMessage *message,
                           const ProtobufCFieldDescriptor *field)
 {
-    const uint8_t *at = (const uint8_t *)message + field->offset;
+    size_t count;
+    const uint8_t *at = canon_values(message, field, &count);
     json_t *list;
 
     if (field->label != PROTOBUF_C_LABEL_REPEATED) return give_value(field, at);
     list = json_array();
-    at = *(uint8_t *const *)at;
-    for (size_t i = 0;
-         i < *(const size_t *)((const uint8_t *)message + field->quantifier_offset); i++) {
+    for (size_t i = 0; i < count; i++) {
         json_array_append_new(list, give_value(field, at + i * canon_value_size(field)));
     }
     return list;
@@ -265,28 +250,21 @@ static enum tally_err take_value(const struct walk *walk, const json_t *json,
         *(protobuf_c_boolean *)to = json_is_true(json);
         return TALLY_OK;
     case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_FIXED32:
         err = take_integer(walk, json, key_path, 0, UINT32_MAX, &integer);
         if (err == TALLY_OK) *(uint32_t *)to = (uint32_t)integer;
         return err;
-    case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
-    case PROTOBUF_C_TYPE_SFIXED32:
         err = take_integer(walk, json, key_path, INT32_MIN, INT32_MAX, &integer);
         if (err == TALLY_OK) *(int32_t *)to = (int32_t)integer;
         return err;
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
         return take_uint64(walk, json, key_path, to);
-    case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
-    case PROTOBUF_C_TYPE_SFIXED64:
         return take_integer(walk, json, key_path, INT64_MIN, INT64_MAX, to);
-    case PROTOBUF_C_TYPE_FLOAT:
-    case PROTOBUF_C_TYPE_DOUBLE:
-        break;
+    default:
+        UNREACHABLE("proto/README.md: canonical messages have no other numbers");
     }
-    UNREACHABLE("no schema has fractions");
 }
 
 static enum tally_err take_list(const struct walk *walk, const json_t *json,

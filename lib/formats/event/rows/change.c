@@ -130,11 +130,11 @@ static const struct event_field dataset_registered[] = {
                   "what it was made from, whose findings and licences it inherits: data sets "
                   "(needs feature level 5), or the bases and versions that generated it (needs "
                   "feature level 6)",
-                  MAYBE, SORTED),
+                  MAYBE, SORTED, INTO_ITEMS(derived_from)),
     FIELD_SUBJECT("shares_files_with", SUBJECT_DATASET, NULL,
                   "data sets with which it has a file in common, if the listed files do not "
                   "show that; needs feature level 5",
-                  MAYBE, SORTED),
+                  MAYBE, SORTED, INTO_ITEMS(shares_files_with)),
 };
 static const char *check_sources(const Tally__Event *event)
 {
@@ -147,21 +147,10 @@ static const char *check_sources(const Tally__Event *event)
     }
     return NULL;
 }
-static bool view_related(const Tally__Event *event, struct arena *arena, struct event *to)
-{
-    const Tally__DatasetRegistered *from = event->dataset_registered;
-
-    (void)arena;
-    to->derived_from = (struct event_subjects){(uint32_t)from->n_derived_from,
-                                               (const char *const *)from->derived_from};
-    to->shares_files_with = (struct event_subjects){
-        (uint32_t)from->n_shares_files_with, (const char *const *)from->shares_files_with};
-    return true;
-}
 EVENT_TYPE(dataset_registered, "dataset.registered",
            "a data set was registered with its artifact", .subject = SUBJECT_DATASET,
            .roles = AUTHOR, .need = NEED_NEW, .head = HEAD_MOVES, .effect = EFFECT_REGISTERS,
-           .artifact = "data", .policy = 21, .check = check_sources, .view = view_related);
+           .artifact = "data", .policy = 21, .check = check_sources);
 
 static const struct event_field dataset_quarantined[] = {
     FIELD_HASH("manifest_root", "the data set, identified by its manifest root",

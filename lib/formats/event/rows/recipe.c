@@ -16,7 +16,8 @@ static const struct event_message part_suite = EVENT_MESSAGE(recipe_suite, recip
 
 static const struct event_field recipe_proposed[] = {
     FIELD_TEXT("models", "customer-*",
-               "the names of the models that it covers; a final * matches any ending", SORTED),
+               "the names of the models that it covers; a final * matches any ending", SORTED,
+               INTO_ITEMS(recipe.models)),
     FIELD_SEGMENT("environment", "production", "the environment that it approves versions for",
                   INTO(environment)),
     FIELD_ENUM("risk_tier", "the highest risk tier that it covers", INTO(recipe.tier)),
@@ -34,10 +35,10 @@ static const struct event_field recipe_proposed[] = {
     FIELD_TEXT("datasets", NULL,
                "the names of further permitted data sets; a final * matches any ending, and an "
                "initial {model} stands for the name of the model",
-               MAYBE, SORTED),
+               MAYBE, SORTED, INTO_ITEMS(recipe.datasets)),
     FIELD_SUBJECT("registrars", SUBJECT_PRINCIPAL, NULL,
                   "the principals that may register the data sets that are permitted by name",
-                  MAYBE, SORTED),
+                  MAYBE, SORTED, INTO_ITEMS(recipe.registrars)),
     FIELD_PART("suites", &part_suite, "the tests that every version must have met"),
 };
 
@@ -84,20 +85,12 @@ static const char *check_proposed(const Tally__Event *event)
     return check_suites(recipe);
 }
 
-static struct recipe_texts texts_of(char **items, size_t count)
-{
-    return (struct recipe_texts){(uint32_t)count, (const char *const *)items};
-}
-
 static bool view_proposed(const Tally__Event *event, struct arena *arena, struct event *to)
 {
     const Tally__RecipeProposed *from = event->recipe_proposed;
     struct recipe_suite *suites = arena_zalloc(arena, from->n_suites, sizeof *suites);
 
     if (suites == NULL) return false;
-    to->recipe.models = texts_of(from->models, from->n_models);
-    to->recipe.datasets = texts_of(from->datasets, from->n_datasets);
-    to->recipe.registrars = texts_of(from->registrars, from->n_registrars);
     to->recipe.suites = suites;
     to->recipe.suites_count = (uint32_t)from->n_suites;
     for (size_t i = 0; i < from->n_suites; i++) {

@@ -14,8 +14,9 @@ static const struct event_field delegation_granted[] = {
     FIELD_TEXT("scopes", "model/credit-scorer",
                "the leading segments of the subjects that it covers; a final * matches the "
                "rest of a name",
-               SORTED, .max = LIMIT_SUBJECT_SIZE),
-    FIELD_SEGMENT("types", "version.registered", "the event types that it covers", SORTED),
+               SORTED, INTO_LIST(delegation_granted.scopes), .max = LIMIT_SUBJECT_SIZE),
+    FIELD_SEGMENT("types", "version.registered", "the event types that it covers", SORTED,
+                  INTO_LIST(delegation_granted.types)),
     FIELD_TIME("expires_ms", "1800000000000",
                "when the delegation expires, in ledger time; within 366 days",
                INTO(delegation_granted.expires_ms)),
@@ -33,22 +34,10 @@ static const char *check_granted(const Tally__Event *event)
                    "as dataset, model/credit-scorer or model/support-*";
     return NULL;
 }
-static bool view_granted(const Tally__Event *from, struct arena *arena, struct event *to)
-{
-    const Tally__DelegationGranted *granted = from->delegation_granted;
-
-    (void)arena;
-    to->delegation_granted.scopes = (const char *const *)granted->scopes;
-    to->delegation_granted.scopes_count = (uint32_t)granted->n_scopes;
-    to->delegation_granted.types = (const char *const *)granted->types;
-    to->delegation_granted.types_count = (uint32_t)granted->n_types;
-    return true;
-}
 EVENT_TYPE(delegation_granted, "delegation.granted",
            "a person took responsibility in advance for some events of a service",
            .subject = SUBJECT_PRINCIPAL, .roles = ANYBODY, .meaning = MEANING_RESPONSIBILITY,
-           .policy = 74, .level = LEVEL_ELIGIBILITY, .check = check_granted,
-           .view = view_granted);
+           .policy = 74, .level = LEVEL_ELIGIBILITY, .check = check_granted);
 
 static const struct event_field delegation_revoked[] = {
     FIELD_HASH("delegation", "the hash of the delegation.granted event",

@@ -60,13 +60,13 @@ static void put_value(const struct event_field *row, const ProtobufCFieldDescrip
     UNREACHABLE("enum field_form");
 }
 
-/* Store enums as a bit set, and hashes and keys as a new array. Returns false if out of
- * memory. */
+/* Store enums as a bit set, strings in place, and hashes and keys as a new array. Returns false
+ * if out of memory. */
 static bool put_list(const struct event_field *row, const ProtobufCFieldDescriptor *field,
                      const ProtobufCMessage *message, struct arena *arena, struct event *event)
 {
-    const size_t count = *(const size_t *)((const uint8_t *)message + field->quantifier_offset);
-    const void *items = *(void *const *)((const uint8_t *)message + field->offset);
+    size_t count;
+    const void *items = canon_values(message, field, &count);
     uint8_t *to = (uint8_t *)event + row->into;
     const uint32_t count_32 = (uint32_t)count;
     struct tally_hash *copy;
@@ -77,11 +77,15 @@ static bool put_list(const struct event_field *row, const ProtobufCFieldDescript
         memcpy(to, &bits, sizeof bits);
         return true;
     }
+    memcpy((uint8_t *)event + row->into_count, &count_32, sizeof count_32);
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
+        memcpy(to, &items, sizeof items);
+        return true;
+    }
     copy = arena_zalloc(arena, count, sizeof *copy);
     for (size_t i = 0; copy != NULL && i < count; i++)
         event_view_hash(&copy[i], ((const ProtobufCBinaryData *)items)[i]);
     memcpy(to, &copy, sizeof copy);
-    memcpy((uint8_t *)event + row->into_count, &count_32, sizeof count_32);
     return copy != NULL;
 }
 
@@ -89,9 +93,8 @@ static bool put_list(const struct event_field *row, const ProtobufCFieldDescript
 static bool view_metrics(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *message,
                          struct arena *arena, struct event *event)
 {
-    const size_t count = *(const size_t *)((const uint8_t *)message + field->quantifier_offset);
-    Tally__Metric *const *metrics =
-        *(Tally__Metric * *const *)((const uint8_t *)message + field->offset);
+    size_t count;
+    Tally__Metric *const *metrics = canon_values(message, field, &count);
 
     ASSERT(field->label == PROTOBUF_C_LABEL_REPEATED);
     if (count == 0) return true;
