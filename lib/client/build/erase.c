@@ -21,7 +21,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/register/contents.h"
-#include "client/build/register/model_card.h"
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
 

@@ -17,6 +17,11 @@ ProtobufCBinaryData canon_data(const void *data, size_t size)
     return (ProtobufCBinaryData){.len = size, .data = (uint8_t *)data};
 }
 
+void canon_hash(struct tally_hash *to, ProtobufCBinaryData from)
+{
+    if (from.len == sizeof to->bytes) memcpy(to->bytes, from.data, sizeof to->bytes);
+}
+
 size_t canon_value_size(const ProtobufCFieldDescriptor *field)
 {
     switch (field->type) {

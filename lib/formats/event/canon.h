@@ -9,6 +9,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <tally/err.h>
+#include <tally/verify.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
@@ -38,5 +39,7 @@ bool canon_is_default(const ProtobufCFieldDescriptor *field, const void *value);
 /* Convert between protobuf-c's byte strings and Tally's. */
 struct bytes canon_bytes(ProtobufCBinaryData data);
 ProtobufCBinaryData canon_data(const void *data, size_t size);
+/* Copy a hash. `to` is unchanged if `from` does not have 32 bytes, which means absent. */
+void canon_hash(struct tally_hash *to, ProtobufCBinaryData from);
 
 #endif

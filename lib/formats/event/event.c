@@ -11,6 +11,7 @@
 #include <string.h>
 #include <tally/event.h>
 
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
@@ -19,9 +20,9 @@
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 #include "formats/event/event_check.h"
+#include "formats/event/event_fields.h"
 #include "formats/event/event_types.h"
 #include "formats/event/prompts.h"
-#include "formats/event/rows/view.h"
 
 /* ---- subjects -------------------------------------------------------------------------- */
 
@@ -274,7 +275,7 @@ static void view_alias(const Tally__Artifact *from, const char *kind,
         const Tally__Alias *alias = from->aliases[i];
 
         if (strcmp(alias->kind, kind) == 0 && alias->digest.len == TALLY_HASH_BYTES)
-            event_view_hash(ret_digest, alias->digest);
+            canon_hash(ret_digest, alias->digest);
     }
 }
 
@@ -285,7 +286,7 @@ static void add_digests(const Tally__Artifact *from, const char *kind, struct ta
         const Tally__Alias *alias = from->aliases[i];
 
         if (strcmp(alias->kind, kind) == 0 && alias->digest.len == TALLY_HASH_BYTES)
-            event_view_hash(&to[(*count)++], alias->digest);
+            canon_hash(&to[(*count)++], alias->digest);
     }
 }
 
@@ -319,14 +320,14 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
     if (signers == NULL || artifacts == NULL || refs == NULL || commitments == NULL)
         return false;
     for (size_t i = 0; i < from->n_required_signers; i++) {
-        event_view_hash(&signers[i].key_id, from->required_signers[i]->key_id);
+        canon_hash(&signers[i].key_id, from->required_signers[i]->key_id);
         signers[i].meaning = (uint8_t)from->required_signers[i]->meaning;
     }
     for (size_t i = 0; i < from->n_artifacts; i++) {
         artifacts[i].role = from->artifacts[i]->role;
         artifacts[i].size = from->artifacts[i]->size;
         artifacts[i].file_count = from->artifacts[i]->file_count;
-        event_view_hash(&artifacts[i].manifest_root, from->artifacts[i]->manifest_root);
+        canon_hash(&artifacts[i].manifest_root, from->artifacts[i]->manifest_root);
         artifacts[i].files_root = artifacts[i].manifest_root;
         view_alias(from->artifacts[i], "weights", &artifacts[i].weights);
         view_alias(from->artifacts[i], EVENT_ALIAS_BEHAVIOUR, &artifacts[i].behaviour);
@@ -335,11 +336,11 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
     }
     for (size_t i = 0; i < from->n_refs; i++) {
         refs[i].rel = (enum event_rel)from->refs[i]->rel;
-        event_view_hash(&refs[i].event_hash, from->refs[i]->event_hash);
+        canon_hash(&refs[i].event_hash, from->refs[i]->event_hash);
     }
     for (size_t i = 0; i < from->n_commitments; i++) {
         commitments[i].erase_not_before_ms = from->commitments[i]->erase_not_before_ms;
-        event_view_hash(&commitments[i].hash, from->commitments[i]->hash);
+        canon_hash(&commitments[i].hash, from->commitments[i]->hash);
     }
     to->commitments = commitments;
     to->commitments_count = (uint32_t)from->n_commitments;
@@ -350,6 +351,138 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
     to->refs = refs;
     to->refs_count = (uint32_t)from->n_refs;
     return true;
+}
+
+/* These functions copy payload fields into the members that their rows name (INTO). */
+
+static void put_number(const struct event_field *row, uint64_t value, void *to)
+{
+    const uint32_t low = (uint32_t)value;
+
+    if (row->into_size == sizeof low)
+        memcpy(to, &low, sizeof low);
+    else
+        memcpy(to, &value, sizeof value);
+}
+
+static void put_value(const struct event_field *row, const ProtobufCFieldDescriptor *field,
+                      const void *at, void *to)
+{
+    bool is_there;
+
+    switch (row->form) {
+    case FORM_HASH:
+    case FORM_KEY:
+    case FORM_BYTES:
+        if (row->form == FORM_BYTES || row->any_key)
+            *(struct bytes *)to = canon_bytes(*(const ProtobufCBinaryData *)at);
+        else
+            canon_hash(to, *(const ProtobufCBinaryData *)at);
+        return;
+    case FORM_SEGMENT:
+    case FORM_TEXT:
+    case FORM_SUBJECT:
+    case FORM_SCOPE:
+        memcpy(to, at, sizeof(char *));
+        return;
+    case FORM_ENUM:
+    case FORM_NUMBER:
+    case FORM_TIME:
+        put_number(row,
+                   canon_value_size(field) == 4 ? *(const uint32_t *)at : *(const uint64_t *)at,
+                   to);
+        return;
+    case FORM_FLAG:
+    case FORM_PART:
+        is_there = row->form == FORM_FLAG ? *(const protobuf_c_boolean *)at != 0
+                                          : *(void *const *)at != NULL;
+        memcpy(to, &is_there, sizeof is_there);
+        return;
+    }
+    UNREACHABLE("enum field_form");
+}
+
+/* Store enums as a bit set, strings in place, and hashes and keys as a new array. Returns false
+ * if out of memory. */
+static bool put_list(const struct event_field *row, const ProtobufCFieldDescriptor *field,
+                     const ProtobufCMessage *message, struct arena *arena, struct event *event)
+{
+    size_t count;
+    const void *items = canon_values(message, field, &count);
+    uint8_t *to = (uint8_t *)event + row->into;
+    const uint32_t count_32 = (uint32_t)count;
+    struct tally_hash *copy;
+    uint32_t bits = 0;
+
+    if (row->form == FORM_ENUM) {
+        for (size_t i = 0; i < count; i++) bits |= UINT32_C(1) << ((const int *)items)[i];
+        memcpy(to, &bits, sizeof bits);
+        return true;
+    }
+    memcpy((uint8_t *)event + row->into_count, &count_32, sizeof count_32);
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
+        memcpy(to, &items, sizeof items);
+        return true;
+    }
+    copy = arena_zalloc(arena, count, sizeof *copy);
+    for (size_t i = 0; copy != NULL && i < count; i++)
+        canon_hash(&copy[i], ((const ProtobufCBinaryData *)items)[i]);
+    memcpy(to, &copy, sizeof copy);
+    return copy != NULL;
+}
+
+/* Returns false if out of memory. */
+static bool view_metrics(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *message,
+                         struct arena *arena, struct event *event)
+{
+    size_t count;
+    Tally__Metric *const *metrics = canon_values(message, field, &count);
+
+    ASSERT(field->label == PROTOBUF_C_LABEL_REPEATED);
+    if (count == 0) return true;
+    struct metric *items = arena_zalloc(arena, count, sizeof *items);
+
+    if (items == NULL) return false;
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct metric){metrics[i]->name,
+                                   metrics[i]->group,
+                                   {metrics[i]->value->value, metrics[i]->value->exponent}};
+    event->metrics.count = (uint32_t)count;
+    event->metrics.items = items;
+    return true;
+}
+
+static bool view_fields(const ProtobufCMessage *message, const struct event_message *rows,
+                        struct arena *arena, struct event *to)
+{
+    for (size_t i = 0; i < rows->fields_count; i++) {
+        const struct event_field *row = &rows->fields[i];
+        const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
+        const void *at = (const uint8_t *)message + field->offset;
+
+        if (row->part == &event_part_metric && !view_metrics(field, message, arena, to))
+            return false;
+        if (row->into == 0) continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+            if (!put_list(row, field, message, arena, to)) return false;
+            continue;
+        }
+        put_value(row, field, at, (uint8_t *)to + row->into);
+        if (row->form == FORM_PART && *(void *const *)at != NULL &&
+            !view_fields(*(ProtobufCMessage *const *)at, row->part, arena, to))
+            return false;
+    }
+    return true;
+}
+
+/* `to` must have its type set and a zeroed payload. Returns false if out of memory. */
+static bool view_payload(const Tally__Event *from, struct arena *arena, struct event *to)
+{
+    const struct event_type_info *info = event_type_info(to->type);
+    const ProtobufCMessage *payload = &from->ledger_genesis->base; /* whichever it is */
+
+    return view_fields(payload, info->payload, arena, to) &&
+           (info->view == NULL || info->view(from, arena, to));
 }
 
 enum tally_err event_decode_known(struct bytes bytes, const struct tally_hash *hash, bool cut,
@@ -372,16 +505,16 @@ enum tally_err event_decode_known(struct bytes bytes, const struct tally_hash *h
 
     event.type = (enum event_type)from->payload_case;
     memcpy(event.id, from->event_id.data, sizeof event.id);
-    event_view_hash(&event.ledger_id, from->ledger_id);
+    canon_hash(&event.ledger_id, from->ledger_id);
     event.subject = from->subject;
     event.actor = from->actor;
     event.on_behalf_of = from->on_behalf_of;
     event.has_expected_head = from->expected_head.len > 0;
-    event_view_hash(&event.expected_head, from->expected_head);
+    canon_hash(&event.expected_head, from->expected_head);
     event.claimed_time_ms = from->claimed_time_ms;
     event.data_class = (uint32_t)from->data_class;
     if (!view_lists(from, arena, &event)) return TALLY_E_NO_MEMORY;
-    if (!cut && !event_view(from, arena, &event)) return TALLY_E_NO_MEMORY;
+    if (!cut && !view_payload(from, arena, &event)) return TALLY_E_NO_MEMORY;
     /* Either has exactly one artifact, which view_lists() has allocated. */
     if (event_is_hosted(&event) || event_is_prompts(&event))
         ((struct event_artifact *)event.artifacts)->files_root = event.files_root;

@@ -5,7 +5,6 @@
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 #include "formats/event/event_fields.h"
-#include "formats/event/rows/view.h"
 
 enum tally_err event_documents(const struct event *event, struct arena *arena,
                                struct event_documents *ret_documents)
@@ -36,7 +35,7 @@ enum tally_err event_documents(const struct event *event, struct arena *arena,
 
         if (value.size == 0) continue;
         items[count].role = rows->fields[i].name;
-        event_view_hash(&items[count++].id.hash, canon_data(value.data, value.size));
+        canon_hash(&items[count++].id.hash, canon_data(value.data, value.size));
     }
     for (uint32_t i = 0; from != NULL && i < event->commitments_count; i++)
         items[count++] = (struct event_document){.id = {event->commitments[i].hash, true},

@@ -8,7 +8,6 @@
 #include "formats/event/canon.h"
 #include "formats/event/content_key.h"
 #include "formats/event/event_fields.h"
-#include "formats/event/rows/view.h"
 
 static void visit_message(const uint8_t *message, const struct event_message *rows,
                           const struct event_inputs_visitor *visitor);
@@ -45,7 +44,7 @@ static void visit_value(const struct event_field *row, const void *at,
         struct tally_hash hash;
 
         if (value->len != sizeof hash.bytes) return;
-        event_view_hash(&hash, *value);
+        canon_hash(&hash, *value);
         visitor->hash(visitor->context, &hash);
     } else if (row->form == FORM_SUBJECT || row->form == FORM_SCOPE || row->form == FORM_TEXT ||
                row->form == FORM_SEGMENT) {

@@ -8,7 +8,7 @@
 #include "base/text/lines.h"
 #include "base/text/text.h"
 #include "client/build/notes.h"
-#include "client/build/register/model_card.h"
+#include "client/build/register/contents.h"
 #include "output/out.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */

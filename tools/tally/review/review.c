@@ -15,7 +15,7 @@
 #include "base/text/text.h"
 #include "client/build/discussion.h"
 #include "client/build/notes.h"
-#include "client/build/register/model_card.h"
+#include "client/build/register/contents.h"
 #include "client/documents/documents.h"
 #include "client/read/cluster.h"
 #include "diff/diff.h"

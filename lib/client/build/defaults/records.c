@@ -6,7 +6,6 @@
 #include "client/build/defaults/defaults.h"
 #include "client/build/notes.h"
 #include "client/build/register/contents.h"
-#include "client/build/register/model_card.h"
 #include "client/build/workflow_documents.h"
 #include "client/command_context.h"
 #include "client/read/names.h"

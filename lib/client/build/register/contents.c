@@ -28,7 +28,6 @@
 #include "base/text/leak.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/register/model_card.h"
 #include "client/build/remote.h"
 #include "client/build/workflow_documents.h"
 #include "client/command_context.h"
@@ -55,8 +54,9 @@ static enum content_state stated_state(const struct json_t *object)
 
 /* ---- the model card -------------------------------------------------------------------- */
 
-const struct tally_manifest_file *model_card_find(const struct tally_manifest_file *files,
-                                                  size_t count)
+/* The file that is the model card, or NULL. */
+static const struct tally_manifest_file *
+model_card_find(const struct tally_manifest_file *files, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (strcasecmp(files[i].path, "README.md") == 0) return &files[i];

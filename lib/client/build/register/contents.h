@@ -16,7 +16,7 @@
 
 struct json_t;
 
-/* The kinds of the commitments, beside those of model_card.h. */
+/* The kinds of the commitments, beside those of the model card. */
 #define CONTENTS_TEXTS   "texts"
 #define CONTENTS_TENSORS "tensors"
 #define CONTENTS_KINDS   "model_card file_list texts tensors"
@@ -126,5 +126,20 @@ enum content_state contents_tensors(struct contents *contents,
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 /* Returns the document with this member `files`; free it. NULL without memory. */
 char *contents_json(struct json_t *files);
+
+/* The model card is the README.md of a version's folder, which contents_take() stores as a document.
+ *
+ * A second document lists the artifact's files. It hashes to the manifest root, and so proves
+ * to a reader without the artifact that the card is one of them. Neither document is an
+ * attestation, so neither satisfies a policy's `model_card` evidence. */
+
+/* The kinds of the two commitments. */
+#define MODEL_CARD_KIND  "model_card"
+#define MODEL_CARD_FILES "file_list"
+enum { MODEL_CARD_SIZE_MAX = 1024 * 1024 }; /* of each document */
+
+/* Does the file list prove that `card` is the README.md of the artifact with this root? */
+bool model_card_is_proven(const struct document *card, const struct document *files,
+                          const struct tally_hash *manifest_root, struct arena *arena);
 
 #endif

@@ -1,8 +1,8 @@
 /* Event types for recipes, on whose terms versions are approved automatically. */
 
 #include "event.pb-c.h"
+#include "formats/event/canon.h"
 #include "formats/event/rows/rows.h"
-#include "formats/event/rows/view.h"
 
 static const struct event_field recipe_suite[] = {
     FIELD_ENUM("category", "the category of the evaluation"),
@@ -99,7 +99,7 @@ static bool view_proposed(const Tally__Event *event, struct arena *arena, struct
         suites[i].category = (uint32_t)suite->category;
         suites[i].suite = suite->suite;
         suites[i].evaluator = suite->evaluator[0] == '\0' ? from->service : suite->evaluator;
-        event_view_hash(&suites[i].digest, suite->suite_digest);
+        canon_hash(&suites[i].digest, suite->suite_digest);
         if (thresholds_from_messages(suite->thresholds, suite->n_thresholds, arena,
                                      &suites[i].thresholds) != TALLY_OK)
             return false;

@@ -5,7 +5,6 @@
 
 #include "base/count.h"
 #include "client/build/register/contents.h"
-#include "client/build/register/model_card.h"
 #include "client/read/names.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/page/html.h"
