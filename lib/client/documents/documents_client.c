@@ -261,9 +261,11 @@ static bool can_sign(struct bytes key)
     return pubkey_type(key) == PUBKEY_ED25519 || pubkey_type(key) == PUBKEY_P256;
 }
 
-enum tally_err credential_sign(const struct credential *credential,
-                               const struct tally_signer *signer,
-                               char ret_text[CREDENTIAL_TEXT_SIZE], struct tally_diag *diag)
+/* Errors: those of signer_sign(), and TALLY_E_INVALID for a passkey. */
+static enum tally_err credential_sign(const struct credential *credential,
+                                      const struct tally_signer *signer,
+                                      char ret_text[CREDENTIAL_TEXT_SIZE],
+                                      struct tally_diag *diag)
 {
     const struct bytes key = pubkey_unwrap(signer->public_key);
     uint8_t message[MESSAGE_SIZE], signature[SIGN_SIGNATURE_BYTES], encoded[ENCODED_MAX];

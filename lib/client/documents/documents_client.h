@@ -94,11 +94,6 @@ struct credential {
     struct pubkey key;                   /* set by credential_verify() */
 };
 
-/* Errors: those of signer_sign(), and TALLY_E_INVALID for a passkey. */
-TALLY_NODISCARD enum tally_err credential_sign(const struct credential *credential,
-                                               const struct tally_signer *signer,
-                                               char ret_text[CREDENTIAL_TEXT_SIZE],
-                                               struct tally_diag *diag);
 /* Returns whether the key in the text has signed it. Anybody can make such a text, so the
  * caller checks the key, the ledger, the origin and the expiry. It does not block. */
 bool credential_verify(const char *text, struct credential *ret_credential);

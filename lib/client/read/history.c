@@ -343,14 +343,6 @@ static enum tally_err note_recovery(void *context, const struct history_event *r
     return TALLY_OK;
 }
 
-static enum tally_err take_survey(struct cluster cluster, const struct tally_log_cursor *cursor,
-                                  struct survey *ret_survey, struct tally_diag *diag)
-{
-    *ret_survey = (struct survey){.known_ms = cursor->recovered_ms,
-                                  .has_known = cursor->recovered_ms == 0};
-    return history_scan_type(cluster, EVENT_LEDGER_RECOVERED, note_recovery, ret_survey, diag);
-}
-
 /* Makes the client's reads linearizable, and returns the terms to restore. */
 static struct client_terms require_quorum(struct cluster cluster)
 {
@@ -386,8 +378,10 @@ static enum tally_err is_beyond_end(struct cluster cluster, uint64_t index, bool
 static enum tally_err join_history(struct cluster cluster, struct tally_log_cursor *cursor,
                                    struct tally_diag *diag)
 {
-    struct survey survey;
-    enum tally_err err = take_survey(cluster, cursor, &survey, diag);
+    struct survey survey = {.known_ms = cursor->recovered_ms,
+                            .has_known = cursor->recovered_ms == 0};
+    enum tally_err err =
+        history_scan_type(cluster, EVENT_LEDGER_RECOVERED, note_recovery, &survey, diag);
     uint64_t shared = cursor->next; /* the records that both histories certainly have */
 
     if (err != TALLY_OK || survey.newest_ms == cursor->recovered_ms) return err;

@@ -81,10 +81,10 @@ static bool fill_one(const struct binding_row *row, const void *member, void *fi
     case BINDING_HASH:
     case BINDING_HASH_OR_ZEROS:
         if (row->kind == BINDING_HASH || !hash_is_zero(member))
-            set_data(field, member, TALLY_HASH_BYTES);
+            set_data(field, member, row->size);
         break;
     case BINDING_HASH_OR_NULL:
-        if (pointer_at(member) != NULL) set_data(field, pointer_at(member), TALLY_HASH_BYTES);
+        if (pointer_at(member) != NULL) set_data(field, pointer_at(member), row->size);
         break;
     case BINDING_NESTED:
         return fill_nested(row, member, field, arena);
@@ -142,12 +142,13 @@ static enum tally_err take_hash(const struct binding_row *row, const ProtobufCBi
                                 void *member, const struct binding_reader *reader)
 {
     if (field->len == 0 && row->kind != BINDING_HASH) return TALLY_OK;
-    if (field->len != TALLY_HASH_BYTES)
-        return fail(reader->diag, reader->invalid, "%s must be 32 bytes long", row->noun);
+    if (field->len != row->size)
+        return fail(reader->diag, reader->invalid, "%s must be %zu bytes long", row->noun,
+                    row->size);
     if (row->kind == BINDING_HASH_OR_NULL)
         set_pointer(member, field->data);
     else
-        memcpy(member, field->data, TALLY_HASH_BYTES);
+        memcpy(member, field->data, row->size);
     return TALLY_OK;
 }
 

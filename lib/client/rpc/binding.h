@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
+#include <tally/verify.h>
 
 #include "base/arena.h"
 #include "base/count.h"
@@ -30,9 +31,9 @@ enum binding_kind {
     BINDING_NUMBER,
     BINDING_CODE, /* an enum tally_err */
     BINDING_FLAG,
-    BINDING_TEXT,  /* NULL is sent as "" */
-    BINDING_BYTES, /* struct bytes or struct tally_bytes */
-    BINDING_HASH,
+    BINDING_TEXT,          /* NULL is sent as "" */
+    BINDING_BYTES,         /* struct bytes or struct tally_bytes */
+    BINDING_HASH,          /* or another array of a fixed size */
     BINDING_HASH_OR_ZEROS, /* zeros stand for an absent field */
     BINDING_HASH_OR_NULL,
     BINDING_NESTED, /* a structure; it stays zeroed if the field is absent */
@@ -42,7 +43,7 @@ enum binding_kind {
 struct binding_row {
     enum binding_kind kind;
     size_t field, member; /* offsets in the message and in the structure */
-    size_t size;          /* of a number, or of an item of the structure's list */
+    size_t size;          /* of a number, a hash or an item of the structure's list */
     bool list;
     size_t field_count, member_count; /* offsets of the lengths of a list */
     const char *noun;                 /* names a hash in an error, such as "a key id" */
@@ -108,11 +109,15 @@ enum tally_err binding_invalid(const struct binding_reader *reader, const char *
 #define TEXT(T, f, m)  {ONE_(T, f, m, TEXT, char *, const char *)}
 #define BYTES(T, f, m) {ONE_(T, f, m.data, BYTES, ProtobufCBinaryData, const uint8_t *)}
 
-#define HASH(T, f, m, what) {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), .noun = what}
+/* An array of exactly `bytes` bytes. */
+#define FIXED(T, f, m, bytes, what) \
+    {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), .size = bytes, .noun = what}
+#define HASH_(what) .size = TALLY_HASH_BYTES, .noun = what
+#define HASH(T, f, m, what) {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), HASH_(what)}
 #define HASH_OR_ZEROS(T, f, m, what) \
-    {ONE_(T, f, m, HASH_OR_ZEROS, ProtobufCBinaryData, uint8_t *), .noun = what}
+    {ONE_(T, f, m, HASH_OR_ZEROS, ProtobufCBinaryData, uint8_t *), HASH_(what)}
 #define HASH_OR_NULL(T, f, m, what) \
-    {ONE_(T, f, m, HASH_OR_NULL, ProtobufCBinaryData, const uint8_t *), .noun = what}
+    {ONE_(T, f, m, HASH_OR_NULL, ProtobufCBinaryData, const uint8_t *), HASH_(what)}
 
 /* N stands for the two types of the nested binding. */
 #define NESTED(T, f, m, N, of) {ONE_(T, f, m, NESTED, MESSAGE_(N) *, STRUCT_(N)), .nested = &of}

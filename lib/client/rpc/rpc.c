@@ -260,37 +260,14 @@ static const struct binding_row subject_rows[] = {
 };
 static const struct binding subject = {BINDING(SUBJECT, subject_request, subject_rows)};
 
-static bool fill_transfer(const void *value, void *message, struct arena *arena)
-{
-    const struct rpc_request *from = value;
-    Tally__TransferRequest *to = message;
-
-    (void)arena;
-    to->signature = (ProtobufCBinaryData){sizeof from->transfer.signature,
-                                          (uint8_t *)from->transfer.signature};
-    return true;
-}
-
-static enum tally_err take_transfer(const void *message, void *value,
-                                    const struct binding_reader *reader)
-{
-    const Tally__TransferRequest *from = message;
-    struct rpc_request *to = value;
-
-    if (from->signature.len != sizeof to->transfer.signature)
-        return binding_invalid(reader, "a signature must be 64 bytes long");
-    memcpy(to->transfer.signature, from->signature.data, from->signature.len);
-    return TALLY_OK;
-}
-
 #define TRANSFER Tally__TransferRequest, struct rpc_request
 static const struct binding_row transfer_rows[] = {
     U32(TRANSFER, member, transfer.member),
     U64(TRANSFER, time_ms, transfer.time_ms),
     HASH(TRANSFER, public_key, transfer.public_key, "a public key"),
+    FIXED(TRANSFER, signature, transfer.signature, 64, "a signature"),
 };
-static const struct binding transfer = {BINDING(TRANSFER, transfer_request, transfer_rows),
-                                        .fill = fill_transfer, .take = take_transfer};
+static const struct binding transfer = {BINDING(TRANSFER, transfer_request, transfer_rows)};
 
 #define CHECK Tally__CheckRequest, struct rpc_request
 static const struct binding_row check_rows[] = {

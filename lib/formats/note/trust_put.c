@@ -173,14 +173,11 @@ static const char *voter_name(const struct updating *updating, uint32_t i)
     const uint32_t known = find_witness(old, &voter->key);
 
     if (known < old->witnesses_count) return old->witnesses[known].name;
-    for (uint32_t j = 0; j < old->witnesses_count; j++) {
-        if (strcmp(old->witnesses[j].name, voter->name) == 0 && !has_left(updating, j))
-            return voter->key.name;
-    }
-    for (uint32_t j = 0; j < old->groups_count; j++) {
-        if (strcmp(old->groups[j].name, voter->name) == 0) return voter->key.name;
-    }
-    return voter->name;
+    const uint8_t owner = trust_find_name(old, text_bytes(voter->name));
+    const bool is_free =
+        owner == TRUST_NOBODY || (owner < TRUST_GROUP && has_left(updating, owner));
+
+    return is_free ? voter->name : voter->key.name;
 }
 
 static void put_new_logs(const struct updating *updating)
