@@ -23,6 +23,7 @@
 #include "formats/note/note.h"
 #include "formats/note/trust.h"
 #include "formats/receipt/config_proof.h"
+#include "formats/receipt/trust_file.h"
 #include "ledger/ledger.h"
 
 /* ---- the members and their policy ------------------------------------------------------ */
@@ -87,17 +88,9 @@ static enum tally_err write_policy(const struct ledger_config *ledger,
 {
     struct bytes_writer writer =
         bytes_writer(config->trust_text, sizeof config->trust_text - 1);
-    struct trust_member members[LIMIT_MEMBERS];
     enum tally_err err;
 
-    for (uint32_t i = 0; i < ledger->members_count; i++) {
-        const struct ledger_member *member = &ledger->members[i];
-
-        members[i] = (struct trust_member){member->name, member->log_key, member->cosign_key,
-                                           member->voter};
-    }
-    err = trust_put_members(&writer, config->origin, NULL, members, ledger->members_count,
-                            ledger->publication, diag);
+    err = trust_put_members(&writer, config->origin, NULL, ledger, ledger->publication, diag);
     if (err == TALLY_OK) config->trust_text[writer.at] = '\0';
     return err;
 }

@@ -140,23 +140,9 @@ bool trust_generated_line(struct bytes line);
 /* Are the cross references of a manually built struct valid? Names are not checked;
  * trust_parse() does that. */
 bool trust_valid(const struct trust *trust);
-
-/* The parts of a member that a trust file needs. The pointers are borrowed. */
-struct trust_member {
-    const char *name;                    /* path segment */
-    const uint8_t *log_key, *cosign_key; /* Ed25519 public keys */
-    bool voter;                          /* only voters are witnesses */
-};
-/* Write a ledger's trust file. It has a `log` line for `log_key` (or, if that is NULL, for each
- * member's log key), a `witness` line for each voter, and `policy`. The policy may contain only
- * `group` and `quorum` lines, so that it cannot add keys. `writer` needs space for
- * TRUST_TEXT_MAX bytes. trust_parse() may still reject the result. Errors: TALLY_E_MALFORMED
- * (the policy is too long or has other lines, or a key name is invalid). */
-TALLY_NODISCARD enum tally_err trust_put_members(struct bytes_writer *writer,
-                                                 const char *origin, const uint8_t *log_key,
-                                                 const struct trust_member *members,
-                                                 uint32_t members_count, const char *policy,
-                                                 struct tally_diag *diag);
+/* Write a `witness` line, or a `log` line if `name` is NULL. `url` may be "". */
+void trust_put_key_line(struct bytes_writer *writer, const char *name, const struct vkey *key,
+                        const char *url);
 
 /* The input of trust_update(): an existing trust file and the ledger's current membership. */
 struct trust_update {

@@ -353,11 +353,7 @@ static void put_quorum(const struct editing *editing, struct bytes_writer *write
     const char *members = trust_member_name(old, editing->members);
     char outside[NAME_SIZE], both[NAME_SIZE];
 
-    if (add != NULL) {
-        trust_printf(writer, "witness %s", add->name);
-        trust_put_key(writer, &add->key, add->url);
-        bytes_put_text(writer, "\n");
-    }
+    if (add != NULL) trust_put_key_line(writer, add->name, &add->key, add->url);
     if (editing->need > 0) {
         choose_name(editing, "outside", outside);
         choose_name(editing, "both", both);

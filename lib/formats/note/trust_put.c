@@ -12,9 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Write a `witness` line, or a `log` line if `name` is NULL. `url` may be "". */
-static void put_key(struct bytes_writer *writer, const char *name, const struct vkey *key,
-                    const char *url)
+void trust_put_key_line(struct bytes_writer *writer, const char *name, const struct vkey *key,
+                        const char *url)
 {
     if (name == NULL)
         bytes_put_text(writer, "log");
@@ -55,10 +54,10 @@ void trust_put_definitions(struct bytes_writer *writer, const struct trust *trus
     if (trust->needs_proofs) bytes_put_text(writer, TRUST_REQUIRE_LINE "\n");
     put_comments(writer, trust);
     for (uint32_t i = 0; i < trust->logs_count; i++)
-        put_key(writer, NULL, &trust->logs[i].key, trust->log_url);
+        trust_put_key_line(writer, NULL, &trust->logs[i].key, trust->log_url);
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
-        put_key(writer, trust->witnesses[i].name, &trust->witnesses[i].key,
-                trust->witnesses[i].url);
+        trust_put_key_line(writer, trust->witnesses[i].name, &trust->witnesses[i].key,
+                           trust->witnesses[i].url);
     for (uint32_t g = 0; g < trust->groups_count; g++) {
         const struct trust_group *group = &trust->groups[g];
 
@@ -73,57 +72,6 @@ void trust_put(struct bytes_writer *writer, const struct trust *trust)
 {
     trust_put_definitions(writer, trust);
     trust_printf(writer, "quorum %s\n", trust_member_name(trust, trust->quorum));
-}
-
-/* Only `group` and `quorum` lines, and empty ones. */
-static bool policy_valid(const char *policy)
-{
-    while (*policy != '\0') {
-        const size_t size = strcspn(policy, "\n");
-
-        if (size > 0 && strncmp(policy, "group ", 6) != 0 &&
-            strncmp(policy, "quorum ", 7) != 0) {
-            return false;
-        }
-        policy += size + (policy[size] == '\n' ? 1 : 0);
-    }
-    return true;
-}
-
-/* `witness` is the name of a cosignature key in the file, or NULL for a log key. */
-static enum tally_err put_member_key(struct bytes_writer *writer, const char *witness,
-                                     const char *name, const uint8_t *public_key)
-{
-    struct vkey key;
-    const enum tally_err err =
-        vkey_make(name, witness == NULL ? VKEY_ED25519 : VKEY_COSIGNATURE, public_key, &key);
-
-    if (err == TALLY_OK) put_key(writer, witness, &key, "");
-    return err;
-}
-
-enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin,
-                                 const uint8_t *log_key, const struct trust_member *members,
-                                 uint32_t members_count, const char *policy,
-                                 struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < (log_key == NULL ? members_count : 1) && err == TALLY_OK; i++)
-        err = put_member_key(writer, NULL, origin,
-                             log_key == NULL ? members[i].log_key : log_key);
-    for (uint32_t i = 0; i < members_count && err == TALLY_OK; i++) {
-        char name[LIMIT_KEY_NAME_SIZE + 1];
-
-        if (!members[i].voter) continue;
-        (void)snprintf(name, sizeof name, "%s/%s", origin, members[i].name);
-        err = put_member_key(writer, members[i].name, name, members[i].cosign_key);
-    }
-    bytes_put_text(writer, policy);
-    if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
-    return fail(
-        diag, TALLY_E_MALFORMED,
-        "the publication policy is too long, or has lines other than `group` and `quorum`");
 }
 
 /* ---- updating an existing file for the current members --------------------------------- */
@@ -186,7 +134,7 @@ static void put_new_logs(const struct updating *updating)
         const struct vkey *key = &updating->now->logs[i].key;
 
         if (!has_log(updating->old, key))
-            put_key(updating->writer, NULL, key, updating->old->log_url);
+            trust_put_key_line(updating->writer, NULL, key, updating->old->log_url);
     }
 }
 
@@ -196,7 +144,7 @@ static void put_new_voters(const struct updating *updating)
         const struct vkey *key = &updating->now->witnesses[i].key;
 
         if (find_witness(updating->old, key) < updating->old->witnesses_count) continue;
-        put_key(updating->writer, voter_name(updating, i), key, "");
+        trust_put_key_line(updating->writer, voter_name(updating, i), key, "");
     }
 }
 

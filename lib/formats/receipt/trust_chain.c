@@ -451,10 +451,7 @@ static struct buffer *join_links(const struct bytes *links, size_t count)
     if (joined == NULL) return NULL;
     struct bytes_writer writer = bytes_writer(joined->data, size);
 
-    for (size_t i = 0; i < count; i++) {
-        bytes_put_u64(&writer, links[i].size);
-        bytes_put(&writer, links[i].data, links[i].size);
-    }
+    for (size_t i = 0; i < count; i++) bytes_put_sized(&writer, links[i], sizeof(uint64_t));
     return joined;
 }
 
@@ -463,12 +460,8 @@ static bool has_links(const struct trust_memo *memo, const struct bytes *links, 
     if (memo->checked == NULL) return false;
     struct bytes_reader reader = bytes_reader(memo->links->data, memo->links->size);
 
-    for (size_t i = 0; i < count; i++) {
-        if (bytes_get_u64(&reader) != links[i].size) return false;
-        const uint8_t *link = bytes_get(&reader, links[i].size);
-
-        if (reader.bad || !bytes_equal(bytes_of(link, links[i].size), links[i])) return false;
-    }
+    for (size_t i = 0; i < count; i++)
+        if (!bytes_equal(bytes_get_sized(&reader, sizeof(uint64_t)), links[i])) return false;
     return bytes_reader_done(&reader);
 }
 

@@ -34,11 +34,62 @@ enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t st
     return TALLY_OK;
 }
 
+/* Only `group` and `quorum` lines, and empty ones. */
+static bool policy_valid(const char *policy)
+{
+    while (*policy != '\0') {
+        const size_t size = strcspn(policy, "\n");
+
+        if (size > 0 && strncmp(policy, "group ", 6) != 0 &&
+            strncmp(policy, "quorum ", 7) != 0) {
+            return false;
+        }
+        policy += size + (policy[size] == '\n' ? 1 : 0);
+    }
+    return true;
+}
+
+/* `witness` is the name of a cosignature key in the file, or NULL for a log key. */
+static enum tally_err put_member_key(struct bytes_writer *writer, const char *witness,
+                                     const char *name, const uint8_t *public_key)
+{
+    struct vkey key;
+    const enum tally_err err =
+        vkey_make(name, witness == NULL ? VKEY_ED25519 : VKEY_COSIGNATURE, public_key, &key);
+
+    if (err == TALLY_OK) trust_put_key_line(writer, witness, &key, "");
+    return err;
+}
+
+enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin,
+                                 const uint8_t *log_key, const struct ledger_config *config,
+                                 const char *policy, struct tally_diag *diag)
+{
+    const struct ledger_member *members = config->members;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < (log_key == NULL ? config->members_count : 1) && err == TALLY_OK;
+         i++)
+        err = put_member_key(writer, NULL, origin,
+                             log_key == NULL ? members[i].log_key : log_key);
+    for (uint32_t i = 0; i < config->members_count && err == TALLY_OK; i++) {
+        char name[LIMIT_KEY_NAME_SIZE + 1];
+
+        if (!members[i].voter) continue;
+        (void)snprintf(name, sizeof name, "%s/%s", origin, members[i].name);
+        err = put_member_key(writer, members[i].name, name, members[i].cosign_key);
+    }
+    bytes_put_text(writer, policy);
+    if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
+    return fail(
+        diag, TALLY_E_MALFORMED,
+        "the publication policy is too long, or has lines other than `group` and `quorum`");
+}
+
 enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger_id,
                                const struct ledger_config *config, const char *policy,
                                struct trust *ret_trust, struct tally_diag *diag)
 {
-    struct trust_member members[LIMIT_MEMBERS];
     char origin[GENESIS_ORIGIN_SIZE];
     char *text = malloc(TRUST_TEXT_MAX);
     enum tally_err err;
@@ -46,15 +97,9 @@ enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger
 
     if (text == NULL) return TALLY_E_NO_MEMORY;
     genesis_origin(name, ledger_id, origin);
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        const struct ledger_member *member = &config->members[i];
-
-        members[i] = (struct trust_member){member->name, member->log_key, member->cosign_key,
-                                           member->voter};
-    }
     err = trust_put_members(&writer, origin,
-                            sign_key_given(config->log_key) ? config->log_key : NULL, members,
-                            config->members_count, policy, diag);
+                            sign_key_given(config->log_key) ? config->log_key : NULL, config,
+                            policy, diag);
     /* The ledger's rules call this function, and they refuse a policy without the newline. */
     if (err == TALLY_OK && text[writer.at - 1] != '\n')
         err = fail(diag, TALLY_E_MALFORMED,

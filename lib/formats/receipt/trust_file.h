@@ -39,4 +39,14 @@ TALLY_NODISCARD enum tally_err trust_file_describe(const struct trust *known,
                                                    struct trust *ret_trust,
                                                    struct tally_diag *diag);
 
+/* Write a ledger's trust file. It has a `log` line for `log_key` (or, if that is NULL, for each
+ * member's log key), a `witness` line for each voter, and `policy`. The policy may contain only
+ * `group` and `quorum` lines, so that it cannot add keys. `writer` needs space for
+ * TRUST_TEXT_MAX bytes. trust_parse() may still reject the result. Errors: TALLY_E_MALFORMED
+ * (the policy is too long or has other lines, or a key name is invalid). */
+TALLY_NODISCARD enum tally_err trust_put_members(struct bytes_writer *writer,
+                                                 const char *origin, const uint8_t *log_key,
+                                                 const struct ledger_config *config,
+                                                 const char *policy, struct tally_diag *diag);
+
 #endif

@@ -91,13 +91,6 @@ static int compare_principals(const void *a, const void *b)
                   (*(Tally__GenesisPrincipal *const *)b)->id);
 }
 
-static int compare_signers(const void *a, const void *b)
-{
-    const Tally__RequiredSigner *const *x = a, *const *y = b;
-
-    return memcmp((*x)->key_id.data, (*y)->key_id.data, 32);
-}
-
 static ProtobufCBinaryData *sorted_keys(const uint8_t (*keys)[SIGN_PUBLIC_BYTES],
                                         uint32_t count, struct arena *arena)
 {
@@ -144,18 +137,18 @@ static Tally__RequiredSigner **required_signers(const ProtobufCBinaryData *keys,
                                                 struct arena *arena)
 {
     Tally__RequiredSigner **signers = arena_zalloc(arena, count, sizeof(void *));
+    Tally__RequiredSigner *items = arena_zalloc(arena, count, sizeof *items);
+    struct tally_hash *ids = arena_zalloc(arena, count, sizeof *ids);
 
-    for (uint32_t i = 0; signers != NULL && i < count; i++) {
-        struct tally_hash *key_id = arena_alloc(arena, sizeof *key_id);
-
-        signers[i] = arena_alloc(arena, sizeof *signers[i]);
-        if (signers[i] == NULL || key_id == NULL) return NULL;
+    if (signers == NULL || items == NULL || ids == NULL) return NULL;
+    for (uint32_t i = 0; i < count; i++) sign_key_id(keys[i].data, &ids[i]);
+    qsort(ids, count, sizeof *ids, hash_compare);
+    for (uint32_t i = 0; i < count; i++) {
+        signers[i] = &items[i];
         tally__required_signer__init(signers[i]);
-        sign_key_id(keys[i].data, key_id);
-        signers[i]->key_id = canon_data(key_id->bytes, 32);
+        signers[i]->key_id = canon_data(ids[i].bytes, 32);
         signers[i]->meaning = TALLY__MEANING__MEANING_AUTHOR;
     }
-    if (signers != NULL) qsort(signers, count, sizeof(void *), compare_signers);
     return signers;
 }
 
