@@ -1,7 +1,7 @@
 /* The part of tally/service.h that runs in the caller's threads: opening, posting and waiting.
  * recorder_work.c has the service's own threads.
  *
- * An accepted event is in the list from `oldest` to `newest` until it ends or is cancelled. Its
+ * An accepted event is in the list `accepted` until it ends or is cancelled. Its
  * callback runs at most once, and never under the lock. With an outbox, a post returns only
  * after the event is on disk. A forked child has none of the threads, so it cannot post. */
 #include "client/recorder/recorder.h"
@@ -95,25 +95,13 @@ void recorder_space_freed(struct tally_service *service)
 static void queued_event_link(struct tally_service *service, struct queued_event *queued)
 {
     queued->taken_ms = clock_monotonic_ms();
-    queued->older = service->newest;
-    if (service->newest == NULL)
-        service->oldest = queued;
-    else
-        service->newest->newer = queued;
-    service->newest = queued;
+    TAILQ_INSERT_TAIL(&service->accepted, queued, link);
     service->queued_events_count++;
 }
 
 static void queued_event_unlink(struct tally_service *service, struct queued_event *queued)
 {
-    if (queued->older == NULL)
-        service->oldest = queued->newer;
-    else
-        queued->older->newer = queued->newer;
-    if (queued->newer == NULL)
-        service->newest = queued->older;
-    else
-        queued->newer->older = queued->older;
+    TAILQ_REMOVE(&service->accepted, queued, link);
     ASSERT(service->queued_events_count > 0);
     service->queued_events_count--;
     if (service->queued_events_count == 0 && service->refused == TALLY_OK)
@@ -455,6 +443,8 @@ enum tally_err tally_service_open_as(const struct tally_service_options *options
     service->together = OUTGOING_EVENTS_MAX;
     service->queued_events_max =
         options->events_max == 0 ? QUEUED_EVENTS_MAX_DEFAULT : options->events_max;
+    TAILQ_INIT(&service->accepted);
+    STAILQ_INIT(&service->awaited);
     pthread_mutex_init(&service->lock, NULL);
     pthread_mutex_init(&service->outbox_lock, NULL);
     clock_condition_init(&service->changed);
@@ -513,8 +503,9 @@ void tally_service_status(struct tally_service *service,
     if (service->pid != getpid()) return;
     pthread_mutex_lock(&service->lock);
     ret_status->waiting = service->queued_events_count;
-    if (service->oldest != NULL)
-        ret_status->oldest_ms = clock_monotonic_ms() - service->oldest->taken_ms;
+    if (!TAILQ_EMPTY(&service->accepted))
+        ret_status->oldest_ms =
+            clock_monotonic_ms() - TAILQ_FIRST(&service->accepted)->taken_ms;
     ret_status->recorded = service->recorded;
     memcpy(ret_status->trouble, service->trouble, sizeof ret_status->trouble);
     pthread_mutex_unlock(&service->lock);

@@ -16,6 +16,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 #include <sys/types.h>
 #include <tally/service.h>
 
@@ -44,11 +45,11 @@ struct waiter {
 };
 
 struct queued_event {
-    struct queued_event *next;          /* in its batch */
-    struct queued_event *older, *newer; /* in the list of all accepted events */
-    uint64_t taken_ms;                  /* monotonic */
-    struct waiter *taking;              /* the caller that waits for the outbox, or NULL */
-    tally_done *done;                   /* or NULL */
+    struct queued_event *next;      /* in its batch */
+    TAILQ_ENTRY(queued_event) link; /* in the list of all accepted events */
+    uint64_t taken_ms;              /* monotonic */
+    struct waiter *taking;          /* the caller that waits for the outbox, or NULL */
+    tally_done *done;               /* or NULL */
     void *context;
     struct tally_hash hash;
     enum tally_err err;                    /* why it will not be recorded */
@@ -90,15 +91,15 @@ struct tally_service {
     pthread_cond_t space;   /* wakes callers that wait for space or an empty queue */
     struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
-    bool held; /* see recorder_hold() */
-    struct queued_event *oldest, *newest;
+    bool held;                           /* see recorder_hold() */
+    TAILQ_HEAD(, queued_event) accepted; /* oldest first */
     uint32_t queued_events_count;
     uint64_t recorded;
     uint64_t space_freed;   /* counts how often space was freed in the outbox or the queue */
     enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
     char trouble[TROUBLE_SIZE];
-    struct awaited *awaited_first, *awaited_last; /* the input queue of the witness thread */
-    uint32_t awaited_count;                       /* the events in it */
+    STAILQ_HEAD(, awaited) awaited; /* the input queue of the witness thread */
+    uint32_t awaited_count;         /* the events in it */
     uint32_t witness_wait_ms;
 
     pthread_mutex_t outbox_lock;

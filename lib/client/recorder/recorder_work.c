@@ -23,7 +23,7 @@ enum { POLL_MS = 250, REQUEST_MS_MAX = 5000 };
 
 /* An event with a members' receipt, or else a batch that may leave the outbox. */
 struct awaited {
-    struct awaited *next;
+    STAILQ_ENTRY(awaited) link;
     struct queued_event *queued; /* NULL for a batch */
     struct tally_receipt *receipt;
     struct buffer *file;
@@ -43,13 +43,8 @@ void tally_service_set_witness_wait(struct tally_service *service, uint32_t wait
 /* The caller holds the lock. */
 static void push_awaited(struct tally_service *service, struct awaited *awaited)
 {
-    if (service->awaited_first == NULL) {
-        service->awaited_first = awaited;
-        pthread_cond_broadcast(&service->changed);
-    } else {
-        service->awaited_last->next = awaited;
-    }
-    service->awaited_last = awaited;
+    if (STAILQ_EMPTY(&service->awaited)) pthread_cond_broadcast(&service->changed);
+    STAILQ_INSERT_TAIL(&service->awaited, awaited, link);
     service->awaited_count += awaited->queued != NULL ? 1 : 0;
 }
 
@@ -136,8 +131,8 @@ static bool end_event(struct tally_service *service, struct awaited *awaited, bo
 static void end_awaited(struct tally_service *service, enum tally_err err,
                         struct tally_diag *why)
 {
-    while (service->awaited_first != NULL) {
-        struct awaited *awaited = service->awaited_first;
+    while (!STAILQ_EMPTY(&service->awaited)) {
+        struct awaited *awaited = STAILQ_FIRST(&service->awaited);
         /* Waiting events must not fill the queue, or recording would wait for the witnesses. */
         const bool hurry =
             service->stop || service->awaited_count > (service->queued_events_max + 1) / 2;
@@ -151,7 +146,7 @@ static void end_awaited(struct tally_service *service, enum tally_err err,
 
         pthread_mutex_lock(&service->lock);
         if (!over) return;
-        service->awaited_first = awaited->next;
+        STAILQ_REMOVE_HEAD(&service->awaited, link);
         service->awaited_count -= is_event ? 1 : 0;
         tally_receipt_free(awaited->receipt);
         buffer_release(awaited->file);
@@ -179,7 +174,7 @@ void *recorder_witness(void *context)
     for (;;) {
         struct tally_diag why = {""};
 
-        while (!service->stop && service->awaited_first == NULL)
+        while (!service->stop && STAILQ_EMPTY(&service->awaited))
             pthread_cond_wait(&service->changed, &service->lock);
         if (service->stop) break;
         const bool fetches = service->awaited_count > 0;
@@ -192,7 +187,7 @@ void *recorder_witness(void *context)
 
         pthread_mutex_lock(&service->lock);
         end_awaited(service, err, &why);
-        while (!service->stop && service->awaited_first != NULL)
+        while (!service->stop && !STAILQ_EMPTY(&service->awaited))
             if (pthread_cond_timedwait(&service->changed, &service->lock, &until) != 0) break;
     }
     pthread_mutex_unlock(&service->lock);
