@@ -108,10 +108,11 @@ static enum tally_err path_of(const char *folder, enum replay_kind kind,
     return fail(diag, TALLY_E_IO, "the path of the replay state is too long: %s", folder);
 }
 
-static enum tally_err open_in(const struct replay_sink *sink, const char *folder,
-                              enum replay_kind kind, struct ledger_replay **ret_replay,
-                              struct tally_diag *diag)
+enum tally_err replay_open_saved(const struct replay_sink *sink, const char *folder,
+                                 bool history, struct ledger_replay **ret_replay,
+                                 struct tally_diag *diag)
 {
+    const enum replay_kind kind = history ? REPLAY_WITH_HISTORY : REPLAY_SAVED;
     struct ledger_replay *replay = NULL;
     struct store *store = NULL;
     char path[PATH_MAX];
@@ -133,12 +134,6 @@ static enum tally_err open_in(const struct replay_sink *sink, const char *folder
     else
         replay_close(replay);
     return err;
-}
-
-enum tally_err replay_open_saved(const struct replay_sink *sink, const char *folder,
-                                 struct ledger_replay **ret_replay, struct tally_diag *diag)
-{
-    return open_in(sink, folder, REPLAY_SAVED, ret_replay, diag);
 }
 
 enum tally_err replay_state_leaf(struct ledger_replay *replay, struct tally_hash *ret_hash)
@@ -171,12 +166,6 @@ static uint64_t mark_records = REPLAY_FLUSH_RECORDS;
 void replay_set_mark_interval(uint64_t records)
 {
     mark_records = records;
-}
-
-enum tally_err replay_open_history(const struct replay_sink *sink, const char *folder,
-                                   struct ledger_replay **ret_replay, struct tally_diag *diag)
-{
-    return open_in(sink, folder, REPLAY_WITH_HISTORY, ret_replay, diag);
 }
 
 struct store *replay_store(const struct ledger_replay *replay)

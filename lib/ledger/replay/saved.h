@@ -20,7 +20,7 @@
  * - TALLY_E_CONFLICT: another replay has the folder open;
  * - TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err replay_open_saved(const struct replay_sink *sink,
-                                                 const char *folder,
+                                                 const char *folder, bool history,
                                                  struct ledger_replay **ret_replay,
                                                  struct tally_diag *diag);
 /* Compute the hash that the last leaf has if it is a StateRoot of the present state tree. */
@@ -36,12 +36,9 @@ void replay_discard(struct ledger_replay *replay);
 
 /* ---- history ---- */
 
-/* Like replay_open_saved(), with files of other names. About every 1,000 records it marks its
+/* A replay with `history` has files of other names. About every 1,000 records it marks its
  * state, and other threads can open a private replay at any mark that has been saved. */
-TALLY_NODISCARD enum tally_err replay_open_history(const struct replay_sink *sink,
-                                                   const char *folder,
-                                                   struct ledger_replay **ret_replay,
-                                                   struct tally_diag *diag);
+
 /* Change that interval for the process, before any replay is open. It is for tests. */
 void replay_set_mark_interval(uint64_t records);
 /* Return its store. The family STORE_INDEX belongs to the caller, and is saved with the

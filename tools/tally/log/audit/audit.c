@@ -88,14 +88,6 @@ static enum tally_err check_saved(struct source *source, struct ledger_replay *r
     return err == TALLY_OK ? check_state_root(source, replay, diag) : err;
 }
 
-static enum tally_err open_state(const struct audit_options *options,
-                                 const struct replay_sink *sink,
-                                 struct ledger_replay **ret_replay, struct tally_diag *diag)
-{
-    return options->history ? replay_open_history(sink, options->state, ret_replay, diag)
-                            : replay_open_saved(sink, options->state, ret_replay, diag);
-}
-
 /* Opens the replay in options->state, and loads the tree of its records into *ret_builder,
  * which must be zeroed. A state that is damaged, of another version or of another log is
  * deleted with a note, and the replay is then empty. Errors: TALLY_E_CONFLICT (the folder is in
@@ -107,7 +99,8 @@ static enum tally_err resume(const struct audit_options *options,
     struct tally_diag why = {""};
 
     ASSERT(options->source->directory != NULL);
-    enum tally_err err = open_state(options, sink, ret_replay, &why);
+    enum tally_err err =
+        replay_open_saved(sink, options->state, options->history, ret_replay, &why);
 
     if (err == TALLY_OK && replay_size(*ret_replay) > 0) {
         err = check_saved(options->source, *ret_replay, ret_builder, &why);
@@ -125,7 +118,7 @@ static enum tally_err resume(const struct audit_options *options,
     output_note(options->output,
                 "cannot resume from the saved state in %s: %s; replaying the log from genesis",
                 options->state, why.text);
-    err = open_state(options, sink, ret_replay, diag);
+    err = replay_open_saved(sink, options->state, options->history, ret_replay, diag);
     if (err != TALLY_OK || replay_size(*ret_replay) == 0) return err;
     return fail(
         diag, TALLY_E_IO,

@@ -45,7 +45,7 @@ struct audit_options {
     /* Optional. The folder from which audit_open() resumes and to which audit_save() saves. The
      * source must be a directory, and open. Without it, the state is temporary. */
     const char *state;
-    bool history; /* that state has a history (replay_open_history()) */
+    bool history; /* that state has a history (replay_open_saved()) */
     /* If not 0, audit_continue() returns at the first StateRoot after this many more records,
      * so that a long audit can be saved on the way. It is complete once `whole` is set. */
     uint64_t step;
