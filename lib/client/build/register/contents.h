@@ -127,7 +127,7 @@ TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct te
 /* Returns the document with this member `files`; free it. NULL without memory. */
 char *contents_json(struct json_t *files);
 
-/* The model card is the README.md of a version's folder, which contents_take() stores as a document.
+/* The model card is the README.md of a version, which contents_take() stores as a document.
  *
  * A second document lists the artifact's files. It hashes to the manifest root, and so proves
  * to a reader without the artifact that the card is one of them. Neither document is an

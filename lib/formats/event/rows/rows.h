@@ -80,7 +80,7 @@ EVENT_TYPE_TABLE(X)
  * (uint32_t). */
 #define INTO(member)                                                                           \
     .into = offsetof(struct event, member), .into_size = sizeof(((struct event *)0)->member)
-/* The same for a list of hashes, keys or strings: a pointer, with the length in <member>_count. */
+/* The same for a list of hashes, keys or strings: a pointer, and a length <member>_count. */
 #define INTO_LIST(member) INTO(member), .into_count = offsetof(struct event, member##_count)
 /* The same for a struct with the members `items` and `count`. */
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): offsetof() takes no parentheses. */
