@@ -9,6 +9,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <tally/err.h>
+#include <tally/verify.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
@@ -29,8 +30,16 @@ struct bytes canon_pack(const void *message, struct arena *arena);
 
 /* Bytes that one value of this field takes in the generated struct. */
 size_t canon_value_size(const ProtobufCFieldDescriptor *field);
+/* Return the field's *ret_count values in a generated struct: the elements of a list, or else
+ * one value, even if it is absent. */
+const void *canon_values(const void *message, const ProtobufCFieldDescriptor *field,
+                         size_t *ret_count);
+/* Is this the default value, which means absent and is not encoded? */
+bool canon_is_default(const ProtobufCFieldDescriptor *field, const void *value);
 /* Convert between protobuf-c's byte strings and Tally's. */
 struct bytes canon_bytes(ProtobufCBinaryData data);
 ProtobufCBinaryData canon_data(const void *data, size_t size);
+/* Copy a hash. `to` is unchanged if `from` does not have 32 bytes, which means absent. */
+void canon_hash(struct tally_hash *to, ProtobufCBinaryData from);
 
 #endif

@@ -8,7 +8,6 @@
 #include "formats/event/canon.h"
 #include "formats/event/content_key.h"
 #include "formats/event/event_fields.h"
-#include "formats/event/rows/view.h"
 
 static void visit_message(const uint8_t *message, const struct event_message *rows,
                           const struct event_inputs_visitor *visitor);
@@ -45,7 +44,7 @@ static void visit_value(const struct event_field *row, const void *at,
         struct tally_hash hash;
 
         if (value->len != sizeof hash.bytes) return;
-        event_view_hash(&hash, *value);
+        canon_hash(&hash, *value);
         visitor->hash(visitor->context, &hash);
     } else if (row->form == FORM_SUBJECT || row->form == FORM_SCOPE || row->form == FORM_TEXT ||
                row->form == FORM_SEGMENT) {
@@ -63,13 +62,9 @@ static void visit_message(const uint8_t *message, const struct event_message *ro
 {
     for (size_t i = 0; message != NULL && i < rows->fields_count; i++) {
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
-        const uint8_t *values = message + field->offset;
-        size_t count = 1;
+        size_t count;
+        const uint8_t *values = canon_values(message, field, &count);
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-            memcpy(&count, message + field->quantifier_offset, sizeof count);
-            memcpy((void *)&values, message + field->offset, sizeof values);
-        }
         for (size_t k = 0; k < count; k++)
             visit_value(&rows->fields[i], values + k * canon_value_size(field), visitor);
     }
