@@ -6,6 +6,7 @@
  * watch has a lock of its own, and borrows a client like a request. */
 #include "server/api/api.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,9 +26,6 @@
 #include "crypto/sign.h"
 #include "log/cluster.h"
 #include "server/api/erased.h"
-#include "server/api/key_callers.h"
-#include "server/api/selections.h"
-#include "server/api/uploads.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -306,7 +304,8 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
     *api = (struct api){.output = output,
                         .settings = *settings,
                         .erased = erased_open(),
-                        .selections = selections_open(),
+                        .known_keys = {PTHREAD_MUTEX_INITIALIZER, json_object()},
+                        .uploads = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .trust_file.watched.path = cluster->trust_file,
                         .tls_files = {{.watched.path = cluster->ca_file},
@@ -373,10 +372,9 @@ void api_close(struct api *api)
     if (api == NULL) return;
     log_watch_close(api->log_watch);
     while (api->idle_count > 0) cluster_calls->close(api->clients[--api->idle_count]);
-    key_callers_close(api->key_callers);
-    uploads_close(api->uploads);
+    json_decref(api->known_keys.entries);
+    json_decref(api->uploads.entries);
     erased_close(api->erased);
-    selections_close(api->selections);
     arena_close(api->trust_arena);
     free(api);
 }

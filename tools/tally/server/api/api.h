@@ -44,18 +44,29 @@ struct api_file {
     struct tally_hash digest;    /* of the content that was last read */
 };
 
+/* A JSON object in which a module remembers something between requests. */
+struct api_table {
+    pthread_mutex_t lock;
+    struct json_t *entries;
+};
+
 struct api {
     struct output *output; /* the server's log */
     struct api_settings settings;
     bool read_only; /* routes that write do not exist */
     /* NULL: there is no store. Content for a caller comes only from call_documents(). */
     const struct documents *documents;
-    struct uploads *uploads;         /* must be set if there is a store */
-    struct key_callers *key_callers; /* NULL: enrolled keys give no access to documents */
+    /* In bytes. A quota of 0 switches off the routes that upload, and leaves the documents of
+     * events a default quota. */
+    uint64_t upload_quota, upload_size;
+    bool key_access;    /* enrolled keys give access to documents */
     bool keys_read_all; /* such a key is not limited to the subjects of its roles */
     const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased *erased;
-    struct selections *selections;
+    struct api_table
+        known_keys; /* a set of key ids in hex, all of which the ledger has enrolled */
+    struct api_table
+        uploads; /* caller -> [the end of its day, the bytes used], without a file */
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */
     struct writer *writer; /* the state of the routes that record events, or NULL */

@@ -326,17 +326,6 @@ FILE *call_stream(struct call *call, const char *type)
     return call->stream;
 }
 
-enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
-{
-    char text[sizeof call->diag.text];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    return fail(&call->diag, err, "%s", text);
-}
-
 enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
 {
     va_list arguments;

@@ -79,8 +79,8 @@ enum tally_err call_bytes(struct call *call, const char *type, struct bytes cont
 FILE *call_stream(struct call *call, const char *type);
 
 /* Sets `diag`, and returns `err`. */
-enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+#define call_fail(call, err, ...)                                                              \
+    (tally_diag_set(&(call)->diag, __VA_ARGS__), (enum tally_err)(err))
 /* Likewise for an error that has this status, whatever its usual one is. Returns the error that
  * belongs to the status. No argument may point into `diag`. */
 enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)

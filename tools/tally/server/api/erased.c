@@ -11,7 +11,6 @@
 #include "server/api/api_mirror.h"
 #include "server/api/call.h"
 #include "server/api/routes.h"
-#include "server/api/uploads.h"
 
 /* The last erasure that a node has listed. */
 struct place {
@@ -260,8 +259,7 @@ enum tally_err erased_delete(struct call *call, const struct document_id *id)
 
 static bool may_delete(const struct call *call)
 {
-    return !call->api->read_only && uploads_document_max(call->api->uploads) > 0 &&
-           !call->route->dry_run;
+    return !call->api->read_only && call->api->upload_quota > 0 && !call->route->dry_run;
 }
 
 enum tally_err erased_find(struct call *call, const struct document_id *id, bool *ret_erased)

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
@@ -12,25 +11,6 @@
 #include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
-
-struct key_callers {
-    pthread_mutex_t lock;
-    json_t *known; /* a set of key ids in hex; it has only keys that the ledger has enrolled */
-};
-
-struct key_callers *key_callers_open(void)
-{
-    struct key_callers *callers = alloc_or_stop(sizeof *callers);
-
-    *callers = (struct key_callers){PTHREAD_MUTEX_INITIALIZER, json_object()};
-    return callers;
-}
-
-void key_callers_close(struct key_callers *callers)
-{
-    if (callers != NULL) json_decref(callers->known);
-    free(callers);
-}
 
 static const char *id_of(const struct credential *credential, char to[OUT_HEX_SIZE])
 {
@@ -40,27 +20,26 @@ static const char *id_of(const struct credential *credential, char to[OUT_HEX_SI
     return out_hex(id.bytes, to);
 }
 
-static bool is_known(struct key_callers *callers, const struct credential *credential)
+static bool is_known(struct api_table *keys, const struct credential *credential)
 {
     char hex[OUT_HEX_SIZE];
 
-    (void)pthread_mutex_lock(&callers->lock);
-    const bool known = json_object_get(callers->known, id_of(credential, hex)) != NULL;
-    (void)pthread_mutex_unlock(&callers->lock);
+    (void)pthread_mutex_lock(&keys->lock);
+    const bool known = json_object_get(keys->entries, id_of(credential, hex)) != NULL;
+    (void)pthread_mutex_unlock(&keys->lock);
     return known;
 }
 
-static void set_known(struct key_callers *callers, const struct credential *credential,
-                      bool known)
+static void set_known(struct api_table *keys, const struct credential *credential, bool known)
 {
     char hex[OUT_HEX_SIZE];
 
-    (void)pthread_mutex_lock(&callers->lock);
+    (void)pthread_mutex_lock(&keys->lock);
     if (known)
-        (void)json_object_set_new(callers->known, id_of(credential, hex), json_true());
+        (void)json_object_set_new(keys->entries, id_of(credential, hex), json_true());
     else
-        (void)json_object_del(callers->known, id_of(credential, hex));
-    (void)pthread_mutex_unlock(&callers->lock);
+        (void)json_object_del(keys->entries, id_of(credential, hex));
+    (void)pthread_mutex_unlock(&keys->lock);
 }
 
 /* ---- the head ---- */
@@ -101,17 +80,17 @@ static bool read_credential(const struct api *api, const struct http_request *he
 
 bool key_callers_offered(const struct api *api, const struct http_request *head)
 {
-    const char *text = api == NULL || api->key_callers == NULL ? NULL : http_bearer(head);
+    const char *text = api == NULL || !api->key_access ? NULL : http_bearer(head);
 
     return text != NULL && text_begins(text, CREDENTIAL_PREFIX);
 }
 
-bool key_callers_known(const struct api *api, const struct http_request *head)
+bool key_callers_known(struct api *api, const struct http_request *head)
 {
     struct credential credential;
 
     return key_callers_offered(api, head) && read_credential(api, head, &credential, NULL) &&
-           is_known(api->key_callers, &credential);
+           is_known(&api->known_keys, &credential);
 }
 
 static bool may_be_large(const struct http_request *head)
@@ -134,7 +113,7 @@ enum tally_err key_callers_admit(struct call *call)
 
     if (!read_credential(call->api, call->request, &credential, &call->diag))
         return unauthorised(call);
-    if (!may_be_large(call->request) || is_known(call->api->key_callers, &credential))
+    if (!may_be_large(call->request) || is_known(&call->api->known_keys, &credential))
         return TALLY_OK;
     return call_fail(call, TALLY_E_BUSY,
                      "this server has not yet looked up the key; send a request without a "
@@ -220,12 +199,12 @@ enum tally_err key_callers_confirm(struct call *call)
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {
-        if (err != TALLY_E_WRONG_LEDGER) set_known(call->api->key_callers, &credential, false);
+        if (err != TALLY_E_WRONG_LEDGER) set_known(&call->api->known_keys, &credential, false);
         tally_diag_set(&call->diag, "%s; use a valid key of this ledger, or a token", fault);
         return unauthorised(call);
     }
     if (err != TALLY_OK) return err;
-    set_known(call->api->key_callers, &credential, true);
+    set_known(&call->api->known_keys, &credential, true);
     (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s", CALLER_NAME_SIZE - 1,
                    principal);
     http_note_caller(call->request, call->caller.name);

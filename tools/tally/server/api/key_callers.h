@@ -10,13 +10,10 @@
 
 #include "server/api/call.h"
 
-struct key_callers *key_callers_open(void);
-void key_callers_close(struct key_callers *callers); /* NULL is accepted */
-
 /* Returns whether the request offers such a credential to a server that accepts them. */
 bool key_callers_offered(const struct api *api, const struct http_request *head);
 /* Returns whether the credential is valid, and its key has passed the second step before. */
-bool key_callers_known(const struct api *api, const struct http_request *head);
+bool key_callers_known(struct api *api, const struct http_request *head);
 
 /* The first step. Errors: TALLY_E_ACCESS (status 401), TALLY_E_BUSY (the body is large, and the
  * key is not known yet). */

@@ -215,8 +215,8 @@ const struct route route_document = {
 static enum tally_err admit_upload(struct call *call, size_t *ret_size_max)
 {
     if (call->api->documents == NULL) return no_store(call);
-    *ret_size_max = uploads_document_max(call->api->uploads);
-    if (*ret_size_max > 0) return TALLY_OK;
+    *ret_size_max = call->api->upload_size;
+    if (call->api->upload_quota > 0) return TALLY_OK;
     return call_refuse(call, 403,
                        "uploads are switched off; start the gateway with "
                        "--upload-quota=MIB, or set upload_quota_mib");

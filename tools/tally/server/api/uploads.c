@@ -7,7 +7,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -22,37 +21,10 @@ enum {
 
 enum action { CHECK, COUNT, CHECK_AND_COUNT };
 
-struct uploads {
-    pthread_mutex_t lock;
-    uint64_t quota;
-    size_t document_max;
-    json_t *callers; /* name -> [the end of its day, the bytes used], for lack of a file */
-};
-
 /* A caller's file holds these two numbers, in big-endian order. */
 struct count {
     uint64_t end_ms, used;
 };
-
-struct uploads *uploads_open(uint64_t quota, size_t document_max)
-{
-    struct uploads *uploads = alloc_or_stop(sizeof *uploads);
-
-    *uploads = (struct uploads){PTHREAD_MUTEX_INITIALIZER, quota == 0 ? DEFAULT_QUOTA : quota,
-                                quota == 0 ? 0 : document_max, json_object()};
-    return uploads;
-}
-
-void uploads_close(struct uploads *uploads)
-{
-    if (uploads != NULL) json_decref(uploads->callers);
-    free(uploads);
-}
-
-size_t uploads_document_max(const struct uploads *uploads)
-{
-    return uploads->document_max;
-}
 
 /* A bucket is not asked about a salted document, which is nearly always new, so that the
  * comment of a stop does not delay it. */
@@ -94,14 +66,14 @@ static int open_count(const struct api *api, const char *caller, bool create)
     return fd;
 }
 
-static struct count read_count(const struct uploads *uploads, const char *caller, int fd)
+static struct count read_count(const struct api_table *uploads, const char *caller, int fd)
 {
     json_int_t end_ms = 0, used = 0;
     uint8_t data[sizeof(struct count)] = {0};
     struct bytes_reader reader = bytes_reader(data, sizeof data);
     struct count count;
 
-    if (json_unpack(json_object_get(uploads->callers, caller), "[II]", &end_ms, &used) == 0 ||
+    if (json_unpack(json_object_get(uploads->entries, caller), "[II]", &end_ms, &used) == 0 ||
         fd < 0 || !file_read_at(fd, data, sizeof data, 0))
         return (struct count){(uint64_t)end_ms, (uint64_t)used};
     count.end_ms = bytes_get_u64(&reader);
@@ -109,7 +81,8 @@ static struct count read_count(const struct uploads *uploads, const char *caller
     return count;
 }
 
-static void write_count(struct uploads *uploads, const char *caller, int fd, struct count count)
+static void write_count(struct api_table *uploads, const char *caller, int fd,
+                        struct count count)
 {
     uint8_t data[sizeof count];
     struct bytes_writer writer = bytes_writer(data, sizeof data);
@@ -117,17 +90,19 @@ static void write_count(struct uploads *uploads, const char *caller, int fd, str
     bytes_put_u64(&writer, count.end_ms);
     bytes_put_u64(&writer, count.used);
     if (fd >= 0 && pwrite(fd, data, sizeof data, 0) == (ssize_t)sizeof data)
-        (void)json_object_del(uploads->callers, caller);
+        (void)json_object_del(uploads->entries, caller);
     else
         (void)json_object_set_new_nocheck(
-            uploads->callers, caller,
+            uploads->entries, caller,
             json_pack("[II]", (json_int_t)count.end_ms, (json_int_t)count.used));
 }
 
 /* Returns whether the bytes fit into the caller's quota. */
 static bool count_bytes(const struct call *call, enum action action, uint64_t cost)
 {
-    struct uploads *uploads = call->api->uploads;
+    struct api_table *uploads = &call->api->uploads;
+    const uint64_t quota =
+        call->api->upload_quota == 0 ? DEFAULT_QUOTA : call->api->upload_quota;
     const char *caller = call->caller.name;
     const uint64_t now_ms = clock_wall_ms();
 
@@ -138,7 +113,7 @@ static bool count_bytes(const struct call *call, enum action action, uint64_t co
     /* A day that ends much later began before the clock was set back. */
     if (now_ms >= count.end_ms || count.end_ms - now_ms > UINT64_C(2) * DAY_MS)
         count = (struct count){.end_ms = now_ms + DAY_MS};
-    const bool fits = cost <= uploads->quota && count.used <= uploads->quota - cost;
+    const bool fits = cost <= quota && count.used <= quota - cost;
     count.used += cost;
     if (action == COUNT || (action == CHECK_AND_COUNT && fits))
         write_count(uploads, caller, fd, count);

@@ -12,13 +12,6 @@
 
 enum { UPLOADS_FREE_BYTES_MIN = 256 * 1024 * 1024 }; /* what uploads leave free on a disk */
 
-/* Both limits are in bytes. A `quota` of 0 switches off the routes that upload, and leaves the
- * documents of events a default quota. */
-struct uploads *uploads_open(uint64_t quota, size_t document_max);
-void uploads_close(struct uploads *uploads); /* NULL is accepted */
-/* Returns the limit of an uploaded document, or 0 if uploads are switched off. */
-size_t uploads_document_max(const struct uploads *uploads);
-
 /* Returns the bytes that storing the document would add, with the overhead of its files. */
 uint64_t uploads_cost(const struct call *call, const struct document *document);
 

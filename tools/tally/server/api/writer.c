@@ -31,17 +31,6 @@
 
 /* ---- errands --------------------------------------------------------------------------- */
 
-/* Each slow function runs in a thread of its own, so that none delays another. The number of
- * open calls bounds their number. Each thread joins the one that ended before it, so only the
- * last one remains to be joined. */
-struct errands {
-    pthread_mutex_t lock;
-    pthread_cond_t idle;
-    size_t running;
-    bool has_last;
-    pthread_t last;
-};
-
 struct errand {
     struct errands *errands;
     void (*run)(void *context);
@@ -67,17 +56,8 @@ static void *run_errand(void *context)
     return NULL;
 }
 
-/* These two functions stop the process if memory runs out. If no thread can be started, `run`
- * is called in the caller's thread. */
-static struct errands *errands_open(void)
-{
-    struct errands *errands = alloc_or_stop(sizeof *errands);
-
-    *errands =
-        (struct errands){.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
-    return errands;
-}
-
+/* It stops the process if memory runs out. If no thread can be started, `run` is called in the
+ * caller's thread. */
 static void errands_start(struct errands *errands, void (*run)(void *context), void *context)
 {
     struct errand *errand = alloc_or_stop(sizeof *errand);
@@ -101,7 +81,6 @@ static void errands_close(struct errands *errands)
     while (errands->running > 0) (void)pthread_cond_wait(&errands->idle, &errands->lock);
     (void)pthread_mutex_unlock(&errands->lock);
     if (errands->has_last) (void)pthread_join(errands->last, NULL);
-    free(errands);
 }
 
 /* ---- calls ----------------------------------------------------------------------------- */
@@ -374,7 +353,7 @@ static void on_recorded(void *context, const struct tally_recorded *recorded)
     sending->denied |= recorded->err == TALLY_E_DENIED;
     if (++sending->ended < sending->count) return;
     if (sending->denied || sending->documents_count > 0)
-        errands_start(sending->call->api->writer->errands, conclude, sending);
+        errands_start(&sending->call->api->writer->errands, conclude, sending);
     else
         conclude(sending);
 }
@@ -505,7 +484,7 @@ static enum tally_err open_service(struct api *api, struct writer *writer, struc
     tally_service_set_witness_wait(writer->service, 0); /* the response says `unwitnessed` */
     if (old == NULL) return TALLY_OK;
     recorder_succeed(writer->service, old);
-    errands_start(writer->errands, close_service, old);
+    errands_start(&writer->errands, close_service, old);
     return TALLY_OK;
 }
 
@@ -573,9 +552,10 @@ enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
 
-    *writer = (struct writer){.signer = signer,
-                              .service_lock = PTHREAD_RWLOCK_INITIALIZER,
-                              .errands = errands_open()};
+    *writer = (struct writer){
+        .signer = signer,
+        .service_lock = PTHREAD_RWLOCK_INITIALIZER,
+        .errands = {.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER}};
     if (err == TALLY_OK) err = renew_service(api, writer, arena, diag);
     if (err == TALLY_OK && signer != NULL)
         err = sidecar_state_open(folder, on_synced, &writer->state, diag);
@@ -592,6 +572,6 @@ void writer_close(struct writer *writer)
     if (writer == NULL) return;
     sidecar_state_close(writer->state);
     tally_service_close(writer->service);
-    errands_close(writer->errands);
+    errands_close(&writer->errands);
     free(writer);
 }

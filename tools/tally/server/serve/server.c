@@ -722,8 +722,9 @@ static enum tally_err open_api(struct server *server)
     if (err == TALLY_OK) err = api_open_documents(api);
     api->console_queries = settings->console ? console_queries : NULL;
     api->signature_requests = server->signature_requests;
-    api->uploads = uploads_open(settings->upload_quota, settings->upload_size);
-    if (api->documents != NULL && settings->key_access) api->key_callers = key_callers_open();
+    api->upload_quota = settings->upload_quota;
+    api->upload_size = settings->upload_size;
+    api->key_access = api->documents != NULL && settings->key_access;
     api->keys_read_all = settings->keys_read_all;
     if (err == TALLY_OK && !settings->read_only && settings->api.cluster.trust_file != NULL)
         err = open_writer(server);
