@@ -48,7 +48,6 @@
 #include "server/runtime/metrics.h"
 #include "server/serve/settings.h"
 #include "server/signatures/signature_requests.h"
-#include "server/tiles/follow.h"
 #include "server/tiles/read.h"
 
 /* The state of /readyz. Set the first two members, and zero the others. One thread at a

@@ -356,7 +356,9 @@ struct queued {
 };
 
 struct tiles_status {
-    struct tiles_follow *follow;
+    struct follower *follower;
+    const struct source_options *log;
+    const atomic_bool *witnessed;
     _Atomic uint64_t size, proofs, refusals; /* metrics */
 
     /* Only the replay's thread uses these. */
@@ -415,7 +417,7 @@ static void take_state(struct tiles_status *status, enum tally_err state,
     }
     status->pause_ms = min_u64(max_u64(2 * status->pause_ms, RETRY_MS_FIRST), RETRY_MS_MAX);
     status->retry_ms = clock_monotonic_ms() + status->pause_ms;
-    output_note(status->follow->output,
+    output_note(status->replay.options.output,
                 "cannot replay the log for /status, and will try again: %s", diag->text);
 }
 
@@ -487,8 +489,7 @@ static enum tally_err run_replay(void *context)
         status->count = 0;
         (void)pthread_mutex_unlock(&status->lock);
         if (clock_monotonic_ms() >= status->retry_ms)
-            take_state(status,
-                       advance_replay(&status->replay, status->follow->witnessed, &diag),
+            take_state(status, advance_replay(&status->replay, *status->witnessed, &diag),
                        &diag);
         for (uint32_t i = 0; i < count; i++)
             http_answer(taken[i].request, answer_request(status, &taken[i]));
@@ -500,16 +501,16 @@ static enum tally_err run_replay(void *context)
 
 /* A request for any proof makes the leader start a checkpoint if its newest is a minute old.
  * The loop that follows the nodes reports their outages. */
-static void request_checkpoint(struct tiles_follow *follow)
+static void request_checkpoint(const struct tiles_status *status)
 {
-    struct cluster_options cluster = source_cluster(&follow->log);
+    struct cluster_options cluster = source_cluster(status->log);
     const struct tally_subject_result *result = NULL;
     struct tally_client *client = NULL;
 
     cluster.timeout_ms = RENEW_MS;
     if (cluster_connect(&cluster, false, &client, NULL) == TALLY_OK &&
         tally_client_subject_proof(client, "ledger", &result, NULL) == TALLY_OK)
-        follower_wake(follow->follower);
+        follower_wake(status->follower);
     tally_client_result_free(result);
     tally_client_close(client);
 }
@@ -523,7 +524,7 @@ static enum tally_err run_renewals(void *context)
         while (!status->idle) (void)pthread_cond_wait(&status->went_idle, &status->lock);
         status->idle = false;
         (void)pthread_mutex_unlock(&status->lock);
-        request_checkpoint(status->follow);
+        request_checkpoint(status);
         (void)poll(NULL, 0, RENEW_MS);
     }
     return TALLY_OK;
@@ -531,14 +532,19 @@ static enum tally_err run_renewals(void *context)
 
 /* ---- starting ---- */
 
-struct tiles_status *tiles_status_start(struct tiles_follow *follow)
+struct tiles_status *tiles_status_start(struct output *output, struct mirror *mirror,
+                                        struct follower *follower,
+                                        const struct source_options *log,
+                                        const atomic_bool *witnessed)
 {
     struct tiles_status *status = calloc(1, sizeof *status);
 
     ALLOCATED(status != NULL);
-    status->follow = follow;
+    status->follower = follower;
+    status->log = log;
+    status->witnessed = witnessed;
     status->state = TALLY_E_BUSY;
-    open_replay(&status->replay, follow->output, follow->mirror);
+    open_replay(&status->replay, output, mirror);
     (void)pthread_mutex_init(&status->lock, NULL);
     clock_condition_init(&status->arrived);
     clock_condition_init(&status->went_idle);

@@ -9,12 +9,16 @@
 #include "client/gate/fetch.h"
 #include "governance/eligibility/eligibility.h"
 #include "http_server/message.h"
-#include "server/tiles/follow.h"
+#include "log/mirror/follow.h"
 
 struct tiles_status;
 
-/* Starts the threads. `follow` must be open, and stay so. */
-struct tiles_status *tiles_status_start(struct tiles_follow *follow);
+/* Starts the threads, which borrow the arguments for ever. `log` names the nodes. `witnessed` is
+ * set while `checkpoint` waits for outside witnesses, so that it can be far behind. */
+struct tiles_status *tiles_status_start(struct output *output, struct mirror *mirror,
+                                        struct follower *follower,
+                                        const struct source_options *log,
+                                        const atomic_bool *witnessed);
 /* Handles GET /status. Call it from the server's `handle`, because it uses http_defer(). */
 struct http_response tiles_status_handle(struct tiles_status *status,
                                          const struct http_request *request);

@@ -22,7 +22,7 @@
 #include "log/mirror/folder.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
-#include "server/tiles/follow.h"
+#include "server/tiles/cosigning.h"
 #include "server/tiles/read.h"
 #include "server/tiles/status.h"
 
@@ -35,8 +35,18 @@ enum {
 
 struct tile_server {
     struct tiles_site site;
-    struct tiles_follow follow;
+    struct output *output;
+    struct source_options log; /* the nodes */
+    struct mirror *mirror;
+    struct follower *follower; /* NULL until the server has started */
     struct tiles_status *status;
+
+    struct cosigning_options witnesses;
+    atomic_bool witnessed;          /* `checkpoint` waits for outside witnesses */
+    struct tally_hash digest;       /* cosigning_digest() of the last trust file */
+    pthread_mutex_t cosigning_lock; /* the copying thread holds it to change the next member */
+    /* If not NULL, it gets each new note and publishes `checkpoint` in place of the loop. */
+    struct cosigning *cosigning;
 
     pthread_mutex_t lock; /* protects the requests below, which wait for a round */
     pthread_cond_t arrived;
@@ -50,14 +60,14 @@ struct tile_server {
  * log if it is started without a token while they are down. */
 #define RESTRICTED "restricted"
 
-static bool has_marker(const struct tiles_follow *follow, char ret_path[DISK_PATH_MAX])
+static bool has_marker(const struct tiles_site *site, char ret_path[DISK_PATH_MAX])
 {
     (void)snprintf(ret_path, DISK_PATH_MAX, "%s/" RESTRICTED,
-                   tile_folder_directory(follow->folder));
+                   tile_folder_directory(site->folder));
     return access(ret_path, F_OK) == 0;
 }
 
-static enum tally_err note_restriction(const struct tiles_follow *follow, bool restricted,
+static enum tally_err note_restriction(const struct tiles_site *site, bool restricted,
                                        struct tally_diag *diag)
 {
     static const char text[] =
@@ -65,20 +75,20 @@ static enum tally_err note_restriction(const struct tiles_follow *follow, bool r
     char path[DISK_PATH_MAX];
     enum tally_err err = TALLY_OK;
 
-    if (has_marker(follow, path) != restricted) {
+    if (has_marker(site, path) != restricted) {
         if (restricted)
-            err = export_file_write_synced(tile_folder_directory(follow->folder), RESTRICTED,
+            err = export_file_write_synced(tile_folder_directory(site->folder), RESTRICTED,
                                            bytes_of(text, sizeof text - 1), diag);
         else
             (void)unlink(path);
     }
-    if (!restricted || follow->has_token) return err;
+    if (!restricted || site->is_private) return err;
     return fail(diag, TALLY_E_INVALID,
                 "the nodes restrict who may read, but this server would disclose every "
                 "record to anyone; add --token-file=FILE, or remove tiles.public");
 }
 
-static enum tally_err check_restriction(const struct tiles_follow *follow,
+static enum tally_err check_restriction(const struct tiles_site *site,
                                         const struct source *source, struct tally_diag *diag)
 {
     const struct tally_status_result *status = NULL;
@@ -88,8 +98,8 @@ static enum tally_err check_restriction(const struct tiles_follow *follow,
     const bool restricted = status->readers != 0;
     const bool behind = (status->reading_flags & TALLY_READING_BEHIND) != 0;
     tally_client_result_free(status);
-    if (!behind) return note_restriction(follow, restricted, diag);
-    if (follow->has_token) return TALLY_OK;
+    if (!behind) return note_restriction(site, restricted, diag);
+    if (site->is_private) return TALLY_OK;
     return fail(diag, TALLY_E_BUSY,
                 "the node is still catching up, and cannot say who may read");
 }
@@ -97,15 +107,13 @@ static enum tally_err check_restriction(const struct tiles_follow *follow,
 static enum tally_err admit_unserved(void *folder, const struct source *source,
                                      struct tally_diag *diag)
 {
-    return check_restriction(&(struct tiles_follow){.folder = folder, .has_token = true},
-                             source, diag);
+    return check_restriction(&(struct tiles_site){folder, .is_private = true}, source, diag);
 }
 
 static void failed_unserved(void *folder, enum tally_err err)
 {
     if (err == TALLY_E_ACCESS)
-        (void)note_restriction(&(struct tiles_follow){.folder = folder, .has_token = true},
-                               true, NULL);
+        (void)note_restriction(&(struct tiles_site){folder, .is_private = true}, true, NULL);
 }
 
 struct follower_hooks tiles_follow_unserved(struct tile_folder *folder)
@@ -118,68 +126,69 @@ struct follower_hooks tiles_follow_unserved(struct tile_folder *folder)
 
 /* Prints any error, after which the previous witnesses stay. They cannot publish a new note
  * that the trust file rejects, because each offer brings its quorum. */
-static enum tally_err take_witnesses(struct tiles_follow *follow, const struct trust *trust)
+static enum tally_err take_witnesses(struct tile_server *server, const struct trust *trust)
 {
-    struct cosigning *previous = follow->cosigning, *next = NULL;
+    struct cosigning *previous = server->cosigning, *next = NULL;
     struct tally_diag diag = {""};
-    const enum tally_err err = cosigning_open(&follow->witnesses, trust, &next, &diag);
+    const enum tally_err err = cosigning_open(&server->witnesses, trust, &next, &diag);
 
-    follow->digest = cosigning_digest(trust);
+    server->digest = cosigning_digest(trust);
     if (err == TALLY_OK) {
-        (void)pthread_mutex_lock(&follow->lock);
-        follow->cosigning = next;
-        (void)pthread_mutex_unlock(&follow->lock);
+        (void)pthread_mutex_lock(&server->cosigning_lock);
+        server->cosigning = next;
+        (void)pthread_mutex_unlock(&server->cosigning_lock);
         cosigning_close(previous);
     }
-    follow->witnessed =
-        follow->cosigning != NULL || !trust_satisfied(trust, ~trust_outsiders(trust));
-    return err == TALLY_OK ? err : output_fail(follow->output, err, &diag);
+    server->witnessed =
+        server->cosigning != NULL || !trust_satisfied(trust, ~trust_outsiders(trust));
+    return err == TALLY_OK ? err : output_fail(server->output, err, &diag);
 }
 
 /* ---- the hooks of a round ---- */
 
 static enum tally_err admit(void *context, const struct source *source, struct tally_diag *diag)
 {
-    struct tiles_follow *follow = context;
+    struct tile_server *server = context;
     const struct tally_hash digest = cosigning_digest(source->trust);
 
-    if (!hash_equal(&digest, &follow->digest) &&
-        take_witnesses(follow, source->trust) == TALLY_OK)
-        output_note(follow->output, "the outside witnesses in the trust file have changed");
-    return check_restriction(follow, source, diag);
+    if (!hash_equal(&digest, &server->digest) &&
+        take_witnesses(server, source->trust) == TALLY_OK)
+        output_note(server->output, "the outside witnesses in the trust file have changed");
+    return check_restriction(&server->site, source, diag);
 }
 
 /* Witnesses refuse a rollback. */
 static bool keeps_lost(void *context)
 {
-    const struct tiles_follow *follow = context;
+    const struct tile_server *server = context;
 
-    return follow->cosigning != NULL;
+    return server->cosigning != NULL;
 }
 
 static enum tally_err copied(void *context, const struct source *source,
                              struct tally_diag *diag)
 {
-    const struct tiles_follow *follow = context;
+    const struct tile_server *server = context;
 
-    if (follow->cosigning != NULL) {
+    if (server->cosigning != NULL) {
         if (source->chain != NULL)
-            cosigning_recovered(follow->cosigning, trust_chain_recovered_ms(source->chain));
-        return cosigning_offer(follow->cosigning, source->trust, source->checkpoint.note, diag);
+            cosigning_recovered(server->cosigning, trust_chain_recovered_ms(source->chain));
+        return cosigning_offer(server->cosigning, source->trust, source->checkpoint.note, diag);
     }
     return source->found.unwitnessed
                ? TALLY_OK
-               : tile_folder_publish(follow->folder, source->checkpoint.note, diag);
+               : tile_folder_publish(server->site.folder, source->checkpoint.note, diag);
 }
 
 static void failed(void *context, enum tally_err err)
 {
-    const struct tiles_follow *follow = context;
+    const struct tile_server *server = context;
     struct tally_diag diag = {""};
 
     /* A node that refuses this server restricts readers, and has not said so otherwise. */
-    if (err == TALLY_E_ACCESS && note_restriction(follow, true, &diag) == TALLY_E_INVALID)
-        err = output_fail(follow->output, TALLY_E_INVALID, &diag);
+    if (err == TALLY_E_ACCESS &&
+        note_restriction(&server->site, true, &diag) == TALLY_E_INVALID)
+        err = output_fail(server->output, TALLY_E_INVALID, &diag);
     if (err == TALLY_E_INVALID) runtime_fail(err);
 }
 
@@ -199,7 +208,7 @@ static enum tally_err run_rounds(void *context)
         for (uint32_t i = 0; i < count; i++) taken[i] = server->queue[i];
         server->count = 0;
         (void)pthread_mutex_unlock(&server->lock);
-        follower_copy_now(server->follow.follower, WAIT_MS);
+        follower_copy_now(server->follower, WAIT_MS);
         for (uint32_t i = 0; i < count; i++)
             http_answer(taken[i], tiles_read(&server->site, taken[i]));
         (void)poll(NULL, 0, PAUSE_MS);
@@ -220,7 +229,7 @@ static bool defer_if_ahead(struct tile_server *server, const struct http_request
         !tiles_path_parse(request->path + 1, &level, &index, &width) ||
         width <= tiles_width(level, index, size) ||
         width > tiles_width(level, index, size + AHEAD_RECORDS) ||
-        follower_health(server->follow.follower).nodes != TALLY_OK)
+        follower_health(server->follower).nodes != TALLY_OK)
         return false;
     (void)pthread_mutex_lock(&server->lock);
     const bool room = server->count < QUEUE;
@@ -257,14 +266,13 @@ struct http_response tile_server_handle(struct tile_server *server,
 
 void tile_server_metrics(struct tile_server *server, FILE *out)
 {
-    struct tiles_follow *follow = &server->follow;
-    const struct follower_health health = follower_health(follow->follower);
+    const struct follower_health health = follower_health(server->follower);
     const uint64_t lag_s = health.lag_ms / 1000;
 
     metrics_put(out, "tally_tiles_checkpoint_records", "Tree size of /checkpoint.",
-                (double)tile_folder_size(follow->folder, TILE_CHECKPOINT));
+                (double)tile_folder_size(server->site.folder, TILE_CHECKPOINT));
     metrics_put(out, "tally_tiles_latest_records", "Tree size of /latest.",
-                (double)tile_folder_size(follow->folder, TILE_LATEST));
+                (double)tile_folder_size(server->site.folder, TILE_LATEST));
     metrics_put(out, "tally_tiles_ledger_lag_seconds",
                 "Time since the server last had the nodes' newest checkpoint.", (double)lag_s);
     metrics_put(out, "tally_tiles_failed_rounds_total",
@@ -272,9 +280,9 @@ void tile_server_metrics(struct tile_server *server, FILE *out)
     metrics_put(out, "tally_tiles_conflict",
                 "1 if the nodes' log does not extend the served log.",
                 health.conflict != TALLY_OK);
-    (void)pthread_mutex_lock(&follow->lock);
-    cosigning_metrics(follow->cosigning, out);
-    (void)pthread_mutex_unlock(&follow->lock);
+    (void)pthread_mutex_lock(&server->cosigning_lock);
+    cosigning_metrics(server->cosigning, out);
+    (void)pthread_mutex_unlock(&server->cosigning_lock);
     tiles_status_metrics(server->status, out);
 }
 
@@ -290,21 +298,21 @@ enum tally_err tile_server_open(struct output *output, const struct tiles_settin
 
     *server = (struct tile_server){
         .site = {.folder = folder, .prefix = "/", .is_private = settings->is_private},
-        .follow = {.output = output,
-                   .log = follower->log,
-                   .mirror = mirror,
-                   .folder = folder,
-                   .has_token = settings->is_private,
-                   .witnesses = {.output = output,
-                                 .folder = folder,
-                                 .ca_file = settings->witness_ca_file,
-                                 .interval_ms = follower->interval_ms,
-                                 .timeout_ms = settings->witness_timeout_ms,
-                                 .resubmit_ms = settings->resubmit_ms}}};
-    (void)pthread_mutex_init(&server->follow.lock, NULL);
+        .output = output,
+        .log = follower->log,
+        .mirror = mirror,
+        .witnesses = {.output = output,
+                      .folder = folder,
+                      .ca_file = settings->witness_ca_file,
+                      .interval_ms = follower->interval_ms,
+                      .timeout_ms = settings->witness_timeout_ms,
+                      .resubmit_ms = settings->resubmit_ms},
+        .cosigning_lock = PTHREAD_MUTEX_INITIALIZER,
+        .lock = PTHREAD_MUTEX_INITIALIZER,
+        .arrived = PTHREAD_COND_INITIALIZER};
     const enum tally_err err =
-        settings->is_private || !has_marker(&server->follow, path)
-            ? take_witnesses(&server->follow, trust)
+        settings->is_private || !has_marker(&server->site, path)
+            ? take_witnesses(server, trust)
             : output_failf(output, TALLY_E_INVALID,
                            "the nodes restrict who may read; add --token-file=FILE or remove "
                            "tiles.public, or delete '%s' if they no longer do",
@@ -319,22 +327,20 @@ enum tally_err tile_server_open(struct output *output, const struct tiles_settin
 
 struct follower_hooks tile_server_hooks(struct tile_server *server)
 {
-    return (struct follower_hooks){&server->follow, admit, copied, failed, keeps_lost};
+    return (struct follower_hooks){server, admit, copied, failed, keeps_lost};
 }
 
 void tile_server_start(struct tile_server *server, struct follower *follower)
 {
-    server->follow.follower = follower;
-    server->status = tiles_status_start(&server->follow);
-    (void)pthread_mutex_init(&server->lock, NULL);
-    (void)pthread_cond_init(&server->arrived, NULL);
+    server->follower = follower;
+    server->status = tiles_status_start(server->output, server->mirror, follower, &server->log,
+                                        &server->witnessed);
     runtime_start(run_rounds, server);
 }
 
 void tile_server_close(struct tile_server *server)
 {
     if (server == NULL) return;
-    cosigning_close(server->follow.cosigning);
-    (void)pthread_mutex_destroy(&server->follow.lock);
+    cosigning_close(server->cosigning);
     free(server);
 }

@@ -31,6 +31,9 @@ TALLY_NODISCARD enum tally_err tile_server_open(struct output *output,
                                                 struct tile_server **ret_server);
 /* Returns the hooks that the mirror's follower must have. */
 struct follower_hooks tile_server_hooks(struct tile_server *server);
+/* Returns the hooks for a copy that is not served now, but may be after a restart. They only
+ * record whether the nodes restrict readers. */
+struct follower_hooks tiles_follow_unserved(struct tile_folder *folder);
 /* Starts the threads. */
 void tile_server_start(struct tile_server *server, struct follower *follower);
 /* Closes a server that has not been started. NULL is accepted. */

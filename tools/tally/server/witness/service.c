@@ -33,16 +33,11 @@ struct call {
     struct tally_diag diag;
 };
 
-static struct http_response refuse_call(unsigned status, const char *text)
-{
-    return tiles_refuse(NULL, status, text);
-}
-
 /* The cause may name a path, so only the witness's operator gets it. */
 static struct http_response refuse_broken(const struct call *call)
 {
     output_note(call->witness->output, "cannot cosign: %s", call->diag.text);
-    return refuse_call(500, "the witness cannot read or write its folder");
+    return tiles_refuse(NULL, 500, "the witness cannot read or write its folder");
 }
 
 static struct http_response refuse_stopped(const struct witness *witness)
@@ -52,7 +47,7 @@ static struct http_response refuse_stopped(const struct witness *witness)
     (void)snprintf(line, sizeof line, "the witness has stopped signing: %s",
                    witness->stopped == NULL ? "the members signed two different histories"
                                             : out_text_in(witness->stopped, "text"));
-    return refuse_call(503, line);
+    return tiles_refuse(NULL, 503, line);
 }
 
 static struct http_response wait_for_audit(struct call *call, bool expired, uint32_t wait_ms)
@@ -60,7 +55,8 @@ static struct http_response wait_for_audit(struct call *call, bool expired, uint
     struct witness *witness = call->witness;
     bool in_office = false;
 
-    if (expired) return refuse_call(503, "the witness has not audited this many records yet");
+    if (expired)
+        return tiles_refuse(NULL, 503, "the witness has not audited this many records yet");
     if (witness_check_note(witness, &call->note, &in_office, NULL) == TALLY_OK && in_office) {
         witness_conflict_submitted(witness, &call->request, &call->note);
         if (witness->stopped != NULL) return refuse_stopped(witness);
@@ -91,7 +87,8 @@ static struct http_response other_root(struct call *call, bool in_office)
         witness->wanted = true;
         (void)pthread_cond_broadcast(&witness->wake);
     }
-    return refuse_call(422, "the witness's copy of the log has another root hash at this size");
+    return tiles_refuse(NULL, 422,
+                        "the witness's copy of the log has another root hash at this size");
 }
 
 static bool proves(const struct call *call)
@@ -154,7 +151,7 @@ static struct http_response cosign(struct call *call)
     }
     if (err != TALLY_OK) {
         free(space);
-        return refuse_call(400, "the note has no space for another signature");
+        return tiles_refuse(NULL, 400, "the note has no space for another signature");
     }
     err = witness_store(witness, "cosigned", &cosigned, &witness->cosigned, &call->diag);
     if (err == TALLY_OK) err = tile_folder_publish(witness->copy, cosigned.note, &call->diag);
@@ -182,10 +179,11 @@ static struct http_response judge_call(struct call *call, bool expired, uint32_t
         tile_folder_size(witness->copy, TILE_LATEST) < audited.size)
         return wait_for_audit(call, expired, wait_ms);
     if (witness_check_note(witness, &call->note, &in_office, &call->diag) != TALLY_OK)
-        return refuse_call(403, call->diag.text);
-    if (checkpoint->size == 0) return refuse_call(400, "a ledger is never empty");
+        return tiles_refuse(NULL, 403, call->diag.text);
+    if (checkpoint->size == 0) return tiles_refuse(NULL, 400, "a ledger is never empty");
     if (call->request.old_size > checkpoint->size)
-        return refuse_call(400, "the old size is larger than the size of the checkpoint");
+        return tiles_refuse(NULL, 400,
+                            "the old size is larger than the size of the checkpoint");
     if (witness_prefix(witness, NULL, NULL, &audited, checkpoint->size, &root, &call->diag) !=
         TALLY_OK)
         return refuse_broken(call);
@@ -193,7 +191,7 @@ static struct http_response judge_call(struct call *call, bool expired, uint32_t
     if (call->request.old_size != witness->cosigned.size)
         return other_size(witness->cosigned.size);
     return proves(call) ? cosign(call)
-                        : refuse_call(422, "the consistency proof does not verify");
+                        : tiles_refuse(NULL, 422, "the consistency proof does not verify");
 }
 
 /* A request for a tree that has not been audited yet is parked for up to `wait_ms`. */
@@ -205,9 +203,9 @@ static struct http_response handle_submission(struct witness *witness,
 
     if (add_checkpoint_parse(request->body, &call.request, &call.diag) != TALLY_OK ||
         export_checkpoint_parse(call.request.note, &call.note, &call.diag) != TALLY_OK)
-        return refuse_call(400, call.diag.text);
+        return tiles_refuse(NULL, 400, call.diag.text);
     if (!bytes_equal(call.note.checkpoint.origin, text_bytes(witness->origin)))
-        return refuse_call(404, "the witness does not follow the log with this origin");
+        return tiles_refuse(NULL, 404, "the witness does not follow the log with this origin");
     witness_lock(witness);
     const struct http_response response = judge_call(&call, request->expired, wait_ms);
 
