@@ -261,8 +261,8 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
     struct tally_diag diag = {""};
 
     if (buffer == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    enum tally_err err =
-        former_members_write(&renewal->past, text, source->arena, &update.history, &diag);
+    enum tally_err err = former_members_write(&renewal->past, text, false, source->arena,
+                                              &update.history, &diag);
     if (err == TALLY_OK) err = trust_update(&update, &writer, &diag);
     if (err == TALLY_OK) err = trust_parse(buffer, writer.at, trust, &diag);
     if (err == TALLY_OK) err = check_made(source, trust, &diag);

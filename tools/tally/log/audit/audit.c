@@ -669,18 +669,6 @@ enum tally_err audit_save(struct audit *audit)
     return replay_save(audit->replay, &audit->result->diag);
 }
 
-/* Builds the replay callbacks that the audit's sink needs. */
-static struct replay_sink sink_of(struct audit *audit)
-{
-    const struct audit_sink *sink = audit->options->sink;
-    struct replay_sink to = {.context = audit, .signature = queue_signature};
-
-    if (sink == NULL || sink->decision == NULL) return to;
-    to.decision = pass_decision;
-    to.asked = sink->asked;
-    return to;
-}
-
 uint32_t audit_default_threads(void)
 {
     const long cores = sysconf(_SC_NPROCESSORS_ONLN);
@@ -698,7 +686,11 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
     if (audit == NULL) return TALLY_E_NO_MEMORY;
     audit->options = options;
     audit->result = ret_result;
-    const struct replay_sink sink = sink_of(audit);
+    const bool explains = options->sink != NULL && options->sink->decision != NULL;
+    const struct replay_sink sink = {.context = audit,
+                                     .signature = queue_signature,
+                                     .decision = explains ? pass_decision : NULL,
+                                     .asked = explains ? options->sink->asked : 0};
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK)

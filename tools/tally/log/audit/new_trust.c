@@ -146,8 +146,7 @@ static void put_changes(struct deriving *deriving, struct bytes before, uint32_t
     }
 }
 
-/* `is_new` means that the file describes the last Config, though it has no history yet. */
-static enum tally_err write_history(const struct past_configs *past, struct bytes file,
+enum tally_err former_members_write(const struct past_configs *past, struct bytes file,
                                     bool is_new, struct arena *arena, struct bytes *ret_history,
                                     struct tally_diag *diag)
 {
@@ -176,13 +175,6 @@ static enum tally_err write_history(const struct past_configs *past, struct byte
                 "the former members do not fit into a trust file of %d bytes; delete "
                 "its oldest '# tally-former' lines",
                 LIMIT_TRUST_FILE_SIZE);
-}
-
-enum tally_err former_members_write(const struct past_configs *past, struct bytes file,
-                                    struct arena *arena, struct bytes *ret_history,
-                                    struct tally_diag *diag)
-{
-    return write_history(past, file, false, arena, ret_history, diag);
 }
 
 /* ---- the new file ---------------------------------------------------------------------- */
@@ -290,8 +282,8 @@ enum tally_err new_trust_make(const struct new_trust_spec *spec, struct new_trus
     note_other_losses(spec, old, ret_made);
     trust_carry(text, old, ret_made->trust, &current);
     if (!current.bad)
-        err =
-            write_history(spec->past, bytes_of(space, current.at), true, arena, &history, diag);
+        err = former_members_write(spec->past, bytes_of(space, current.at), true, arena,
+                                   &history, diag);
     if (err != TALLY_OK) return err;
     bytes_put(&file, history.data, history.size);
     bytes_put(&file, space, current.at);

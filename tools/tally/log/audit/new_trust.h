@@ -64,9 +64,11 @@ bool former_members_need_proofs(const struct past_configs *past, const struct tr
 /* Write the history into the arena: that of the trust file, continued to the last Config. If
  * the file has no former members, its policy is also applied to the Configs before its own,
  * except where its groups cannot be. Errors: TALLY_E_MALFORMED (the file), TALLY_E_TOO_LARGE,
- * TALLY_E_NO_MEMORY. */
+ * TALLY_E_NO_MEMORY.
+ * `is_new` means that the file describes the last Config, though it has no history yet. */
 TALLY_NODISCARD enum tally_err former_members_write(const struct past_configs *past,
-                                                    struct bytes file, struct arena *arena,
+                                                    struct bytes file, bool is_new,
+                                                    struct arena *arena,
                                                     struct bytes *ret_history,
                                                     struct tally_diag *diag);
 

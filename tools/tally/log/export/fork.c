@@ -220,17 +220,14 @@ static enum tally_err make_proof(struct source *source, const char *directory,
 {
     struct arena *arena = source->arena;
     struct tally_diag diag = {""};
-    struct bytes trust = {0};
     struct fork_history *saved =
         fork_history_of_export(directory, old->checkpoint.size, arena, &diag);
     const struct fork_history *served = fork_history_of_source(source, arena, &diag);
-    enum tally_err err = saved == NULL || served == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    if (err == TALLY_OK && source->trust != NULL)
-        err = disk_read_trust(source->trust_file, LIMIT_TRUST_FILE_SIZE, arena, &trust, &diag);
-    if (err != TALLY_OK) return err;
+    if (saved == NULL || served == NULL) return TALLY_E_NO_MEMORY;
     saved->note = old->note;
-    return fork_proof_make(trust, saved, served, arena, ret_proof, ret_verdict, &diag);
+    return fork_proof_make(source->trust_text, saved, served, arena, ret_proof, ret_verdict,
+                           &diag);
 }
 
 enum tally_err export_fork(struct output *output, struct source *source, const char *directory,

@@ -40,6 +40,12 @@ struct follower {
     struct tally_diag nodes_diag, verification_diag;
 };
 
+/* The caller holds the lock. */
+static bool wait_until(struct mirror *mirror, const struct timespec *until)
+{
+    return !mirror->stop && pthread_cond_timedwait(&mirror->changed, &mirror->lock, until) == 0;
+}
+
 /* Waits until *flag is set, which may be NULL, and clears it. Returns whether it was set. */
 static bool wait_for(struct follower *follower, bool *flag, uint64_t ms)
 {
@@ -47,9 +53,7 @@ static bool wait_for(struct follower *follower, bool *flag, uint64_t ms)
     const struct timespec until = clock_deadline(ms);
 
     (void)pthread_mutex_lock(&mirror->lock);
-    while (!mirror->stop && (flag == NULL || !*flag) &&
-           pthread_cond_timedwait(&mirror->changed, &mirror->lock, &until) == 0)
-        continue;
+    while ((flag == NULL || !*flag) && wait_until(mirror, &until)) continue;
     const bool was_set = flag != NULL && *flag;
 
     if (was_set) *flag = false;
@@ -335,13 +339,7 @@ void follower_wake(struct follower *follower)
     announce_and_unlock(follower->mirror);
 }
 
-/* The caller holds the lock, as it does for the next two functions. */
-static bool wait_until(struct mirror *mirror, const struct timespec *until)
-{
-    return !mirror->stop && pthread_cond_timedwait(&mirror->changed, &mirror->lock, until) == 0;
-}
-
-/* Starts a round, and returns whether it has ended in time. */
+/* Starts a round, and returns whether it has ended in time. The caller holds the lock, as it does for the next function. */
 static bool force_round(struct follower *follower, const struct timespec *until)
 {
     const uint64_t round = follower->begun + 1;

@@ -303,9 +303,11 @@ enum tally_err source_load_trust(struct output *output, const char *path, struct
 {
     struct tally_diag diag = {""};
     struct bytes text = {0};
-    enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
+    enum tally_err err = source->arena == NULL ? arena_open(0, &source->arena) : TALLY_OK;
 
+    if (err != TALLY_OK) return output_fail(output, err, NULL);
+    if (path == NULL) return TALLY_OK;
+    err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     err = trust_chain_open(text, &source->chain, &diag);
     if (err != TALLY_OK) return output_failf(output, err, "%s: %s", path, diag.text);
@@ -383,16 +385,6 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
         (unsigned long long)checkpoint->size, (unsigned long long)trust->checkpoint_size);
 }
 
-static enum tally_err open_common(struct output *output, const struct source_options *options,
-                                  struct source *ret_source)
-{
-    const enum tally_err err = arena_open(0, &ret_source->arena);
-    const char *path = options->trust_file;
-
-    if (err != TALLY_OK) return output_fail(output, err, NULL);
-    return path == NULL ? TALLY_OK : source_load_trust(output, path, ret_source);
-}
-
 /* A service's `checkpoint` lags behind its `latest` while it waits for outside witnesses. It is
  * ahead only if `tally export` has extended the directory. */
 static enum tally_err read_latest(struct source *source, const char *path,
@@ -422,7 +414,7 @@ enum tally_err source_open_directory(struct output *output,
     enum tally_err err;
 
     ret_source->directory = options->location;
-    err = open_common(output, options, ret_source);
+    err = source_load_trust(output, options->trust_file, ret_source);
     if (err != TALLY_OK) return err;
     (void)snprintf(latest, sizeof latest, "%s/latest", options->location);
     if (ret_source->latest && disk_exists(latest)) {
@@ -549,7 +541,7 @@ enum tally_err source_open_nodes(struct output *output, const struct source_opti
     enum tally_err err;
 
     source->timeout_ms = options->timeout_ms;
-    err = open_common(output, options, source);
+    err = source_load_trust(output, options->trust_file, source);
     if (err != TALLY_OK) return err;
     /* The members' signatures authenticate the log, so TLS need not authenticate the node. The
      * nodes in the trust file may all have been replaced. */
@@ -575,7 +567,7 @@ enum tally_err source_open_url(struct output *output, const struct source_option
         return source_open_nodes(output, options, source);
     source->timeout_ms = options->timeout_ms;
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
-    enum tally_err err = open_common(output, options, source);
+    enum tally_err err = source_load_trust(output, options->trust_file, source);
     if (err != TALLY_OK) return err;
     source->ahead = calloc(SOURCE_AHEAD, sizeof *source->ahead);
     if (source->ahead == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);

@@ -266,20 +266,6 @@ static enum tally_err run_notifier(void *context)
 
 /* ---- the part ---- */
 
-static enum tally_err read_ledger_id(struct output *output,
-                                     const struct notifier_options *options,
-                                     struct tally_hash *ret_id)
-{
-    struct source source = {.directory = NULL};
-    enum tally_err err = arena_open(0, &source.arena);
-
-    err = err == TALLY_OK ? source_load_trust(output, options->trust_file, &source)
-                          : output_fail(output, err, NULL);
-    if (err == TALLY_OK) *ret_id = source.trust->ledger_id;
-    source_close(&source);
-    return err;
-}
-
 enum tally_err notifier_open(struct output *output, const struct notifier_options *options,
                              struct notifier **ret_notifier)
 {
@@ -293,12 +279,15 @@ enum tally_err notifier_open(struct output *output, const struct notifier_option
     notifier->lock = -1;
     notifier->current_ms = clock_monotonic_ms();
     (void)pthread_mutex_init(&notifier->mutex, NULL);
-    enum tally_err err = read_ledger_id(output, options, &notifier->ledger_id);
+    struct source source = {.directory = NULL};
+    enum tally_err err = source_load_trust(output, options->trust_file, &source);
 
     if (err == TALLY_OK) {
+        notifier->ledger_id = source.trust->ledger_id;
         err = acquire_lock(notifier, &diag);
         if (err != TALLY_OK) (void)output_fail(output, err, &diag);
     }
+    source_close(&source);
     if (err == TALLY_OK)
         *ret_notifier = notifier;
     else

@@ -752,8 +752,6 @@ static enum tally_err open_copy(struct server *server)
     const struct server_settings *settings = server->settings;
     struct source source = {.directory = NULL};
     struct tally_diag diag = {""};
-
-    ALLOCATED(arena_open(0, &source.arena) == TALLY_OK);
     enum tally_err err =
         source_load_trust(server->output, settings->copy.follower.log.trust_file, &source);
 
