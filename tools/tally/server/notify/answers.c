@@ -153,20 +153,10 @@ static struct entries read_sets_record(struct read_sets *sets, struct read_set *
                             .diag = from->diag};
 }
 
-/* Has any reader read this key? */
-static bool read_sets_have(const struct read_sets *sets, struct bytes key)
+/* Returns 0 if no reader has read this key. */
+static uint32_t newest_link(const struct read_sets *sets, struct bytes key)
 {
-    return sets->keys_count > 0 && find_slot(sets, hash_of(key))->newest != 0;
-}
-
-/* Calls `visit` for each reader of the key. */
-static void read_sets_each(const struct read_sets *sets, struct bytes key,
-                           void (*visit)(void *context, uint32_t reader), void *context)
-{
-    if (sets->keys_count == 0) return;
-    for (uint32_t at = find_slot(sets, hash_of(key))->newest; at != 0;
-         at = sets->links[at].older_of_key)
-        visit(context, sets->links[at].reader);
+    return sets->keys_count == 0 ? 0 : find_slot(sets, hash_of(key))->newest;
 }
 
 /* ---- the followed items ---- */
@@ -247,15 +237,22 @@ static const struct entries *entries_of(const struct answers *answers)
     return replay_entries(answers->replay, answers->options.diag);
 }
 
-static void outdate(void *context, uint32_t number)
+static void outdate(struct answers *answers, uint32_t number)
 {
-    struct answers *answers = context;
     struct followed *followed = &answers->items[number];
 
     if (followed->outdated || !followed->serves) return;
     ASSERT(answers->outdated_count < answers->count);
     followed->outdated = true;
     answers->outdated[answers->outdated_count++] = number;
+}
+
+static void outdate_readers(struct answers *answers, struct bytes key)
+{
+    const struct read_sets *sets = &answers->read_sets;
+
+    for (uint32_t at = newest_link(sets, key); at != 0; at = sets->links[at].older_of_key)
+        outdate(answers, sets->links[at].reader);
 }
 
 static enum tally_err evaluate(struct answers *answers, uint32_t number,
@@ -444,7 +441,7 @@ static enum tally_err follow_summary(struct answers *answers, const char *key)
 
     if (err != TALLY_OK) return err;
     if (!json_equal(summary, json_object_get(answers->summaries, key)))
-        read_sets_each(&answers->read_sets, text_bytes(key), outdate, answers);
+        outdate_readers(answers, text_bytes(key));
     return json_object_set_new(answers->summaries, key, summary) == 0 ? TALLY_OK
                                                                       : TALLY_E_NO_MEMORY;
 }
@@ -456,8 +453,8 @@ static void on_written(void *context, struct bytes key)
     const bool summarised = tag == TAG_SUBJECT || (tag == TAG_GOVERNANCE && key.size == 1);
     char text[sizeof(struct entry_key)];
 
-    if (!summarised) read_sets_each(&answers->read_sets, key, outdate, answers);
-    if (summarised ? !read_sets_have(&answers->read_sets, key)
+    if (!summarised) outdate_readers(answers, key);
+    if (summarised ? newest_link(&answers->read_sets, key) == 0
                    : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
         return;
     for (size_t i = 0; i < key.size; i++)

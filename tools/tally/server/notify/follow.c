@@ -17,6 +17,7 @@
 #include "governance/state/terms.h"
 #include "ledger/replay/replay.h"
 #include "ledger/views/deadlines.h"
+#include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
 #include "server/notify/deadlines.h"
@@ -278,9 +279,10 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
 
 enum { PAGE = 1024 }; /* matches of an index that are read at a time */
 
-/* A key of the state, and the record with which it was first written. */
+/* The key of an endpoint or an alias, and the record with which it was first written. */
 struct key {
-    struct bytes bytes; /* followed by a NUL */
+    char tag;
+    struct bytes name; /* followed by a NUL */
     uint64_t first;
 };
 
@@ -289,9 +291,6 @@ struct resuming {
     struct tally_diag *diag;
     uint64_t size, now_ms;
     struct arena *arena, *scratch; /* for the keys; for one of them */
-    struct key *keys;
-    uint32_t keys_count;
-    bool no_memory;
 };
 
 /* Visits the allowed records of one type among the first `size`, in order. */
@@ -319,33 +318,6 @@ static enum tally_err resume_each(struct follow *follow, enum event_type type, u
     }
     arena_close(arena);
     return err;
-}
-
-static bool add_key(void *context, struct bytes key, struct bytes value)
-{
-    struct resuming *resuming = context;
-    const struct bytes copy = arena_copy(resuming->arena, key);
-
-    (void)value;
-    resuming->keys = arena_grow(resuming->arena, resuming->keys, resuming->keys_count,
-                                sizeof *resuming->keys);
-    resuming->no_memory = copy.data == NULL || resuming->keys == NULL;
-    if (!resuming->no_memory) resuming->keys[resuming->keys_count++] = (struct key){copy, 0};
-    return !resuming->no_memory;
-}
-
-/* Replaces the keys by those that begin with one of the tags. */
-static enum tally_err find_keys(struct resuming *resuming, const char *tags)
-{
-    enum tally_err err = TALLY_OK;
-
-    arena_reset(resuming->arena, 0);
-    resuming->keys = NULL;
-    resuming->keys_count = 0;
-    for (; *tags != '\0' && err == TALLY_OK && !resuming->no_memory; tags++)
-        err = replay_scan(resuming->follow->replay, bytes_of(tags, 1), add_key, resuming,
-                          resuming->diag);
-    return resuming->no_memory ? TALLY_E_NO_MEMORY : err;
 }
 
 /* ---- resuming: names ---- */
@@ -381,18 +353,17 @@ static enum tally_err learn_deadline(void *context, const struct replay_item *it
 }
 
 /* The terms name the only approval of a version in an environment that can have a deadline. */
-static enum tally_err resume_approval(struct resuming *resuming, const struct key *key)
+static enum tally_err resume_approval(struct resuming *resuming, struct bytes key)
 {
-    const char *version = (const char *)key->bytes.data + 1;
-    const size_t skipped = 1 + strlen(version) + 1;
+    const char *version = (const char *)key.data;
+    const size_t skipped = strlen(version) + 1;
     struct replay_item item;
     struct terms terms;
 
-    if (skipped > key->bytes.size)
+    if (skipped > key.size)
         return entry_damaged(report_entries(&resuming->follow->log.report), "key of terms");
-    enum tally_err err =
-        terms_get(report_entries(&resuming->follow->log.report), version,
-                  bytes_of(key->bytes.data + skipped, key->bytes.size - skipped), &terms);
+    enum tally_err err = terms_get(report_entries(&resuming->follow->log.report), version,
+                                   bytes_of(key.data + skipped, key.size - skipped), &terms);
 
     if (err != TALLY_OK || deadlines_forget(terms.expires_ms, resuming->now_ms)) return err;
     arena_reset(resuming->scratch, 0);
@@ -405,10 +376,12 @@ static enum tally_err resume_approval(struct resuming *resuming, const struct ke
 
 static enum tally_err resume_deadlines(struct resuming *resuming)
 {
-    enum tally_err err = find_keys(resuming, "T");
+    struct state_keys keys;
+    enum tally_err err = state_keys_read(resuming->follow->replay, 'T', text_bytes(""),
+                                         resuming->arena, &keys, resuming->diag);
 
-    for (uint32_t i = 0; i < resuming->keys_count && err == TALLY_OK; i++)
-        err = resume_approval(resuming, &resuming->keys[i]);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = resume_approval(resuming, keys.items[i]);
     for (const enum event_type *type = deadline_event_types; *type != 0; type++)
         if (err == TALLY_OK && *type != EVENT_STAGE_TRANSITIONED)
             err =
@@ -436,7 +409,7 @@ static enum tally_err find_first(const struct resuming *resuming, const char *su
 
 static enum tally_err resume_endpoint(const struct resuming *resuming, struct key *key)
 {
-    const char *endpoint = (const char *)key->bytes.data + 1;
+    const char *endpoint = (const char *)key->name.data;
     struct mirror_matches started, observed;
     enum tally_err err = find_first(resuming, endpoint, EVENT_DEPLOYMENT_STARTED, 1, &started);
 
@@ -459,7 +432,7 @@ static enum tally_err resume_alias(const struct resuming *resuming, struct key *
     struct place place;
 
     entries.arena = resuming->scratch;
-    entry_key_make('j', key->bytes.data + 1, key->bytes.size - 1, &name);
+    entry_key_make('j', key->name.data, key->name.size, &name);
     enum tally_err err = place_read(&entries, &name, &place);
 
     if (err != TALLY_OK || place.served.count == 0) return err;
@@ -489,19 +462,32 @@ static int compare_keys(const void *a, const void *b)
 /* The messages that one record causes follow the order in which their places began to serve. */
 static enum tally_err resume_places(struct resuming *resuming)
 {
-    enum tally_err err = find_keys(resuming, place_tags);
+    struct key *keys = NULL;
+    uint32_t count = 0;
+    enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < resuming->keys_count && err == TALLY_OK; i++) {
-        struct key *key = &resuming->keys[i];
+    arena_reset(resuming->arena, 0);
+    for (const char *tag = place_tags; *tag != '\0' && err == TALLY_OK; tag++) {
+        struct state_keys names;
 
-        arena_reset(resuming->scratch, 0);
-        err = key->bytes.data[0] == 'j' ? resume_alias(resuming, key)
-                                        : resume_endpoint(resuming, key);
+        err = state_keys_read(resuming->follow->replay, *tag, text_bytes(""), resuming->arena,
+                              &names, resuming->diag);
+        for (uint32_t i = 0; i < names.count && err == TALLY_OK; i++) {
+            struct key key = {*tag, names.items[i], 0};
+
+            arena_reset(resuming->scratch, 0);
+            err = *tag == 'j' ? resume_alias(resuming, &key) : resume_endpoint(resuming, &key);
+            if (err == TALLY_OK) err = ARENA_APPEND(resuming->arena, keys, count, key);
+        }
     }
-    if (err != TALLY_OK || resuming->keys_count == 0) return err;
-    qsort(resuming->keys, resuming->keys_count, sizeof *resuming->keys, compare_keys);
-    for (uint32_t i = 0; i < resuming->keys_count; i++)
-        answers_add_place(resuming->follow->answers, resuming->keys[i].bytes);
+    if (err != TALLY_OK || count == 0) return err;
+    qsort(keys, count, sizeof *keys, compare_keys);
+    for (uint32_t i = 0; i < count; i++) {
+        struct entry_key key;
+
+        entry_key_make(keys[i].tag, keys[i].name.data, keys[i].name.size, &key);
+        answers_add_place(resuming->follow->answers, bytes_of(key.data, key.size));
+    }
     return TALLY_OK;
 }
 
@@ -598,35 +584,21 @@ static enum tally_err start_replay(struct follow *follow)
 
 /* ---- deadlines and positions ---- */
 
-static enum tally_err on_deadline(void *context, const struct notify_topic *topic, bool passed,
-                                  const json_t *message)
+/* Announces a deadline or a signature request. Only the latter waits for somebody. */
+static enum tally_err announce_pending(void *context, const struct notify_topic *topic,
+                                       bool passed, const json_t *message)
 {
+    const json_t *waiting = json_object_get(json_object_get(message, "data"), "waiting_for");
     struct follow *follow = context;
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < follow->feeds_count && err == TALLY_OK; i++) {
         struct feed *feed = &follow->options.feeds[i];
 
-        if (feed->next <= follow->replayed.size && notify_wants(feed->target, topic))
+        if (feed->next <= follow->replayed.size && notify_wants(feed->target, topic) &&
+            (topic->type != NOTIFY_SIGNATURE || notify_wants_request(feed->target, waiting)))
             err = feed_announce(feed, message, passed, follow->now_ms, diag_of(follow));
     }
-    return of_feed(follow, err);
-}
-
-static enum tally_err announce_request(struct follow *follow, const json_t *entry)
-{
-    struct notify_topic topic;
-    json_t *message = signature_message(&follow->log, entry, follow->now_ms, &topic);
-    enum tally_err err = message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
-    for (size_t i = 0; i < follow->feeds_count && err == TALLY_OK; i++) {
-        struct feed *feed = &follow->options.feeds[i];
-
-        if (feed->next <= follow->replayed.size && notify_wants(feed->target, &topic) &&
-            notify_wants_request(feed->target, json_object_get(entry, "waiting_for")))
-            err = feed_announce(feed, message, false, follow->now_ms, diag_of(follow));
-    }
-    json_decref(message);
     return of_feed(follow, err);
 }
 
@@ -638,8 +610,15 @@ static enum tally_err announce_requests(struct follow *follow)
 
     if (signature_requests_list(follow->options.signature_requests, &entries, NULL) != TALLY_OK)
         return TALLY_OK;
-    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++)
-        err = announce_request(follow, json_array_get(entries, i));
+    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++) {
+        struct notify_topic topic;
+        json_t *message =
+            signature_message(&follow->log, json_array_get(entries, i), follow->now_ms, &topic);
+
+        err = message == NULL ? of_feed(follow, TALLY_E_NO_MEMORY)
+                              : announce_pending(follow, &topic, false, message);
+        json_decref(message);
+    }
     json_decref(entries);
     return err;
 }
@@ -650,8 +629,8 @@ static enum tally_err scan(struct follow *follow)
 
     if (begin_ms < follow->scan_ms) return TALLY_OK;
     follow->now_ms = clock_wall_ms();
-    enum tally_err err =
-        deadlines_scan(&follow->deadlines, &follow->log, follow->now_ms, on_deadline, follow);
+    enum tally_err err = deadlines_scan(&follow->deadlines, &follow->log, follow->now_ms,
+                                        announce_pending, follow);
 
     if (err == TALLY_OK) err = announce_requests(follow);
     follow->scan_ms = begin_ms + SCAN_EVERY_MS + SCAN_SHARE * (clock_monotonic_ms() - begin_ms);

@@ -129,27 +129,14 @@ enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item
     return err == TALLY_OK ? report_learn(&log->report, item) : err;
 }
 
-/* A request that repeats an open one asks nobody for anything new. */
-static enum tally_err is_repetition(struct notify_log *log, const struct event *event,
-                                    bool *ret_repeats)
-{
-    struct request request;
-    bool found = false;
-    enum tally_err err = TALLY_OK;
-
-    if (event->type == EVENT_APPROVAL_REQUESTED)
-        err = request_get(report_entries(&log->report), &event->hash, &found, &request);
-    *ret_repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
-    return err;
-}
-
 enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item *item,
                                struct notify_topic *ret_topic, struct announcement *ret_how)
 {
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
     struct judgement judgement;
-    bool repeats = false;
+    struct request request;
+    bool found = false;
 
     *ret_topic =
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
@@ -158,7 +145,11 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
     enum tally_err err =
         judgement_of(report_entries(&log->report), event, item->record.index, &judgement);
 
-    if (err == TALLY_OK) err = is_repetition(log, event, &repeats);
+    if (err == TALLY_OK && event->type == EVENT_APPROVAL_REQUESTED)
+        err = request_get(report_entries(&log->report), &event->hash, &found, &request);
+    /* A request that repeats an open one asks nobody for anything new. */
+    const bool repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
+
     if (event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_RECIPE_PROPOSED)
         ret_topic->type = repeats ? NOTIFY_RECORD : NOTIFY_REQUEST;
     else if (event->type == EVENT_APPROVAL_COMMENTED)
