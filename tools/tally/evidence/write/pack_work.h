@@ -12,13 +12,6 @@
 
 enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
 
-/* A status proof that waits to be written. */
-struct pack_proof {
-    struct pack_proof *next;
-    char name[PACK_PATH_SIZE];
-    struct bytes file;
-};
-
 struct pack_work {
     struct report *report;
     struct prover *prover;
@@ -34,15 +27,14 @@ struct pack_work {
     MAP_OF(bool) expanded; /* subjects whose describing records were selected */
     uint8_t *notes;        /* for each record of the log, its enum note */
     uint64_t notes_omitted;
-    struct json_t *recoveries; /* the indexes of recoveries and their acknowledgements */
-    struct json_t *changes;    /* a list of the model's latest change requests */
-    bool changes_used;         /* another version was registered after them */
-    bool registered;           /* the pack's version was registered */
-    struct tally_hash root;    /* its manifest root from then on */
-    MAP_OF(bool) proven;       /* the set of the status files that were attempted */
+    struct json_t *recoveries;   /* the indexes of recoveries and their acknowledgements */
+    struct json_t *changes;      /* a list of the model's latest change requests */
+    bool changes_used;           /* another version was registered after them */
+    bool registered;             /* the pack's version was registered */
+    struct tally_hash root;      /* its manifest root from then on */
+    MAP_OF(struct bytes) proofs; /* status file -> its content; empty without a proof */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
-    struct pack_proof *proofs;
     struct arena *item, *other;
     struct proof_extra extra; /* for the newest record: the completeness proof */
     struct tally_diag diag;

@@ -30,8 +30,12 @@ static enum tally_err make_folder(const char *path, struct tally_diag *diag)
 }
 
 /* The thousands of small files are not synced one by one; pack_read() reads each again. */
-static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
+static enum tally_err write_file(const char *out, const char *name, struct bytes data,
+                                 struct tally_diag *diag)
 {
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", out, name);
     FILE *file = fopen(path, "wbx");
     bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
 
@@ -43,14 +47,13 @@ static enum tally_err write_file(const char *path, struct bytes data, struct tal
 static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
                                     const struct proof_extra *extra)
 {
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    char name[PACK_PATH_SIZE];
     struct bytes file;
     enum tally_err err;
 
     arena_reset(work->item, 0);
     err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
-    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
-    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
+    return err == TALLY_OK ? write_file(out, pack_path(index, name), file, &work->diag) : err;
 }
 
 enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
@@ -97,11 +100,10 @@ enum tally_err pack_write_files(struct pack_work *work, const char *out)
     enum tally_err err = write_receipts(work, out);
 
     (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
-    if (err == TALLY_OK && work->proofs != NULL) err = make_folder(path, &work->diag);
-    for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
-         proof = proof->next) {
-        (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
-        err = write_file(path, proof->file, &work->diag);
+    MAP_EACH (&work->proofs, proof) {
+        if (proof->size == 0) continue;
+        if (err == TALLY_OK && !disk_exists(path)) err = make_folder(path, &work->diag);
+        if (err == TALLY_OK) err = write_file(out, map_key(proof), *proof, &work->diag);
     }
     return err;
 }
@@ -111,7 +113,7 @@ enum tally_err pack_write_files(struct pack_work *work, const char *out)
 static enum tally_err write_document(const char *out, const struct document *document,
                                      struct tally_diag *diag)
 {
-    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+    char path[PATH_SIZE], stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
     enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
@@ -119,9 +121,9 @@ static enum tally_err write_document(const char *out, const struct document *doc
                    pack_document_stem(&document->id, stem));
     if (err == TALLY_OK && document->id.salted)
         err = document_salt_write(path, document->salt, 0644, false, diag);
-    (void)snprintf(path, sizeof path, "%s/%s%s", out, stem, pack_document_extension(document));
+    (void)snprintf(name, sizeof name, "%s%s", stem, pack_document_extension(document));
     return err == TALLY_OK
-               ? write_file(path, bytes_of(document->data, (size_t)document->size), diag)
+               ? write_file(out, name, bytes_of(document->data, (size_t)document->size), diag)
                : err;
 }
 
@@ -307,10 +309,10 @@ enum tally_err pack_write_page(struct report *report, const char *out)
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
     pack_hunks_free(&hunks);
-    (void)snprintf(path, sizeof path, "%s/" PACK_DIFF, out);
-    if (err == TALLY_OK && diff.size > 0) err = write_file(path, diff, &report->refusal);
-    (void)snprintf(path, sizeof path, "%s/" PACK_GUIDE, out);
-    if (err == TALLY_OK) err = write_file(path, text_bytes(pack_guide), &report->refusal);
+    if (err == TALLY_OK && diff.size > 0)
+        err = write_file(out, PACK_DIFF, diff, &report->refusal);
+    if (err == TALLY_OK)
+        err = write_file(out, PACK_GUIDE, text_bytes(pack_guide), &report->refusal);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
     free((void *)page.data);

@@ -26,17 +26,14 @@ struct known_key {
 };
 
 struct prover {
-    struct source *source;
-    struct mirror_reader *reader; /* replaces `source`, `hashes`, `table` and `pages` */
-    const struct export_checkpoint *checkpoint;
+    struct report
+        *report;         /* its reader, if any, replaces its source and table, and the pages */
     uint64_t size;       /* of the checkpoint */
     struct arena *found; /* the latest list of matches */
     /* Of the perfect subtrees of 256^level leaves. Level 0 has only the last, partial page. */
     struct hash_list hashes[TILES_LEVELS];
     MAP_OF(struct known_key) keys; /* by their ids in hexadecimal */
-    struct arena *arena;           /* the report's, for the keys */
-    struct table *table; /* by subject and index; the value is empty unless describes() */
-    uint64_t taken;      /* the index of the last record */
+    uint64_t taken;                /* the index of the last record */
     struct cached {
         struct source_page page;               /* count 0: the slot is empty */
         struct tally_hash hashes[TILES_WIDTH]; /* of its leaves */
@@ -55,11 +52,7 @@ enum tally_err prover_open(struct report *report, struct prover **ret_prover)
 
     *ret_prover = prover;
     if (prover == NULL) return TALLY_E_NO_MEMORY;
-    prover->source = report->source;
-    prover->reader = report->reader;
-    prover->checkpoint = report->checkpoint;
-    prover->table = &report->table;
-    prover->arena = report->arena;
+    prover->report = report;
     prover->size = report->checkpoint->checkpoint.size;
     return arena_open(0, &prover->found);
 }
@@ -98,7 +91,7 @@ static enum tally_err add_key(void *context, const char *owner, struct bytes pub
     (void)owner;
     pubkey_id(public_key, &id);
     if (MAP_GET(&prover->keys, OUT_HEX(id.bytes)) != NULL) return TALLY_OK;
-    struct known_key *key = MAP_PUT(prover->arena, &prover->keys, OUT_HEX(id.bytes));
+    struct known_key *key = MAP_PUT(prover->report->arena, &prover->keys, OUT_HEX(id.bytes));
 
     if (key == NULL) return TALLY_E_NO_MEMORY;
     *key = (struct known_key){pubkey_of(public_key), prover->taken};
@@ -123,20 +116,22 @@ static bool describes(const char *subject, enum event_type type)
     }
 }
 
+/* The table lists the record by subject and index. Its value is empty unless describes(). */
 static enum tally_err index_record(struct prover *prover, const struct replay_item *item)
 {
     const char *subject = item->record.kind == RECORD_EVENT ? item->event.subject : "";
     const bool describing = report_allowed(item) && describes(subject, item->event.type);
 
     if (describing || event_subject_kind(subject, NULL) == SUBJECT_VERSION)
-        table_put(prover->table, TABLE_RECORDS, subject, item->record.index,
+        table_put(&prover->report->table, TABLE_RECORDS, subject, item->record.index,
                   describing ? "d" : "");
     return add_hash(prover, item->hash);
 }
 
 enum tally_err prover_take(struct prover *prover, const struct replay_item *item)
 {
-    const enum tally_err err = prover->reader == NULL ? index_record(prover, item) : TALLY_OK;
+    const enum tally_err err =
+        prover->report->reader == NULL ? index_record(prover, item) : TALLY_OK;
 
     prover->taken = item->record.index;
     return err == TALLY_OK && report_allowed(item)
@@ -190,7 +185,7 @@ static enum tally_err find_page(struct prover *prover, uint64_t index,
     }
     if (oldest->page.count == 0 || oldest->page.first != first) {
         source_page_free(&oldest->page);
-        err = source_page(prover->source, first, &oldest->page, diag);
+        err = source_page(prover->report->source, first, &oldest->page, diag);
         if (err == TALLY_OK) err = check_page(prover, oldest, diag);
     }
     if (err != TALLY_OK) source_page_free(&oldest->page);
@@ -205,8 +200,8 @@ enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena
     const struct cached *cached = NULL;
 
     ASSERT(index < prover->size);
-    if (prover->reader != NULL)
-        return mirror_record(prover->reader, index, arena, ret_item, diag);
+    if (prover->report->reader != NULL)
+        return mirror_record(prover->report->reader, index, arena, ret_item, diag);
     const enum tally_err err = find_page(prover, index, &cached, diag);
     if (err != TALLY_OK) return err;
     const struct bytes leaf = arena_copy(arena, cached->page.leaves[index % TILES_WIDTH]);
@@ -220,7 +215,7 @@ static enum tally_err find_in_table(struct prover *prover, const char *subject, 
     enum tally_err err = TALLY_OK;
 
     for (uint64_t index = 0; err == TALLY_OK; index++) {
-        const char *value = table_next(prover->table, TABLE_RECORDS, subject, &index);
+        const char *value = table_next(&prover->report->table, TABLE_RECORDS, subject, &index);
 
         if (value == NULL) break;
         if (all || value[0] != '\0')
@@ -239,9 +234,9 @@ enum tally_err prover_find_subject(struct prover *prover, const char *subject, b
 
     arena_reset(prover->found, 0);
     *ret_matches = (struct mirror_matches){.count = 0};
-    if (prover->reader == NULL) return find_in_table(prover, subject, all, ret_matches);
+    if (prover->report->reader == NULL) return find_in_table(prover, subject, all, ret_matches);
     const enum tally_err err =
-        mirror_find(prover->reader, &query, prover->found, ret_matches, diag);
+        mirror_find(prover->report->reader, &query, prover->found, ret_matches, diag);
 
     for (size_t i = 0; i < ret_matches->count && err == TALLY_OK; i++)
         if (all || describes(subject, ret_matches->items[i].type))
@@ -347,9 +342,11 @@ enum tally_err prover_receipt(struct prover *prover, uint64_t index,
 {
     struct node_reader nodes = {.prover = prover, .diag = diag};
     const struct merkle_reader reader =
-        prover->reader != NULL ? mirror_tree(prover->reader, diag)
-                               : (struct merkle_reader){.ctx = &nodes, .read = read_node};
-    struct receipt_parts parts = {.index = index, .checkpoint = prover->checkpoint->note};
+        prover->report->reader != NULL
+            ? mirror_tree(prover->report->reader, diag)
+            : (struct merkle_reader){.ctx = &nodes, .read = read_node};
+    struct receipt_parts parts = {.index = index,
+                                  .checkpoint = prover->report->checkpoint->note};
     struct replay_item *item = arena_alloc(arena, sizeof *item);
     struct merkle_proof proof;
     enum tally_err err =

@@ -524,7 +524,7 @@ static enum tally_err choose_authorisation(struct pack_work *work,
  * that the status is not proven. */
 static enum tally_err prove_answer(struct pack_work *work,
                                    const struct eligibility_question *question,
-                                   const char *name)
+                                   struct bytes *ret_proof)
 {
     struct proof_extra extra = {0};
     struct bytes file;
@@ -538,13 +538,8 @@ static enum tally_err prove_answer(struct pack_work *work,
         err = prover_receipt(work->prover, replay_size(work->report->replay) - 1, &extra,
                              work->other, &file, &work->diag);
     if (err != TALLY_OK) return err;
-    struct pack_proof *proof = arena_alloc(work->report->arena, sizeof *proof);
-    if (proof == NULL) return TALLY_E_NO_MEMORY;
-    *proof = (struct pack_proof){.next = work->proofs,
-                                 .file = arena_copy(work->report->arena, file)};
-    (void)snprintf(proof->name, sizeof proof->name, "%s", name);
-    work->proofs = proof;
-    return proof->file.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    *ret_proof = arena_copy(work->report->arena, file);
+    return ret_proof->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err choose_for_version(struct pack_work *work, const char *version,
@@ -558,9 +553,11 @@ static enum tally_err choose_for_version(struct pack_work *work, const char *ver
     char name[PACK_PATH_SIZE];
     bool found = false;
 
-    if (MAP_GET(&work->proven, pack_verdict_path(version, environment, name)) != NULL)
+    if (MAP_GET(&work->proofs, pack_verdict_path(version, environment, name)) != NULL)
         return TALLY_OK;
-    if (MAP_PUT(work->report->arena, &work->proven, name) == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes *proof = MAP_PUT(work->report->arena, &work->proofs, name);
+
+    if (proof == NULL) return TALLY_E_NO_MEMORY;
     enum tally_err err = subject_state_find(replay_entries(work->report->replay, &work->diag),
                                             version, strlen(version), &found, &subject_state);
 
@@ -571,7 +568,7 @@ static enum tally_err choose_for_version(struct pack_work *work, const char *ver
     if (err != TALLY_OK || environment[0] == '\0') return err;
     /* The verifier takes the version's root from its registration. */
     err = pack_choose_subject(work, version);
-    return err == TALLY_OK ? prove_answer(work, &question, name) : err;
+    return err == TALLY_OK ? prove_answer(work, &question, proof) : err;
 }
 
 static const char *asked_environment(const struct report *report)
