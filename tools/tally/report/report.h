@@ -1,6 +1,6 @@
 /* report - Produces audit reports from records that were verified.
  *
- * A kind of report receives records in order (report_pass.h), keeps the ones that it needs and
+ * A kind of report receives records in order (report_pass.c), keeps the ones that it needs and
  * produces rows. It gets every record of an audit, or those that it selects from a mirror. The
  * rows are printed only if the log has no fault. Until then, the rows and the kept records are
  * in spools (spool.h). Times are in milliseconds since 1970. The text of an error is in
@@ -236,6 +236,21 @@ bool report_has_scope(const struct report *report);
 bool report_scope_has(const struct report *report, const struct json_t *row);
 
 struct audit_result;
+/* The passes give records and the ledger's state to the kind, from an audit of the whole log or
+ * from a mirror. Either way the kind produces the same rows. */
+
+/* Audit report->source from genesis. Errors: those of audit_run(); if *ret_result has no fault,
+ * the text is in report->refusal. */
+TALLY_NODISCARD enum tally_err report_pass_audit(struct report *report, uint32_t threads,
+                                                 struct audit_result *ret_result);
+/* Read the records that the kind needs from report->reader, up to report->checkpoint, which
+ * must be of the reader's tree. Errors, with a text in report->refusal: those of the kind and
+ * of the reader. */
+TALLY_NODISCARD enum tally_err report_pass_mirror(struct report *report);
+/* Complete the rows after either pass has succeeded. Errors, with a text in report->refusal:
+ * TALLY_E_NOT_FOUND (the log lacks the subject or a scope), and those of the kind. */
+TALLY_NODISCARD enum tally_err report_pass_end(struct report *report);
+
 /* Print the rows and the part of the log that they cover, as text, JSON or CSV. Errors,
  * reported: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_print(struct report *report, const struct source *source,

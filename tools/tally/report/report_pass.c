@@ -1,10 +1,11 @@
 /* Both passes call take_record() for records in ascending order, and take_state() once, at the
  * same position among them. The pass over a mirror only skips records that no part of the
  * report selected (needs.h), which is why both give the same rows. */
-#include "report/report_pass.h"
 
 #include "base/fail.h"
+#include "log/audit/audit.h"
 #include "report/needs.h"
+#include "report/report.h"
 
 static bool is_for_kind(const struct report_kind *kind, const struct replay_item *item)
 {

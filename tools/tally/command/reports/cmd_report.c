@@ -1,7 +1,7 @@
 /* `tally report KIND`: produces audit reports, from a whole log or from a mirror of it.
  *
  * All kinds share one function. It reads the options that the command's table has, passes the
- * log to the kind (report/report_pass.h) and prints the rows. No row is printed unless the
+ * log to the kind (report/report_pass.c) and prints the rows. No row is printed unless the
  * whole log has passed the audit. */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,11 +17,11 @@
 #include "client/build/workflow.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
+#include "log/audit/audit.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
 #include "report/moment.h"
 #include "report/report.h"
-#include "report/report_pass.h"
 #include "submit/submit_receipt.h"
 
 /* ---- options ---- */

@@ -1,7 +1,7 @@
 /* `tally gateway`: the preset of the server that serves the HTTP API. */
 #include "command/serve/server_options.h"
 #include "output/out.h"
-#include "server/api/openapi.h"
+#include "server/api/routes.h"
 #include "server/serve/server.h"
 #include "wire/http/url.h"
 

@@ -1,7 +1,6 @@
 /* The description is generated from the route table and its schemas, so it cannot differ from
  * what the dispatcher enforces. The exception is the options of each command. Their schemas
  * come from its workflow row and only describe, because the workflow checks them. */
-#include "server/api/openapi.h"
 
 #include <ctype.h>
 #include <jansson.h>

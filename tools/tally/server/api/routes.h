@@ -86,4 +86,7 @@ bool routes_screen(struct api *api, const struct caller *caller,
 struct http_response routes_serve(struct api *api, const struct caller *caller,
                                   const struct http_request *request);
 
+/* Returns a new OpenAPI 3.1 description of the routes. `read_only` omits those that write. */
+struct json_t *openapi_describe(bool read_only);
+
 #endif

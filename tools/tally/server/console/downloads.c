@@ -24,9 +24,10 @@
 #include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "evidence/pack/pack_archive.h"
+#include "log/audit/audit.h"
 #include "log/confirm.h"
 #include "log/mirror/mirror.h"
-#include "report/report_pass.h"
+#include "report/report.h"
 #include "server/api/api_mirror.h"
 #include "server/api/guard.h"
 

@@ -29,7 +29,7 @@
 #include "log/cluster.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
-#include "report/report_pass.h"
+#include "report/report.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
 #include "server/api/api_mirror.h"
