@@ -427,8 +427,7 @@ typedef enum tally_err row_step(struct list *list, struct row *row);
 static enum tally_err for_rows(struct list *list, enum state state, row_step *step)
 {
     const struct output *output = list->cli->output;
-    struct progress progress =
-        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
     const size_t total = count_rows(list, state);
     enum tally_err err = TALLY_OK;
     size_t done = 0;

@@ -14,6 +14,11 @@
 
 enum { LINE_SIZE = 4096 };
 
+json_t *out_json_time_or_null(uint64_t time_ms)
+{
+    return time_ms == 0 ? json_null() : out_json_time(time_ms);
+}
+
 /* Jansson escapes only the characters below a space, but a terminal acts on others too. */
 void out_json_text(FILE *out, const char *text)
 {

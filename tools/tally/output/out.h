@@ -21,6 +21,8 @@ struct tally_subject_result;
 #define out_push(array, value)         ((void)json_array_append_new(array, value))
 #define out_push_pack(array, ...)      out_push(array, json_pack(__VA_ARGS__))
 #define out_pushf(array, ...)          out_push(array, json_sprintf(__VA_ARGS__))
+/* A new JSON time, or null for 0. */
+struct json_t *out_json_time_or_null(uint64_t time_ms);
 /* A new JSON string with the hex digits of a hash's bytes. */
 #define out_json_hash(bytes) out_json_hex(bytes, TALLY_HASH_BYTES)
 

@@ -29,6 +29,11 @@ struct progress progress_begin(FILE *to, bool wanted, enum progress_of of, uint6
                              .shown_ms = now_ms};
 }
 
+struct progress output_progress(const struct output *output, enum progress_of of)
+{
+    return progress_begin(output->err, !output->json, of, 0, clock_monotonic_ms());
+}
+
 void progress_at(struct progress *progress, uint64_t done, uint64_t total, uint64_t now_ms)
 {
     const uint64_t passed_ms = now_ms - progress->started_ms;
@@ -122,11 +127,6 @@ static void report_line(void *context, enum tally_err err, const char *text)
         (void)output_failf(context, err, "%s", text);
 }
 
-static struct progress begin_progress(const struct output *output)
-{
-    return progress_begin(output->err, !output->json, PROGRESS_BYTES, 0, clock_monotonic_ms());
-}
-
 static void report_progress(void *context, uint64_t done, uint64_t total)
 {
     struct output *output = context;
@@ -136,13 +136,13 @@ static void report_progress(void *context, uint64_t done, uint64_t total)
         output->progress.to = NULL;
         return;
     }
-    if (output->progress.to == NULL) output->progress = begin_progress(output);
+    if (output->progress.to == NULL) output->progress = output_progress(output, PROGRESS_BYTES);
     progress_show(&output->progress, done, total);
 }
 
 void output_begin(struct output *output)
 {
-    const bool watched = begin_progress(output).to != NULL;
+    const bool watched = output_progress(output, PROGRESS_BYTES).to != NULL;
 
     output->reporter = (struct command_context){
         .say = report_line, .progress = watched ? report_progress : NULL, .context = output};

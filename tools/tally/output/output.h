@@ -72,6 +72,8 @@ struct output {
 
 /* Sets `reporter`, after the fields before it are set. The output must not move afterwards. */
 void output_begin(struct output *output);
+/* Starts an indicator on `err` that counts from 0, unless results are printed as JSON. */
+struct progress output_progress(const struct output *output, enum progress_of of);
 
 /* Prints "tally COMMAND: <text of err>: <diag>" and returns `err`. The text of `err` is left
  * out for codes that have many causes. Control characters and secret keys are replaced. */

@@ -18,7 +18,6 @@
 #include "artifact/leftovers.h"
 #include "base/fail.h"
 #include "base/map.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
@@ -442,8 +441,7 @@ static void follow_members(struct reader *reader)
 
 static void read_all(struct reader *reader, struct output *output)
 {
-    struct progress progress =
-        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
 
     for (uint32_t i = 0; i < reader->count; i++) {
         read_receipt(reader, i);

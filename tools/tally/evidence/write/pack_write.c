@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "diff/diff.h"
@@ -75,8 +74,7 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
 {
     struct output *output = work->report->output;
     const uint64_t size = work->report->checkpoint->checkpoint.size;
-    struct progress progress =
-        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
     char path[PATH_SIZE];
     enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
 

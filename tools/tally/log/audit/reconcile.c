@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/os/clock.h"
 #include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "client/build/erase.h"
@@ -68,12 +67,6 @@ bool reconcile_open_export(const char *directory, struct documents *ret_store)
     *ret_store = (struct documents){.configured = true};
     (void)snprintf(ret_store->path, sizeof ret_store->path, "%s/documents", directory);
     return disk_exists(ret_store->path);
-}
-
-static struct progress progress_of(struct output *output)
-{
-    return progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0,
-                          clock_monotonic_ms());
 }
 
 /* ---- checking ------------------------------------------------------------------------ */
@@ -142,7 +135,7 @@ static enum tally_err see_stored(void *context, const struct document_id *id)
 enum tally_err reconcile_check(struct output *output, const struct inventory *inventory,
                                const struct documents *store, struct reconciliation *comparison)
 {
-    struct progress progress = progress_of(output);
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
 
@@ -254,7 +247,7 @@ static enum tally_err update(struct output *output, const struct inventory *inve
                              const struct documents *from, const struct documents *to,
                              bool deletes, struct reconcile_changes *ret_changes)
 {
-    struct progress progress = progress_of(output);
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
     struct tally_diag diag = {""};
     struct erasing erasing = {{to}, .inventory = inventory, .context = &output->reporter};
     enum tally_err err = deletes ? erase_stored(&erasing, &diag) : TALLY_OK;

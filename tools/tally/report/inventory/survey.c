@@ -102,11 +102,6 @@ const struct replay_item *survey_event(struct survey *survey, const struct tally
     return survey_ok(survey, err) ? survey_record(survey, index) : NULL;
 }
 
-json_t *survey_time(uint64_t time_ms)
-{
-    return time_ms == 0 ? json_null() : out_json_time(time_ms);
-}
-
 static void learn_incident(struct survey *survey, const struct replay_item *item)
 {
     if (item != NULL) (void)survey_ok(survey, incidents_learn(&survey->incidents, item));

@@ -79,8 +79,6 @@ const struct replay_item *survey_record(struct survey *survey, uint64_t index);
 const struct replay_item *survey_event(struct survey *survey, const struct tally_hash *hash);
 /* Fills survey->incidents. */
 void survey_read_incidents(struct survey *survey);
-/* Returns a time, or null for 0. */
-struct json_t *survey_time(uint64_t time_ms);
 
 /* ---- uses.c ---- */
 

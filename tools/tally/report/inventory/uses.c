@@ -381,7 +381,7 @@ static void put_answer(struct survey *survey, const struct tally_answer *found, 
     survey_merge(survey, object,
                  json_pack("{s:b, s:s, s:o}", "may_run", check->answer == TALLY_OK,
                            "checked_version", check->version, "approved",
-                           survey_time(check->index == 0 ? 0 : check->time_ms)));
+                           out_json_time_or_null(check->index == 0 ? 0 : check->time_ms)));
 }
 
 /* ---- lineage ---- */
@@ -511,7 +511,8 @@ static void put_version(struct survey *survey, struct version_facts *facts, json
 
     survey_merge(survey, object,
                  json_pack("{s:o, s:s, s:s}", "approval_expires",
-                           survey_time(verdict->stage.approved ? verdict->terms.expires_ms : 0),
+                           out_json_time_or_null(
+                               verdict->stage.approved ? verdict->terms.expires_ms : 0),
                            "tier", policy_word_text(POLICY_WORD_TIER, facts->tier), "hosted",
                            hosted == NULL ? "" : hosted));
     put_inputs(survey, &verdict->concerns.provenance, json_object_get(object, "inputs"));
@@ -538,11 +539,12 @@ json_t *use_json(struct survey *survey, struct use *use)
         "how", how_of(use), "serving", target != NULL, "environment", use->environment,
         "endpoint", target == NULL ? "" : target->endpoint, "alias",
         target == NULL ? "" : target->alias, "version", use->version, "manifest_root",
-        out_json_hash(use->root.bytes), "since", survey_time(use->time_ms), "observed",
-        survey_time(use->seen == NULL ? 0 : use->seen->time_ms), "differs", use->differs,
-        "may_run", "reason", "", "why", "", "valid_until", "warnings", "checked_version", "",
-        "approvers", "recipe", "", "approved", "approval_expires", "tier", "", "hosted", "",
-        "inputs", "evaluations", "monitoring", "breaches", "incidents");
+        out_json_hash(use->root.bytes), "since", out_json_time_or_null(use->time_ms),
+        "observed", out_json_time_or_null(use->seen == NULL ? 0 : use->seen->time_ms),
+        "differs", use->differs, "may_run", "reason", "", "why", "", "valid_until", "warnings",
+        "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
+        "tier", "", "hosted", "", "inputs", "evaluations", "monitoring", "breaches",
+        "incidents");
 
     if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
     if (use->ended && use->environment[0] == '\0')

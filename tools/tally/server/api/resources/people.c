@@ -3,6 +3,7 @@
 
 #include "governance/authority/person.h"
 #include "governance/policy/policy_words.h"
+#include "output/out.h"
 #include "server/api/resources/resource.h"
 
 static const char *const person_states[] = {"active", "suspended", "compromised", NULL};
@@ -36,8 +37,8 @@ static enum tally_err put_roles(const struct view *view, const struct principal 
             roles,
             json_pack("{s:o, s:s%, s:o, s:s, s:o}", "role", resource_text(role->name), "scope",
                       role->scope.size == 0 ? "" : (const char *)role->scope.data,
-                      role->scope.size, "expires", resource_time(role->expires_ms), "state",
-                      role_states[compromised ? 2 : !live], "index",
+                      role->scope.size, "expires", out_json_time_or_null(role->expires_ms),
+                      "state", role_states[compromised ? 2 : !live], "index",
                       out_json_number(role->granted_index)),
             err);
     }

@@ -6,6 +6,7 @@
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/policy/policy_words.h"
+#include "output/out.h"
 #include "server/api/resources/resource.h"
 #include "server/api/schemas.h"
 
@@ -140,7 +141,7 @@ static enum tally_err accept_artifact(struct view *view, const struct concerns *
                                         concerns->items[i].item->subject, "index",
                                         out_json_number(finding->index), "by",
                                         resource_text(text_bytes(finding->actor)), "effective",
-                                        resource_time(finding->effective_ms)),
+                                        out_json_time_or_null(finding->effective_ms)),
                               err);
     }
     if (json_object_update_new(members, json_pack("{s:o, s:s?, s:s, s:o}", "manifest_root",

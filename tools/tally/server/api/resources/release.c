@@ -6,6 +6,7 @@
 #include "ledger/answers/approval_check.h"
 #include "ledger/answers/check.h"
 #include "ledger/views/place.h"
+#include "output/out.h"
 #include "server/api/resources/resource.h"
 #include "server/api/schemas.h"
 
@@ -140,7 +141,7 @@ static enum tally_err accept_request(struct view *view, const struct judged *jud
                   row->environment, "manifest_root", resource_hash(&request->manifest_root),
                   "state", request_states[judged->state], "why",
                   resource_text(text_bytes(judged->state >= SUPERSEDED ? row->stuck : "")),
-                  "expires", resource_time(request->expires_ms), "approvals", votes,
+                  "expires", out_json_time_or_null(request->expires_ms), "approvals", votes,
                   "approvals_needed", open ? json_integer(row->votes_needed) : json_null(),
                   "approvals_missing", open ? json_integer(row->votes_missing) : json_null(),
                   "requirements", demands),

@@ -76,11 +76,6 @@ json_t *resource_text(struct bytes text)
     return text.size == 0 ? json_null() : json_stringn((const char *)text.data, text.size);
 }
 
-json_t *resource_time(uint64_t time_ms)
-{
-    return time_ms == 0 ? json_null() : out_json_time(time_ms);
-}
-
 json_t *resource_hash(const struct tally_hash *hash)
 {
     return hash_is_zero(hash) ? json_null() : out_json_hex(hash->bytes, sizeof hash->bytes);

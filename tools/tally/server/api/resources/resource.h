@@ -79,9 +79,8 @@ TALLY_NODISCARD enum tally_err view_answer(struct view *view,
 TALLY_NODISCARD enum tally_err view_request_open(struct view *view, const char *version,
                                                  const struct tally_hash *name, bool *ret_open);
 
-/* New JSON values. An empty text, a time of 0 and a hash of zeros become null. */
+/* New JSON values. An empty text and a hash of zeros become null. */
 struct json_t *resource_text(struct bytes text);
-struct json_t *resource_time(uint64_t time_ms);
 struct json_t *resource_hash(const struct tally_hash *hash);
 struct json_t *resource_answer(const struct tally_answer *answer); /* see brief_answer_schema */
 /* Appends `value` (NULL: no memory), or releases it and returns `err` if that is an error. */
