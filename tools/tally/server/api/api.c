@@ -25,7 +25,6 @@
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "log/cluster.h"
-#include "server/api/erased.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -303,7 +302,7 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
 
     *api = (struct api){.output = output,
                         .settings = *settings,
-                        .erased = erased_open(),
+                        .erased = {PTHREAD_MUTEX_INITIALIZER, .listed = json_object()},
                         .known_keys = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .uploads = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -374,7 +373,7 @@ void api_close(struct api *api)
     while (api->idle_count > 0) cluster_calls->close(api->clients[--api->idle_count]);
     json_decref(api->known_keys.entries);
     json_decref(api->uploads.entries);
-    erased_close(api->erased);
+    json_decref(api->erased.listed);
     arena_close(api->trust_arena);
     free(api);
 }

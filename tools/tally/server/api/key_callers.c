@@ -12,33 +12,33 @@
 #include "http_server/bearer.h"
 #include "output/out.h"
 
-static const char *id_of(const struct credential *credential, char to[OUT_HEX_SIZE])
+static struct tally_hash id_of(const struct credential *credential)
 {
     struct tally_hash id;
 
     pubkey_id(pubkey_bytes(&credential->key), &id);
-    return out_hex(id.bytes, to);
+    return id;
 }
 
 static bool is_known(struct api_table *keys, const struct credential *credential)
 {
-    char hex[OUT_HEX_SIZE];
+    const struct tally_hash id = id_of(credential);
 
     (void)pthread_mutex_lock(&keys->lock);
-    const bool known = json_object_get(keys->entries, id_of(credential, hex)) != NULL;
+    const bool known = json_object_get(keys->entries, OUT_HEX(id.bytes)) != NULL;
     (void)pthread_mutex_unlock(&keys->lock);
     return known;
 }
 
 static void set_known(struct api_table *keys, const struct credential *credential, bool known)
 {
-    char hex[OUT_HEX_SIZE];
+    const struct tally_hash id = id_of(credential);
 
     (void)pthread_mutex_lock(&keys->lock);
     if (known)
-        (void)json_object_set_new(keys->entries, id_of(credential, hex), json_true());
+        (void)json_object_set_new(keys->entries, OUT_HEX(id.bytes), json_true());
     else
-        (void)json_object_del(keys->entries, id_of(credential, hex));
+        (void)json_object_del(keys->entries, OUT_HEX(id.bytes));
     (void)pthread_mutex_unlock(&keys->lock);
 }
 
@@ -122,14 +122,12 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
-static enum tally_err find_principal(struct call *call, const struct credential *credential,
+static enum tally_err find_principal(struct call *call, const struct tally_hash *id,
                                      char ret_principal[LIMIT_SUBJECT_SIZE + 1])
 {
     const struct tally_key_result *key = NULL;
-    struct tally_hash id;
+    const enum tally_err err = tally_client_key(call->client, id->bytes, &key, &call->diag);
 
-    pubkey_id(pubkey_bytes(&credential->key), &id);
-    const enum tally_err err = tally_client_key(call->client, id.bytes, &key, &call->diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_principal, LIMIT_SUBJECT_SIZE + 1, "%s", key->principal);
     tally_client_result_free(key);
@@ -141,9 +139,7 @@ static enum tally_err encode_note(struct call *call, const struct credential *cr
                                   const char *principal, struct bytes *ret_event)
 {
     struct pubkey_wrapped key;
-    struct tally_hash digest;
-
-    pubkey_id(pubkey_bytes(&credential->key), &digest);
+    const struct tally_hash digest = id_of(credential);
     const struct tally_signer signer = {.name = "caller", .public_key = key.bytes};
     const struct draft_fill fill = {.ledger_id = &credential->ledger_id,
                                     .signers = &signer,
@@ -191,9 +187,10 @@ enum tally_err key_callers_confirm(struct call *call)
 
     if (!read_credential(call->api, call->request, &credential, &call->diag))
         return unauthorised(call);
+    const struct tally_hash id = id_of(&credential);
     enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = find_principal(call, &credential, principal);
+    if (err == TALLY_OK) err = find_principal(call, &id, principal);
     if (err == TALLY_OK) err = encode_note(call, &credential, principal, &note);
     if (err == TALLY_OK) err = find_fault(call, note, &fault);
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";

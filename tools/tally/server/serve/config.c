@@ -307,8 +307,7 @@ static void take_copy(struct server_config *config)
         .log = api_log_source(&settings->api),
         .interval_ms = duration_or(config, &config->keys.tiles.interval, INTERVAL_MS),
         .renew = true};
-    if (settings->console || !settings->gateway || settings->tiles != NULL ||
-        settings->notifier != NULL)
+    if (server_reads_log(settings))
         settings->copy.folder = (struct mirror_options){
             .directory = folder_or(config, NULL, "log"), .shared = true};
 }

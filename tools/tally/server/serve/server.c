@@ -50,11 +50,8 @@
 #include "server/signatures/signature_requests.h"
 #include "server/tiles/read.h"
 
-/* The state of /readyz. Set the first two members, and zero the others. One thread at a
- * time. */
+/* The state of /readyz, which begins zeroed. One thread at a time. */
 struct readiness {
-    struct cluster_options cluster;
-    bool reads_log; /* the server needs full access; otherwise gate access is enough */
 
     struct tally_client *client;
     uint64_t asked_ms; /* monotonic */
@@ -77,7 +74,7 @@ struct server {
     struct user_key key;             /* of a sidecar */
     struct mirror *mirror;           /* NULL unless the settings have its directory */
     struct follower *follower;       /* of that mirror */
-    struct signature_requests *signature_requests;
+    struct signature_requests signature_requests;
     struct tile_server *tiles;
     struct notifier *notifier;
 };
@@ -396,16 +393,16 @@ static enum tally_err read_status(struct tally_client *client, struct tally_hash
     return err;
 }
 
-static enum tally_err ask_cluster(struct readiness *readiness)
+static enum tally_err ask_cluster(const struct server *server, struct readiness *readiness)
 {
-    struct cluster_options options = readiness->cluster;
+    struct cluster_options options = server->settings->api.cluster;
     enum tally_err err = TALLY_OK;
 
     options.timeout_ms = TIMEOUT_MS;
     if (readiness->client == NULL)
         err = cluster_connect(&options, true, &readiness->client, NULL);
     if (err == TALLY_OK) err = read_log(readiness->client);
-    if (err == TALLY_OK || (err == TALLY_E_ACCESS && !readiness->reads_log))
+    if (err == TALLY_OK || (err == TALLY_E_ACCESS && !server_reads_log(server->settings)))
         err = read_status(readiness->client, &readiness->ledger_id);
     if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
         tally_client_close(readiness->client);
@@ -416,11 +413,11 @@ static enum tally_err ask_cluster(struct readiness *readiness)
 
 /* Returns NULL, or a static sentence that says what is wrong. It waits 2 seconds for a
  * response, and asks at most once a second. */
-static const char *readiness_of_nodes(struct readiness *readiness)
+static const char *readiness_of_nodes(const struct server *server, struct readiness *readiness)
 {
     if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
         return readiness->reason;
-    const enum tally_err err = ask_cluster(readiness);
+    const enum tally_err err = ask_cluster(server, readiness);
 
     readiness->asked_ms = clock_monotonic_ms();
     readiness->reason =
@@ -606,7 +603,7 @@ static void put_resources(void *server, FILE *out)
 static const char *unready(void *context)
 {
     struct server *server = context;
-    const char *reason = readiness_of_nodes(&server->readiness);
+    const char *reason = readiness_of_nodes(server, &server->readiness);
 
     if (reason == NULL) reason = readiness_of_files(server);
     return reason != NULL || server->follower == NULL ? reason
@@ -720,7 +717,7 @@ static enum tally_err open_api(struct server *server)
 
     if (err == TALLY_OK) err = api_open_documents(api);
     api->console_queries = settings->console ? console_queries : NULL;
-    api->signature_requests = server->signature_requests;
+    api->signature_requests = &server->signature_requests;
     api->upload_quota = settings->upload_quota;
     api->upload_size = settings->upload_size;
     api->key_access = api->documents != NULL && settings->key_access;
@@ -769,7 +766,8 @@ static enum tally_err open_parts(struct server *server)
     const struct server_settings *settings = server->settings;
     enum tally_err err = TALLY_OK;
 
-    server->signature_requests = signature_requests_open(settings->signature_requests);
+    server->signature_requests = (struct signature_requests){
+        settings->signature_requests, PTHREAD_MUTEX_INITIALIZER, json_object()};
     if (settings->console || settings->gateway || settings->api.documents != NULL)
         err = open_api(server);
     if (err == TALLY_OK && settings->notifier != NULL)
@@ -785,9 +783,9 @@ static void close_parts(struct server *server)
     mirror_close(server->mirror);
     if (server->api != NULL) writer_close(server->api->writer);
     api_close(server->api);
-    signature_requests_close(server->signature_requests);
+    json_decref(server->signature_requests.memory);
     keyfile_user_wipe(&server->key);
-    console_readers_close(server->readers);
+    free(server->readers);
     tokens_close(server->tokens);
     http_secrets_close(server->plain_tokens);
 }
@@ -875,14 +873,10 @@ static void follow_nodes(struct server *server)
 
 enum tally_err server_run(struct output *output, const struct server_settings *settings)
 {
-    struct server server = {
-        .output = output,
-        .settings = settings,
-        .monitored = {unready, put_metrics, &server, expiring_of(settings, &server),
-                      put_resources},
-        .readiness = {.cluster = settings->api.cluster,
-                      .reads_log = settings->console || !settings->gateway ||
-                                   settings->tiles != NULL || settings->notifier != NULL}};
+    struct server server = {.output = output,
+                            .settings = settings,
+                            .monitored = {unready, put_metrics, &server,
+                                          expiring_of(settings, &server), put_resources}};
     struct http_server *listener = NULL;
     char url[URL_SIZE] = "";
     struct tally_diag diag = {""};
@@ -909,7 +903,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
         notifier_start(server.notifier, server.mirror, server.follower,
-                       server.signature_requests, console_url(&server, url));
+                       &server.signature_requests, console_url(&server, url));
     err = runtime_run();
     follower_stop(server.follower);
     notifier_stop(server.notifier);

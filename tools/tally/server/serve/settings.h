@@ -63,4 +63,11 @@ struct server_settings {
     const char *signature_requests;          /* their folder; NULL: they are kept in memory */
 };
 
+/* Does the server need full access to the nodes? Otherwise gate access is enough. */
+static inline bool server_reads_log(const struct server_settings *settings)
+{
+    return settings->console || !settings->gateway || settings->tiles != NULL ||
+           settings->notifier != NULL;
+}
+
 #endif
