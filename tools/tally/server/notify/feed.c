@@ -62,7 +62,7 @@ void feed_close(struct feed *feed)
     json_decref(feed->announced);
 }
 
-static bool wants_history(const struct feed *feed)
+bool feed_wants_history(const struct feed *feed)
 {
     const char *start = feed->target->start.text;
 
@@ -75,7 +75,7 @@ void feed_restart(struct feed *feed, uint64_t size)
     feed->diverged = false;
     if (!feed->is_new) {
         feed->next = feed->position.size;
-    } else if (wants_history(feed)) {
+    } else if (feed_wants_history(feed)) {
         feed->next = 0;
     } else if (size < feed->next) { /* a second attempt keeps the start of the first */
         feed->next = size;
@@ -114,9 +114,8 @@ bool feed_lacks(const struct feed *feed, const struct answer_change *change)
     return change->record == NULL && change->time_ms > feed->position.clock_ms;
 }
 
-/* Notes that the message applies today. It is staged if it is new and `wanted`. */
-static enum tally_err announce(struct feed *feed, const json_t *message, bool wanted,
-                               uint64_t now_ms, struct tally_diag *diag)
+enum tally_err feed_announce(struct feed *feed, const json_t *message, bool wanted,
+                             uint64_t now_ms, struct tally_diag *diag)
 {
     const char *id = out_text_in(message, "id");
     const json_t *known = json_object_get(feed->announced, id);
@@ -127,19 +126,6 @@ static enum tally_err announce(struct feed *feed, const json_t *message, bool wa
     feed->changed = true;
     out_put(feed->announced, id, json_integer(today));
     return send ? delivery_queue_stage(feed->queue, message, diag) : TALLY_OK;
-}
-
-enum tally_err feed_announce(struct feed *feed, const json_t *message, bool passed,
-                             uint64_t now_ms, struct tally_diag *diag)
-{
-    return announce(feed, message, !(passed && feed->is_new && !wants_history(feed)), now_ms,
-                    diag);
-}
-
-enum tally_err feed_announce_open(struct feed *feed, const json_t *message, uint64_t index,
-                                  uint64_t now_ms, struct tally_diag *diag)
-{
-    return announce(feed, message, index < feed->next, now_ms, diag);
 }
 
 /* Call it only after a scan that changed something, because the scan has then refreshed the day

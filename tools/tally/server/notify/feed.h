@@ -52,15 +52,12 @@ bool feed_advance(struct feed *feed, const struct replay_item *item,
                   const struct ledger_replay *replay);
 /* Is this change of an answer new to the target? */
 bool feed_lacks(const struct feed *feed, const struct answer_change *change);
-/* Stages a message about a deadline, unless the target has had it. */
+/* Does a new target start at the beginning of the log? */
+bool feed_wants_history(const struct feed *feed);
+/* Notes that a message applies today. It is staged if it is new to the target and `wanted`. */
 TALLY_NODISCARD enum tally_err feed_announce(struct feed *feed, const struct json_t *message,
-                                             bool passed, uint64_t now_ms,
+                                             bool wanted, uint64_t now_ms,
                                              struct tally_diag *diag);
-/* The same for a mismatch that began with the record `index` and has not ended. Call it before
- * every commit. If that record is new to the target, the replay has staged the message. */
-TALLY_NODISCARD enum tally_err feed_announce_open(struct feed *feed,
-                                                  const struct json_t *message, uint64_t index,
-                                                  uint64_t now_ms, struct tally_diag *diag);
 /* Commits after the log has been verified up to `verified`, unless that is before `next`. A
  * position without messages is written only every few seconds, or if `now` is set. */
 TALLY_NODISCARD enum tally_err feed_commit(struct feed *feed,

@@ -597,7 +597,9 @@ static enum tally_err announce_pending(void *context, const struct notify_topic 
 
         if (feed->next <= follow->replayed.size && notify_wants(feed->target, topic) &&
             (topic->type != NOTIFY_SIGNATURE || notify_wants_request(feed->target, waiting)))
-            err = feed_announce(feed, message, passed, follow->now_ms, diag_of(follow));
+            err = feed_announce(feed, message,
+                                !passed || !feed->is_new || feed_wants_history(feed),
+                                follow->now_ms, diag_of(follow));
     }
     return of_feed(follow, err);
 }
@@ -648,7 +650,8 @@ static enum tally_err advance_clock(struct follow *follow)
     return answers_advance(follow->answers, now_ms);
 }
 
-/* A target also learns of a mismatch that began before the target wanted to know. */
+/* A target also learns of a mismatch that began before the target wanted to know. If its
+ * record is new to the target, the replay has staged the message. It precedes every commit. */
 static enum tally_err on_open_mismatch(void *context, const struct notify_topic *topic,
                                        uint64_t index, const json_t *message)
 {
@@ -659,7 +662,8 @@ static enum tally_err on_open_mismatch(void *context, const struct notify_topic 
         struct feed *feed = &follow->options.feeds[i];
 
         if (feed->next <= follow->replayed.size && notify_wants(feed->target, topic))
-            err = feed_announce_open(feed, message, index, follow->now_ms, diag_of(follow));
+            err = feed_announce(feed, message, index < feed->next, follow->now_ms,
+                                diag_of(follow));
     }
     return of_feed(follow, err);
 }

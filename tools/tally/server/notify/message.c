@@ -109,7 +109,6 @@ void notify_log_close(struct notify_log *log)
 {
     if (log->settings != NULL) report_close(&log->report);
     json_decref(log->principals);
-    protections_close(&log->protections);
     *log = (struct notify_log){.settings = NULL};
 }
 
@@ -124,7 +123,7 @@ enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item
     if (event->type == EVENT_LEDGER_GENESIS)
         for (uint32_t i = 0; i < event->genesis.principals_count; i++)
             out_pushf(log->principals, "principal/%s", event->genesis.principals[i].id);
-    const enum tally_err err = protections_learn(&log->protections, event);
+    const enum tally_err err = protections_learn(&log->protections, log->report.arena, event);
 
     return err == TALLY_OK ? report_learn(&log->report, item) : err;
 }

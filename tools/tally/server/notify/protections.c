@@ -1,7 +1,5 @@
 #include "server/notify/protections.h"
 
-#include <jansson.h>
-
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -225,24 +223,18 @@ static const char *key_of(enum event_type type, const struct event *event, char 
     return to;
 }
 
-enum tally_err protections_learn(struct protections *protections, const struct event *event)
+enum tally_err protections_learn(struct protections *protections, struct arena *arena,
+                                 const struct event *event)
 {
     char key[KEY_SIZE];
 
     for (const struct row *row = rows; row < rows + COUNT(rows); row++) {
         if (row->event != event->type || row->reversed_by == 0) continue;
-        if (protections->reversible == NULL) protections->reversible = json_object();
-        if (json_object_set_new(protections->reversible, key_of(row->reversed_by, event, key),
-                                json_null()) != 0)
+        if (MAP_PUT(arena, &protections->reversible, key_of(row->reversed_by, event, key)) ==
+            NULL)
             return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
-}
-
-void protections_close(struct protections *protections)
-{
-    json_decref(protections->reversible);
-    protections->reversible = NULL;
 }
 
 /* ---- classifying ---- */
@@ -264,8 +256,7 @@ static bool holds(enum condition condition, const struct protections *protection
     case IF_WEAKER:
         return weaker;
     case IF_REVERSES:
-        return json_object_get(protections->reversible, key_of(event->type, event, key)) !=
-               NULL;
+        return MAP_GET(&protections->reversible, key_of(event->type, event, key)) != NULL;
     case ALWAYS:
         break;
     }

@@ -8,6 +8,7 @@
 #ifndef NOTIFY_PROTECTIONS_H
 #define NOTIFY_PROTECTIONS_H
 
+#include "base/map.h"
 #include "ledger/replay/replay.h"
 #include "server/notify/settings.h"
 
@@ -19,14 +20,13 @@ struct announcement {
 };
 
 struct protections {
-    struct json_t *reversible; /* the set of later events that would reverse a protection */
+    MAP_OF(bool) reversible; /* the set of later events that would reverse a protection */
     /* Of the present batch: the level of protection before each record, by its index modulo the
      * size; and the results that their authors recorded as adverse. */
     uint8_t levels[LIMIT_BLOCK_EVENTS];
     const struct event *adverse[LIMIT_BLOCK_EVENTS];
     uint32_t adverse_count;
 };
-void protections_close(struct protections *protections);
 
 /* Did the event's author record it as a failure or a breach? */
 bool protections_is_adverse(const struct event *event);
@@ -38,6 +38,7 @@ TALLY_NODISCARD enum tally_err protections_prepare(struct protections *protectio
                                                    struct tally_diag *diag);
 /* Call it for every allowed event. follow.c lists the types that it learns from. */
 TALLY_NODISCARD enum tally_err protections_learn(struct protections *protections,
+                                                 struct arena *arena,
                                                  const struct event *event);
 /* Classifies an allowed event after its batch. The type is NOTIFY_RECORD if it is
  * neither a protection nor a reversal, or if it is a failure or a breach. */
