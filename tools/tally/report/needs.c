@@ -39,18 +39,6 @@ struct mirror_matches needs_find(struct needs *needs, struct mirror_query query,
     return matches;
 }
 
-static void visit_record(struct needs *needs, uint64_t index, struct arena *arena,
-                         needs_visit *visit, void *context)
-{
-    struct replay_item *item = arena_alloc(arena, sizeof *item);
-
-    if (needs_ok(needs, item == NULL
-                            ? TALLY_E_NO_MEMORY
-                            : mirror_record(needs->reader, index, arena, item, needs->diag)))
-        visit(context, item);
-    arena_reset(arena, 0);
-}
-
 void needs_record(struct needs *needs, uint64_t index, needs_visit *visit, void *context)
 {
     needs_range(needs, index, index + 1);
@@ -104,8 +92,13 @@ void needs_walk(struct needs *needs, uint64_t from, uint64_t to, needs_visit *vi
     struct arena *arena = NULL;
 
     (void)needs_ok(needs, arena_open(0, &arena));
-    for (uint64_t i = from; i < to && i < needs->size && needs->err == TALLY_OK; i++)
-        if ((needs->bits[i / 8] >> i % 8 & 1) != 0)
-            visit_record(needs, i, arena, visit, context);
+    for (uint64_t i = from; i < to && i < needs->size && needs->err == TALLY_OK; i++) {
+        struct replay_item item;
+
+        if ((needs->bits[i / 8] >> i % 8 & 1) == 0) continue;
+        if (needs_ok(needs, mirror_record(needs->reader, i, arena, &item, needs->diag)))
+            visit(context, &item);
+        arena_reset(arena, 0);
+    }
     arena_close(arena);
 }

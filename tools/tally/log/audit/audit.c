@@ -45,18 +45,15 @@ static enum tally_err check_root(const struct source *source, uint64_t size,
 static enum tally_err check_state_root(struct source *source, struct ledger_replay *replay,
                                        struct tally_diag *diag)
 {
-    struct source_page *page = calloc(1, sizeof *page);
+    struct source_page page;
     struct tally_hash expected;
-
-    if (page == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = source_page(source, replay_size(replay) - 1, page, diag);
+    enum tally_err err = source_page(source, replay_size(replay) - 1, &page, diag);
 
     if (err == TALLY_OK) err = replay_state_leaf(replay, &expected);
-    if (err == TALLY_OK && !hash_equal(&expected, &page->tile[0]))
+    if (err == TALLY_OK && !hash_equal(&expected, &page.tile[0]))
         err = fail(diag, TALLY_E_MISMATCH, "it does not match the StateRoot in record %" PRIu64,
-                   page->first);
-    source_page_free(page);
-    free(page);
+                   page.first);
+    source_page_free(&page);
     return err;
 }
 

@@ -764,11 +764,7 @@ static enum tally_err page_asked(struct source *source, struct source_page *page
 enum tally_err source_page(struct source *source, uint64_t first, struct source_page *ret_page,
                            struct tally_diag *diag)
 {
-    ret_page->first = first;
-    ret_page->count = 0;
-    ret_page->has_tile = false;
-    ret_page->data = NULL;
-    ret_page->size = 0;
+    *ret_page = (struct source_page){.first = first};
     return source->directory != NULL ? page_of_directory(source, ret_page, diag)
                                      : page_asked(source, ret_page, diag);
 }

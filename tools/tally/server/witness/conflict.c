@@ -51,15 +51,13 @@ static const char *archived(const char *id, const char *name, char to[NAME_SIZE]
 
 static void list_event(struct bytes leaf, struct arena *arena, json_t *events)
 {
-    struct record *record = arena_alloc(arena, sizeof *record);
-    struct event *event = arena_alloc(arena, sizeof *event);
+    struct record record;
+    struct event event;
 
-    if (record == NULL || event == NULL ||
-        record_decode(leaf, arena, record, NULL) != TALLY_OK || record->kind != RECORD_EVENT ||
-        record_event(record, arena, event, NULL) != TALLY_OK)
-        return;
-    out_push_pack(events, "{s:o, s:s, s:s}", "index", out_json_number(record->index), "event",
-                  event_type_name(event->type), "subject", event->subject);
+    if (record_decode(leaf, arena, &record, NULL) == TALLY_OK && record.kind == RECORD_EVENT &&
+        record_event(&record, arena, &event, NULL) == TALLY_OK)
+        out_push_pack(events, "{s:o, s:s, s:s}", "index", out_json_number(record.index),
+                      "event", event_type_name(event.type), "subject", event.subject);
 }
 
 /* Lists the first events among the dropped records. */
@@ -495,25 +493,23 @@ void witness_conflict_submitted(struct witness *witness, const struct add_checkp
     arena_close(arena);
 }
 
-enum tally_err witness_conflict_resume(struct witness *witness, struct tally_diag *diag)
+enum tally_err witness_conflict_resume(struct witness *witness, struct arena *arena,
+                                       struct tally_diag *diag)
 {
     struct evidence evidence = {.verdict = NULL};
-    struct arena *arena = NULL;
     struct bytes trust = {0};
     char path[DISK_PATH_MAX];
 
     if (witness->stopped != NULL ||
         !disk_exists(witness_path(witness->folder, proof_name, path)))
         return TALLY_OK;
-    enum tally_err err = arena_open(0, &arena);
+    enum tally_err err = read_trust(witness, arena, &trust, NULL);
 
-    if (err == TALLY_OK) err = read_trust(witness, arena, &trust, NULL);
     if (err == TALLY_OK)
         err = disk_read(path, LIMIT_PROOF_FILE_SIZE, arena, &evidence.proof, NULL);
     if (err == TALLY_OK)
         err = fork_proof_verify(trust, evidence.proof, arena, &evidence.verdict, NULL);
     if (err == TALLY_OK) stop_locked(witness, &evidence);
-    arena_close(arena);
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     return fail(diag, TALLY_E_CORRUPT,
                 "the witness has seen a fork, but its proof '%s' is damaged", path);

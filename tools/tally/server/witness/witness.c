@@ -266,7 +266,7 @@ enum tally_err witness_open(struct output *output, const char *folder, bool to_s
         err = lost_state(WITNESS_PATH(witness, "audited"), diag);
     if (err == TALLY_OK && to_sign)
         err = tile_folder_open(WITNESS_PATH(witness, "log"), &witness->copy, diag);
-    if (err == TALLY_OK && to_sign) err = witness_conflict_resume(witness, diag);
+    if (err == TALLY_OK && to_sign) err = witness_conflict_resume(witness, arena, diag);
     witness->latest_size = witness->audited.size;
     arena_close(arena);
     return err;
@@ -297,19 +297,15 @@ enum tally_err witness_prefix(const struct witness *witness, tile_read *read, vo
 {
     *ret_root = anchor->root;
     if (size == anchor->size) return TALLY_OK;
-    struct tile_tree *tree = calloc(1, sizeof *tree);
+    struct tile_tree tree = {.read = read == NULL ? tiles_read_hashes : read,
+                             .context = read == NULL ? witness->copy : context,
+                             .size = anchor->size,
+                             .diag = diag};
+    const struct merkle_reader reader = tile_tree_reader(&tree);
     struct merkle_proof proof;
-
-    if (tree == NULL) return TALLY_E_NO_MEMORY;
-    tree->read = read == NULL ? tiles_read_hashes : read;
-    tree->context = read == NULL ? witness->copy : context;
-    tree->size = anchor->size;
-    tree->diag = diag;
-    const struct merkle_reader reader = tile_tree_reader(tree);
     enum tally_err err = merkle_root_at(&reader, size, ret_root);
 
     if (err == TALLY_OK) err = merkle_prove_consistency(&reader, size, anchor->size, &proof);
-    free(tree);
     if (err != TALLY_OK || size == 0 ||
         tally_verify_consistency(size, ret_root, anchor->size, &anchor->root, proof.hashes,
                                  proof.count) == TALLY_OK)
@@ -350,17 +346,13 @@ enum tally_err witness_check_note(struct witness *witness, const struct export_c
 enum tally_err witness_follow_link(struct witness *witness, struct bytes link,
                                    struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX], name[64];
+    char name[64];
     unsigned number = 1;
 
     if (!trust_chain_follow(witness->chain, link)) return TALLY_OK;
-    enum tally_err err = export_dir_make(witness_path(witness->folder, "members", path), diag);
-
-    if (err == TALLY_OK)
-        err = export_dir_make(witness_path(witness->folder, "members/chain", path), diag);
     do (void)snprintf(name, sizeof name, "members/chain/%u.tlog-proof", number++);
-    while (disk_exists(witness_path(witness->folder, name, path)));
-    return err == TALLY_OK ? file_write(path, link, 0644, diag) : err;
+    while (disk_exists(WITNESS_PATH(witness, name)));
+    return export_file_write_synced(witness->folder, name, link, diag);
 }
 
 void witness_keep_conflict(struct witness *witness, const struct export_checkpoint *note)

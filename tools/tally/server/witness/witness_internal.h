@@ -113,6 +113,7 @@ void witness_conflict_submitted(struct witness *witness, const struct add_checkp
 /* Stops the witness if a crash came between a proof and the stop. Call it before any other
  * thread starts. Errors: TALLY_E_CORRUPT (the proof is damaged), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err witness_conflict_resume(struct witness *witness,
+                                                       struct arena *arena,
                                                        struct tally_diag *diag);
 
 /* Stops the witness if the copy has grown past a recovery that is not accepted. Recoveries
