@@ -286,12 +286,6 @@ static bool has_run_code(const void *ran_code, const char *version)
     return run_of(ran_code, version)[0] != '\0';
 }
 
-const struct provenance_item *impact_find(const struct impact *impact,
-                                          const struct provenance *provenance)
-{
-    return input_reach_find(&impact->reach, provenance);
-}
-
 enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                  struct provenance *ret_provenance)
 {
@@ -304,7 +298,7 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     struct provenance provenance;
     const enum tally_err err = impact_provenance(impact, version, &provenance);
 
-    if (err != TALLY_OK || impact_find(impact, &provenance) == NULL) return err;
+    if (err != TALLY_OK || input_reach_find(&impact->reach, &provenance) == NULL) return err;
     const struct registration *registration = &provenance.items[0].registration;
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
@@ -449,7 +443,7 @@ static const struct provenance_item *user_of(const struct provenance *provenance
     return provenance->items;
 }
 
-/* Appends the steps from an item that impact_find() returned to the subject. */
+/* Appends the steps from an item that input_reach_find() returned to the subject. */
 static void add_last_steps(const struct impact *impact, const struct provenance_item *item,
                            json_t *path)
 {
@@ -500,7 +494,7 @@ enum tally_err impact_view_item(struct impact *impact, const struct impact_user 
 
     *ret_item = NULL;
     if (err != TALLY_OK) return err;
-    const struct provenance_item *found = impact_find(impact, &provenance);
+    const struct provenance_item *found = input_reach_find(&impact->reach, &provenance);
     const struct tally_hash *root = &provenance.items[0].registration.root;
     json_t *path = json_array();
 

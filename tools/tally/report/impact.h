@@ -55,9 +55,6 @@ void impact_close(struct impact *impact);
 /* Reads the provenance of any subject. It is valid until the next call. */
 TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                                  struct provenance *ret_provenance);
-/* input_reach_find() for the subject. */
-const struct provenance_item *impact_find(const struct impact *impact,
-                                          const struct provenance *provenance);
 
 /* ---- code ------------------------------------------------------------------------------ */
 

@@ -102,7 +102,6 @@ static enum tally_err add_emergency(struct report *report, struct arena *arena,
     const struct history_event *review = answer_to(all, opening, EVENT_BREAKGLASS_REVIEWED);
     json_t *payload = event_json_payload(opening, arena);
     json_t *found = review == NULL ? NULL : event_json_payload(&review->event, arena);
-    const char *finding = out_text_or_null(found, "finding");
     json_t *row = json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:o, s:O, s:o, s:o, s:o, s:o, s:s, s:s, s:o, s:o}",
         "incident", opening->subject, "environment", opening->environment, "opened",
@@ -112,7 +111,7 @@ static enum tally_err add_emergency(struct report *report, struct arena *arena,
         out_json_time(opening->breakglass.expires_ms), "closed", time_of(closing), "review_due",
         out_json_time(opening->breakglass.review_due_ms), "reviewed", time_of(review),
         "reviewed_by", review == NULL ? "" : out_actor(review->event.actor), "finding",
-        finding == NULL ? "" : finding, "index", out_json_number(opened->index), "event_hash",
+        out_text_in(found, "finding"), "index", out_json_number(opened->index), "event_hash",
         out_json_hash(opening->hash.bytes));
 
     json_decref(payload);

@@ -85,7 +85,7 @@ static enum tally_err note_origin(struct report *report, const char *origin)
                                    ? TALLY_E_NO_MEMORY
                                    : impact_provenance(&derived->impact, copy, &provenance);
 
-    return err == TALLY_OK && impact_find(&derived->impact, &provenance) != NULL
+    return err == TALLY_OK && input_reach_find(&derived->impact.reach, &provenance) != NULL
                ? names_add(derived->of_row, &derived->origins, copy)
                : err;
 }

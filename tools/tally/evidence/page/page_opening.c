@@ -599,19 +599,13 @@ static void put_head(struct page *page)
     (void)fputs("</head>\n<body>\n", page->to);
 }
 
-static void put_fact(FILE *to, const char *name)
-{
-    (void)fprintf(to, "<dt>%s</dt><dd>", name);
-}
-
 static void put_interval(const struct page *page)
 {
     const struct pack_question *question = &page->pack->question;
     FILE *to = page->to;
 
     if (!question->has_from && !question->has_to) return;
-    put_fact(to, page->edition->texts.period);
-    (void)fputs("records", to);
+    (void)fprintf(to, "<dt>%s</dt><dd>records", page->edition->texts.period);
     if (question->has_from) (void)fprintf(to, " from %s", PAGE_TIME(question->from_ms));
     if (question->has_to) (void)fprintf(to, " to before %s", PAGE_TIME(question->to_ms));
     (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
@@ -630,19 +624,18 @@ static void put_about(struct page *page)
                   pack->edition == 1 ? "<p class=lead>%s</p>\n<dl>\n"
                                      : "<p>%s</p>\n<dl class=facts>\n",
                   page->edition->texts.lead);
-    put_fact(page->to, "Ledger");
-    (void)fprintf(page->to, "<code>%.*s</code></dd>\n", (int)strcspn(origin, "\n"), origin);
-    put_fact(page->to, "As of");
-    (void)fprintf(page->to, "%s UTC, %s %llu records</dd>\n", PAGE_TIME(pack->time_ms),
-                  page->edition->texts.size, (unsigned long long)pack->size);
+    (void)fprintf(page->to, "<dt>Ledger</dt><dd><code>%.*s</code></dd>\n",
+                  (int)strcspn(origin, "\n"), origin);
+    (void)fprintf(page->to, "<dt>As of</dt><dd>%s UTC, %s %llu records</dd>\n",
+                  PAGE_TIME(pack->time_ms), page->edition->texts.size,
+                  (unsigned long long)pack->size);
     put_interval(page);
-    put_fact(page->to, page->edition->texts.contents);
-    (void)fprintf(page->to, "%u record%s, %s %u denied attempt%s</dd>\n", pack->count,
-                  pack->count == 1 ? "" : "s", page->edition->texts.including, denied,
-                  denied == 1 ? "" : "s");
-    put_fact(page->to, page->edition->texts.completeness);
-    (void)fprintf(page->to, "%s (<a href=\"#complete\">%s</a>)</dd>\n",
-                  pack_tell_complete(pack, complete), page->edition->texts.completeness_link);
+    (void)fprintf(page->to, "<dt>%s</dt><dd>%u record%s, %s %u denied attempt%s</dd>\n",
+                  page->edition->texts.contents, pack->count, pack->count == 1 ? "" : "s",
+                  page->edition->texts.including, denied, denied == 1 ? "" : "s");
+    (void)fprintf(page->to, "<dt>%s</dt><dd>%s (<a href=\"#complete\">%s</a>)</dd>\n",
+                  page->edition->texts.completeness, pack_tell_complete(pack, complete),
+                  page->edition->texts.completeness_link);
     (void)fprintf(page->to, "</dl>\n<p class=check>%s</p>\n", page->edition->texts.verify_hint);
 }
 

@@ -248,15 +248,6 @@ const char *pack_subject_of(const struct report *report)
                                    : report->scopes[REPORT_ENVIRONMENT].subject;
 }
 
-static void set_question(const struct report *report, struct pack_question *question)
-{
-    *question = (struct pack_question){.has_from = report->has_from,
-                                       .has_to = report->has_to,
-                                       .from_ms = report->from_ms,
-                                       .to_ms = report->to_ms};
-    (void)snprintf(question->subject, sizeof question->subject, "%s", pack_subject_of(report));
-}
-
 static enum tally_err add_rows(struct report *report, const struct pack *pack)
 {
     enum tally_err err = TALLY_OK;
@@ -282,14 +273,20 @@ static void note_expired(const struct report *report, const struct pack *pack)
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
-    struct pack pack = {.edition = PACK_EDITION, .hunks = &hunks};
+    struct pack pack = {.edition = PACK_EDITION,
+                        .hunks = &hunks,
+                        .question = {.has_from = report->has_from,
+                                     .has_to = report->has_to,
+                                     .from_ms = report->from_ms,
+                                     .to_ms = report->to_ms}};
     struct bytes trust = {0}, page = {0}, diff = {0};
     json_t *faults = json_array();
     char path[PATH_SIZE];
     enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
                                          report->arena, &trust, &report->refusal);
 
-    set_question(report, &pack.question);
+    (void)snprintf(pack.question.subject, sizeof pack.question.subject, "%s",
+                   pack_subject_of(report));
     if (err == TALLY_OK)
         err = pack_read(report->output, out, trust, report->arena, &pack, faults);
     const struct pack_folder folder = {.directory = out,
