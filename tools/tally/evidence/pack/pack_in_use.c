@@ -1,6 +1,5 @@
 #include "evidence/pack/pack_in_use.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -41,16 +40,18 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
                                        const struct event *event)
 {
     const struct event_deployment *deployment = &event->deployment;
+    const char **environment = MAP_GET(&uses->known, event->subject);
     const bool activates = event->type == EVENT_DEPLOYMENT_ACTIVATED;
     struct pack_use_record item = {.index = index,
-                                   .environment = out_text_in(uses->known, event->subject),
+                                   .environment = environment == NULL ? "" : *environment,
                                    .place = event->subject,
                                    .root = activates ? deployment->manifest_root
                                                      : deployment->to_root};
+    const char **version = MAP_GET(&uses->known, OUT_HEX(item.root.bytes));
 
     end_serving(uses, item,
                 activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
-    item.version = out_text_in(uses->known, OUT_HEX(item.root.bytes));
+    item.version = version == NULL ? "" : *version;
     return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
@@ -70,11 +71,10 @@ static enum tally_err learn_alias(struct pack_in_use *uses, uint64_t index,
 
 static enum tally_err learn_name(struct pack_in_use *uses, const char *key, const char *name)
 {
-    if (uses->known == NULL) uses->known = json_object();
-    return json_object_get(uses->known, key) != NULL ||
-                   json_object_set_new(uses->known, key, json_string(name)) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    const char **known = MAP_PUT(uses->arena, &uses->known, key);
+
+    if (known != NULL && *known == NULL) *known = arena_strdup(uses->arena, name);
+    return known == NULL || *known == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
@@ -98,12 +98,6 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
     return add_use(uses, (struct pack_use_record){.index = index,
                                                   .version = event->subject,
                                                   .environment = event->environment});
-}
-
-void pack_in_use_free(struct pack_in_use *uses)
-{
-    json_decref(uses->known);
-    uses->known = NULL;
 }
 
 bool pack_in_use_is_approval(const struct pack_in_use *uses, const struct pack_use_record *item)

@@ -8,9 +8,8 @@
 #ifndef PACK_PACK_IN_USE_H
 #define PACK_PACK_IN_USE_H
 
+#include "base/map.h"
 #include "formats/event/event.h"
-
-struct json_t;
 
 enum { PACK_APPROVALS_MAX = 8 }; /* the newest approvals of a version that are compared */
 
@@ -23,11 +22,11 @@ struct pack_use_record {
     uint64_t ended_by; /* the record that ended its serving there; 0: none did */
 };
 
-/* Set `version` and `arena`, which holds everything but `known`, and zero the rest. */
+/* Set `version` and `arena`, which holds everything, and zero the rest. */
 struct pack_in_use {
     const char *version;
     struct arena *arena;
-    struct json_t *known; /* root -> version; endpoint -> environment */
+    MAP_OF(const char *) known; /* root -> version; endpoint -> environment */
     struct pack_use_record *items;
     uint32_t count;
 };
@@ -35,7 +34,6 @@ struct pack_in_use {
 /* Pass the allowed events in order. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
                                                  const struct event *event);
-void pack_in_use_free(struct pack_in_use *uses);
 /* Is it an approval of the version itself? */
 bool pack_in_use_is_approval(const struct pack_in_use *uses,
                              const struct pack_use_record *item);

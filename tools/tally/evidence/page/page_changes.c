@@ -555,7 +555,6 @@ enum tally_err page_changes(struct page *page)
     }
     page->store = pack_store(pack);
     if (err == TALLY_OK) err = put_approvals(page, &uses);
-    pack_in_use_free(&uses);
     erasure_index_free(&page->erasures);
     return err;
 }

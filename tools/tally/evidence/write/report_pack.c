@@ -180,7 +180,6 @@ static void pack_close(struct report *report)
     json_decref(work->changes);
     json_decref(work->recoveries);
     erasure_index_free(&work->erasures);
-    pack_in_use_free(&work->uses);
     arena_close(work->item);
     arena_close(work->other);
     free(work);

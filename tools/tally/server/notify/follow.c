@@ -744,6 +744,7 @@ enum tally_err notify_follow_open(const struct follow_options *options,
     const enum tally_err err =
         notify_log_open(options->output, options->settings, &follow->log);
 
+    follow->mismatches.arena = follow->log.report.arena;
     if (err == TALLY_OK)
         *ret_follow = follow;
     else
@@ -754,9 +755,9 @@ enum tally_err notify_follow_open(const struct follow_options *options,
 void notify_follow_close(struct follow *follow)
 {
     if (follow == NULL) return;
-    notify_log_close(&follow->log);
     deadlines_close(&follow->deadlines);
     mismatches_close(&follow->mismatches);
+    notify_log_close(&follow->log); /* its arena holds the mismatches */
     replay_close(follow->replay);
     answers_close(follow->answers);
     mirror_reader_close(follow->reader);

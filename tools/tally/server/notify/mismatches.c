@@ -45,18 +45,11 @@ static bool changes_endpoint(const struct replay_item *item)
     return report_allowed(item) && is_deployment(item->event.type);
 }
 
-/* Returns what is known about the endpoint, which may be nothing yet. NULL without memory. */
-static struct endpoint_mismatches *known_about(struct mismatches *mismatches,
-                                               const char *endpoint)
-{
-    if (mismatches->arena == NULL && arena_open(0, &mismatches->arena) != TALLY_OK) return NULL;
-    return MAP_PUT(mismatches->arena, &mismatches->endpoints, endpoint);
-}
-
 enum tally_err mismatches_learn(struct mismatches *mismatches, const struct replay_item *item)
 {
     if (!changes_endpoint(item)) return TALLY_OK;
-    struct endpoint_mismatches *known = known_about(mismatches, item->event.subject);
+    struct endpoint_mismatches *known =
+        MAP_PUT(mismatches->arena, &mismatches->endpoints, item->event.subject);
 
     if (known == NULL) return TALLY_E_NO_MEMORY;
     known->changed = item->record.index;
@@ -70,8 +63,6 @@ void mismatches_close(struct mismatches *mismatches)
         for (size_t i = 0; i < known->count; i++) json_decref(known->open[i].message);
         free(known->open);
     }
-    arena_close(mismatches->arena);
-    *mismatches = (struct mismatches){.arena = NULL};
 }
 
 /* ---- messages ---- */
@@ -359,7 +350,8 @@ enum tally_err mismatches_resume(struct mismatches *mismatches, struct notify_lo
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = endpoint, .allowed = true,
                                        .to = replay_size(log->report.replay)};
-    struct comparison comparison = {.log = log, .known = known_about(mismatches, endpoint)};
+    struct comparison comparison = {
+        .log = log, .known = MAP_PUT(mismatches->arena, &mismatches->endpoints, endpoint)};
     const struct endpoint *served = &comparison.place.served;
 
     if (comparison.known == NULL) return TALLY_E_NO_MEMORY;

@@ -24,7 +24,7 @@ struct endpoint_mismatches {
 };
 
 struct mismatches {
-    struct arena *arena; /* holds `endpoints` */
+    struct arena *arena; /* borrowed; the owner sets it. It holds `endpoints`. */
     MAP_OF(struct endpoint_mismatches) endpoints;
 };
 
