@@ -13,7 +13,6 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
-#include "base/fail.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"

@@ -1,7 +1,6 @@
 #include "server/api/erased.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 
 #include "client/build/erase.h"
 #include "client/read/history.h"
