@@ -339,7 +339,8 @@ void follower_wake(struct follower *follower)
     announce_and_unlock(follower->mirror);
 }
 
-/* Starts a round, and returns whether it has ended in time. The caller holds the lock, as it does for the next function. */
+/* Starts a round, and returns whether it has ended in time. The caller holds the lock, as it
+ * does for the next function. */
 static bool force_round(struct follower *follower, const struct timespec *until)
 {
     const uint64_t round = follower->begun + 1;

@@ -78,10 +78,8 @@ struct api {
     bool keys_read_all; /* such a key is not limited to the subjects of its roles */
     const struct route *console_queries; /* further rows of the route table, or NULL */
     struct erased erased;
-    struct api_table
-        known_keys; /* a set of key ids in hex, all of which the ledger has enrolled */
-    struct api_table
-        uploads; /* caller -> [the end of its day, the bytes used], without a file */
+    struct api_table known_keys; /* a set of enrolled keys, by id in hex */
+    struct api_table uploads;    /* in memory only: caller -> [end of its day, bytes used] */
     struct signature_requests *signature_requests; /* borrowed; must be set */
     struct http_server *server;                    /* must be set before requests are served */
     struct writer *writer; /* the state of the routes that record events, or NULL */

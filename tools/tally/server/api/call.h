@@ -78,7 +78,7 @@ enum tally_err call_bytes(struct call *call, const char *type, struct bytes cont
  * closes the stream, and fails if a write has failed. It must not be deferred. */
 FILE *call_stream(struct call *call, const char *type);
 
-/* Sets `diag`, and returns `err`. */
+/* Sets `diag`, and returns `err`. No argument may point into `diag`. */
 #define call_fail(call, err, ...)                                                              \
     (tally_diag_set(&(call)->diag, __VA_ARGS__), (enum tally_err)(err))
 /* Likewise for an error that has this status, whatever its usual one is. Returns the error that

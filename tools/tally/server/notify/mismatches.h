@@ -3,7 +3,7 @@
  * ends.
  *
  * A mismatch belongs to an endpoint and an artifact, however many replicas serve it. A zeroed
- * struct is empty. The errors are those of message.h. One thread. */
+ * struct with `arena` set is empty. The errors are those of message.h. One thread. */
 #ifndef NOTIFY_MISMATCHES_H
 #define NOTIFY_MISMATCHES_H
 

@@ -13,8 +13,8 @@
 
 struct tiles_status;
 
-/* Starts the threads, which borrow the arguments for ever. `log` names the nodes. `witnessed` is
- * set while `checkpoint` waits for outside witnesses, so that it can be far behind. */
+/* Starts the threads, which borrow the arguments for ever. `log` names the nodes. `witnessed`
+ * is set while `checkpoint` waits for outside witnesses, so that it can be far behind. */
 struct tiles_status *tiles_status_start(struct output *output, struct mirror *mirror,
                                         struct follower *follower,
                                         const struct source_options *log,
