@@ -1,0 +1,32 @@
+/* models - Answers the queries of the console's pages about models and versions.
+ *
+ * Each function is the handler of a route (server/api/call.h), and responds with one JSON
+ * object. The contents are unverified responses of a node. Errors: TALLY_E_INVALID for a bad
+ * parameter, those of the client, TALLY_E_NO_MEMORY. */
+#ifndef CONSOLE_MODELS_H
+#define CONSOLE_MODELS_H
+
+#include "server/api/call.h"
+
+enum { MODELS_PAGE_MAX = 200 };
+
+/* {records: [{record, concerns, from, to}], next}, newest first. The parameters are:
+ *   subject  lists this subject and those below it
+ *   related  if set, adds the deployments and incidents of that model or version
+ *   type     event types, separated by commas
+ *   name     a text that the subject must contain
+ *   kind     only events about exactly `subject` whose payload has this `kind`
+ *   limit    the number of records, at most 200
+ *   to       the `next` of the previous page, which is 0 on the last page
+ * A page can be short or empty without being the last, because each has a bound on its work.
+ * It has `partial` if it may lack incidents, because the mirror is not available. */
+enum tally_err models_records(struct call *call);
+/* {ENVIRONMENT: {answer, request, rejection}} for `version` and the names in `environments`,
+ * which are separated by commas. `answer` is the output of `tally check --json`. */
+enum tally_err models_states(struct call *call);
+/* The `facts` of `version`, as in `tally pending --json`. */
+enum tally_err models_version(struct call *call);
+/* {inherited: [{subject, reason}]}: the findings of others that the data set `subject` has. */
+enum tally_err models_inherited(struct call *call);
+
+#endif
