@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
@@ -323,6 +324,17 @@ FILE *call_stream(struct call *call, const char *type)
     call->stream = open_memstream(&call->response.body, &call->response.size);
     ALLOCATED(call->stream != NULL);
     return call->stream;
+}
+
+enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
+{
+    char text[sizeof call->diag.text];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    return fail(&call->diag, err, "%s", text);
 }
 
 enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)

@@ -78,9 +78,9 @@ enum tally_err call_bytes(struct call *call, const char *type, struct bytes cont
  * closes the stream, and fails if a write has failed. It must not be deferred. */
 FILE *call_stream(struct call *call, const char *type);
 
-/* Sets `diag`, and returns `err`. No argument may point into `diag`. */
-#define call_fail(call, err, ...)                                                              \
-    (tally_diag_set(&(call)->diag, __VA_ARGS__), (enum tally_err)(err))
+/* Sets `diag`, and returns `err`. */
+enum tally_err call_fail(struct call *call, enum tally_err err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Likewise for an error that has this status, whatever its usual one is. Returns the error that
  * belongs to the status. No argument may point into `diag`. */
 enum tally_err call_refuse(struct call *call, unsigned status, const char *format, ...)
