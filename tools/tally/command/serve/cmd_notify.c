@@ -60,7 +60,7 @@ static enum tally_err run(struct cli *cli)
         err = notify_send_test(cli->output, &settings, cli_text(cli, "test"));
     else if (err == TALLY_OK)
         err = cli_flag(cli, "check") ? print_targets(cli, &settings) : serve(cli, &settings);
-    config_close(settings.config);
+    notify_settings_close(&settings);
     return err;
 }
 

@@ -25,6 +25,8 @@
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "log/cluster.h"
+#include "server/api/erased.h"
+#include "server/api/selections.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -302,7 +304,8 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
 
     *api = (struct api){.output = output,
                         .settings = *settings,
-                        .erased = {PTHREAD_MUTEX_INITIALIZER, .listed = json_object()},
+                        .erased = erased_open(),
+                        .selections = selections_open(),
                         .known_keys = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .uploads = {PTHREAD_MUTEX_INITIALIZER, json_object()},
                         .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -373,7 +376,8 @@ void api_close(struct api *api)
     while (api->idle_count > 0) cluster_calls->close(api->clients[--api->idle_count]);
     json_decref(api->known_keys.entries);
     json_decref(api->uploads.entries);
-    json_decref(api->erased.listed);
+    erased_close(api->erased);
+    selections_close(api->selections);
     arena_close(api->trust_arena);
     free(api);
 }

@@ -50,21 +50,6 @@ struct api_table {
     struct json_t *entries;
 };
 
-/* The last erasure that a node has listed. */
-struct erasure_place {
-    uint64_t index; /* 0: none */
-    struct tally_hash event;
-};
-
-/* The state of erased.c. */
-struct erased {
-    pthread_mutex_t lock;
-    struct erasure_place last_erasure;
-    /* The hashes that the erasures up to there list, in hex. The value is true, or the last
-     * finding: [records, api_generation(), the plain form is erased, the salted form is]. */
-    struct json_t *listed;
-};
-
 struct api {
     struct output *output; /* the server's log */
     struct api_settings settings;
@@ -77,7 +62,8 @@ struct api {
     bool key_access;    /* enrolled keys give access to documents */
     bool keys_read_all; /* such a key is not limited to the subjects of its roles */
     const struct route *console_queries; /* further rows of the route table, or NULL */
-    struct erased erased;
+    struct erased *erased;
+    struct selections *selections;
     struct api_table known_keys; /* a set of enrolled keys, by id in hex */
     struct api_table uploads;    /* in memory only: caller -> [end of its day, bytes used] */
     struct signature_requests *signature_requests; /* borrowed; must be set */

@@ -1,7 +1,9 @@
 #include "server/api/erased.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 
+#include "base/alloc.h"
 #include "client/build/erase.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
@@ -10,11 +12,39 @@
 #include "server/api/call.h"
 #include "server/api/routes.h"
 
+/* The last erasure that a node has listed. */
+struct place {
+    uint64_t index; /* 0: none */
+    struct tally_hash event;
+};
+
+struct erased {
+    pthread_mutex_t lock;
+    struct place last_erasure;
+    /* The hashes that the erasures up to there list, in hex. The value is true, or the last
+     * finding: [records, api_generation(), the plain form is erased, the salted form is]. */
+    json_t *listed;
+};
+
+struct erased *erased_open(void)
+{
+    struct erased *erased = alloc_or_stop(sizeof *erased);
+
+    *erased = (struct erased){.lock = PTHREAD_MUTEX_INITIALIZER, .listed = json_object()};
+    return erased;
+}
+
+void erased_close(struct erased *erased)
+{
+    json_decref(erased->listed);
+    free(erased);
+}
+
 /* ---- the hashes that erasures list, according to a node ---- */
 
 struct scan {
     struct erased *erased;
-    struct erasure_place *place;
+    struct place *place;
     bool joined; /* the log still has the event at `place` */
 };
 
@@ -35,16 +65,16 @@ static enum tally_err add_erasure(void *context, const struct history_event *ite
                                       OUT_HEX(erasure->commitments[i].bytes), json_true());
     (void)pthread_mutex_unlock(&scan->erased->lock);
     if (status != 0) return TALLY_E_NO_MEMORY;
-    *scan->place = (struct erasure_place){item->index, item->event.hash};
+    *scan->place = (struct place){item->index, item->event.hash};
     return TALLY_OK;
 }
 
 /* Adds the erasures after `place`, and advances it. TALLY_E_LOST: a recovery has dropped the
  * event at `place`, so other erasures may precede it now. */
-static enum tally_err add_erasures(struct call *call, struct erasure_place *place)
+static enum tally_err add_erasures(struct call *call, struct place *place)
 {
     const struct tally_log_query query = {.from = place->index, .type = EVENT_ERASURE_EXECUTED};
-    struct scan scan = {&call->api->erased, place, place->index == 0};
+    struct scan scan = {call->api->erased, place, place->index == 0};
     enum tally_err err = call_client(call);
 
     if (err == TALLY_OK)
@@ -57,15 +87,15 @@ static enum tally_err add_erasures(struct call *call, struct erasure_place *plac
 static enum tally_err is_listed(struct call *call, const struct tally_hash *hash,
                                 bool *ret_listed, uint64_t *ret_last_index)
 {
-    struct erased *erased = &call->api->erased;
+    struct erased *erased = call->api->erased;
 
     (void)pthread_mutex_lock(&erased->lock);
-    struct erasure_place place = erased->last_erasure;
+    struct place place = erased->last_erasure;
     (void)pthread_mutex_unlock(&erased->lock);
     enum tally_err err = add_erasures(call, &place);
 
     if (err == TALLY_E_LOST) {
-        place = (struct erasure_place){0};
+        place = (struct place){0};
         err = add_erasures(call, &place);
     }
     (void)pthread_mutex_lock(&erased->lock);
@@ -144,7 +174,7 @@ static enum tally_err read_mirror(struct call *call, const struct tally_hash *ha
 static enum tally_err find_verified(struct call *call, const struct document_id *id,
                                     uint64_t last_index, bool *ret_erased)
 {
-    struct erased *erased = &call->api->erased;
+    struct erased *erased = call->api->erased;
     json_int_t known_records = 0, known_generation = 0;
     uint64_t records = 0, generation = 0;
     char hex[OUT_HEX_SIZE];

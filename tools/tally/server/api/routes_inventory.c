@@ -193,8 +193,8 @@ static enum tally_err open_state(struct request *request)
 static enum tally_err read_models(struct request *request, struct model_page *page)
 {
     struct call *call = request->call;
-    const enum tally_err err =
-        selections_read(&request->report, call_documents(call), &request->filter, page);
+    const enum tally_err err = selections_read(call->api->selections, &request->report,
+                                               call_documents(call), &request->filter, page);
 
     if (err != TALLY_OK) call->diag = request->report.refusal;
     return err;

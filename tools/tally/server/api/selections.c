@@ -7,19 +7,28 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
 
 enum { SELECTIONS_MAX = 16 };
 
-static struct {
+struct selections {
     pthread_mutex_t lock;
     struct kept_selection {
         json_t *key; /* NULL: the place is free */
         struct model_selection selection;
     } kept[SELECTIONS_MAX];
     size_t oldest;
-} selections = {.lock = PTHREAD_MUTEX_INITIALIZER};
+};
+
+struct selections *selections_open(void)
+{
+    struct selections *selections = alloc_or_stop(sizeof *selections);
+
+    *selections = (struct selections){.lock = PTHREAD_MUTEX_INITIALIZER};
+    return selections;
+}
 
 static void free_kept(struct kept_selection *kept)
 {
@@ -27,17 +36,24 @@ static void free_kept(struct kept_selection *kept)
     free(kept->selection.selected);
 }
 
+void selections_close(struct selections *selections)
+{
+    for (size_t i = 0; i < SELECTIONS_MAX; i++) free_kept(&selections->kept[i]);
+    free(selections);
+}
+
 /* Copies a selection that holds at the report's moment into the report's arena. */
-static struct model_selection recall(const json_t *key, struct report *report)
+static struct model_selection recall(struct selections *selections, const json_t *key,
+                                     struct report *report)
 {
     const uint64_t moment_ms = report_moment(report);
     struct model_selection found = {.selected = NULL};
 
-    (void)pthread_mutex_lock(&selections.lock);
+    (void)pthread_mutex_lock(&selections->lock);
     for (size_t i = 0; i < SELECTIONS_MAX && found.selected == NULL; i++) {
-        const struct model_selection *kept = &selections.kept[i].selection;
+        const struct model_selection *kept = &selections->kept[i].selection;
 
-        if (!json_equal(key, selections.kept[i].key) || moment_ms < kept->from_ms ||
+        if (!json_equal(key, selections->kept[i].key) || moment_ms < kept->from_ms ||
             moment_ms >= kept->until_ms)
             continue;
         found = *kept;
@@ -45,12 +61,13 @@ static struct model_selection recall(const json_t *key, struct report *report)
         if (found.selected != NULL)
             memcpy(found.selected, kept->selected, kept->count * sizeof(bool));
     }
-    (void)pthread_mutex_unlock(&selections.lock);
+    (void)pthread_mutex_unlock(&selections->lock);
     return found;
 }
 
 /* Without memory, nothing is remembered. */
-static void remember(const json_t *key, const struct model_selection *selection)
+static void remember(struct selections *selections, const json_t *key,
+                     const struct model_selection *selection)
 {
     struct kept_selection copy = {json_deep_copy(key), *selection};
 
@@ -60,15 +77,16 @@ static void remember(const json_t *key, const struct model_selection *selection)
         return;
     }
     memcpy(copy.selection.selected, selection->selected, selection->count * sizeof(bool));
-    (void)pthread_mutex_lock(&selections.lock);
-    free_kept(&selections.kept[selections.oldest]);
-    selections.kept[selections.oldest] = copy;
-    selections.oldest = (selections.oldest + 1) % SELECTIONS_MAX;
-    (void)pthread_mutex_unlock(&selections.lock);
+    (void)pthread_mutex_lock(&selections->lock);
+    free_kept(&selections->kept[selections->oldest]);
+    selections->kept[selections->oldest] = copy;
+    selections->oldest = (selections->oldest + 1) % SELECTIONS_MAX;
+    (void)pthread_mutex_unlock(&selections->lock);
 }
 
-enum tally_err selections_read(struct report *report, const struct documents *store,
-                               const struct model_filter *filter, struct model_page *page)
+enum tally_err selections_read(struct selections *selections, struct report *report,
+                               const struct documents *store, const struct model_filter *filter,
+                               struct model_page *page)
 {
     const struct merkle_reader tree = mirror_tree(report->reader, &report->refusal);
     struct tally_hash root;
@@ -80,11 +98,11 @@ enum tally_err selections_read(struct report *report, const struct documents *st
                             filter->owner, filter->name, filter->environment, (int)filter->tier,
                             (int)filter->serving, (int)filter->incidents, filter->attention);
 
-    page->selection = recall(key, report);
+    page->selection = recall(selections, key, report);
     const bool is_new = page->selection.selected == NULL;
 
     err = model_inventory_read(report, store, filter, page);
-    if (err == TALLY_OK && is_new) remember(key, &page->selection);
+    if (err == TALLY_OK && is_new) remember(selections, key, &page->selection);
     json_decref(key);
     return err;
 }

@@ -8,8 +8,13 @@
 
 #include "report/inventory/model_inventory.h"
 
+/* The process stops if memory runs out. */
+struct selections *selections_open(void);
+void selections_close(struct selections *selections);
+
 /* Does what model_inventory_read() does, with the same result and errors. */
-TALLY_NODISCARD enum tally_err selections_read(struct report *report,
+TALLY_NODISCARD enum tally_err selections_read(struct selections *selections,
+                                               struct report *report,
                                                const struct documents *store,
                                                const struct model_filter *filter,
                                                struct model_page *page);

@@ -152,6 +152,11 @@ enum tally_err console_readers_open(const char *files, struct output *output,
     return TALLY_OK;
 }
 
+void console_readers_close(struct console_readers *readers)
+{
+    free(readers);
+}
+
 /* Copies the current key of a linker. Returns false if it has none. */
 static bool key_of(struct console_readers *readers, size_t n, struct vkey *ret_key)
 {

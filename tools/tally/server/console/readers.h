@@ -21,11 +21,11 @@ enum { READERS_LINKERS_MAX = 16 }; /* keys that may sign links */
 struct console_readers;
 
 /* `files` is a comma-separated list of their public key files. Errors: as
- * keyfile_user_public_load(); TALLY_E_INVALID (too many), TALLY_E_NO_MEMORY. Release the
- * result with free(). */
+ * keyfile_user_public_load(); TALLY_E_INVALID (too many), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err console_readers_open(const char *files, struct output *output,
                                                     struct console_readers **ret_readers,
                                                     struct tally_diag *diag);
+void console_readers_close(struct console_readers *readers); /* NULL is accepted */
 
 /* If the request has the cookie of a valid link, give its caller full access with the link's
  * scope. */

@@ -213,3 +213,8 @@ enum tally_err notify_settings_load(struct output *output, const char *path,
         (void)output_fail(output, err, &diag);
     return err;
 }
+
+void notify_settings_close(struct notify_settings *settings)
+{
+    config_close(settings->config);
+}

@@ -58,9 +58,10 @@ extern const struct config_table notify_section_table;
 void notify_settings_check(struct config *config, struct notify_settings *settings);
 
 /* Loads and checks the file. Close the settings even after an error. Errors, which are printed:
- * those of config_open(), and TALLY_E_MALFORMED. config_close() of `config` closes them. */
+ * those of config_open(), and TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err notify_settings_load(struct output *output, const char *path,
                                                     struct notify_settings *ret_settings);
+void notify_settings_close(struct notify_settings *settings);
 
 static inline const struct notify_target *
 notify_target_at(const struct notify_settings *settings, size_t n)

@@ -52,7 +52,6 @@
 
 /* The state of /readyz, which begins zeroed. One thread at a time. */
 struct readiness {
-
     struct tally_client *client;
     uint64_t asked_ms; /* monotonic */
     const char *reason;
@@ -74,7 +73,7 @@ struct server {
     struct user_key key;             /* of a sidecar */
     struct mirror *mirror;           /* NULL unless the settings have its directory */
     struct follower *follower;       /* of that mirror */
-    struct signature_requests signature_requests;
+    struct signature_requests *signature_requests;
     struct tile_server *tiles;
     struct notifier *notifier;
 };
@@ -717,7 +716,7 @@ static enum tally_err open_api(struct server *server)
 
     if (err == TALLY_OK) err = api_open_documents(api);
     api->console_queries = settings->console ? console_queries : NULL;
-    api->signature_requests = &server->signature_requests;
+    api->signature_requests = server->signature_requests;
     api->upload_quota = settings->upload_quota;
     api->upload_size = settings->upload_size;
     api->key_access = api->documents != NULL && settings->key_access;
@@ -766,8 +765,7 @@ static enum tally_err open_parts(struct server *server)
     const struct server_settings *settings = server->settings;
     enum tally_err err = TALLY_OK;
 
-    server->signature_requests = (struct signature_requests){
-        settings->signature_requests, PTHREAD_MUTEX_INITIALIZER, json_object()};
+    server->signature_requests = signature_requests_open(settings->signature_requests);
     if (settings->console || settings->gateway || settings->api.documents != NULL)
         err = open_api(server);
     if (err == TALLY_OK && settings->notifier != NULL)
@@ -783,9 +781,9 @@ static void close_parts(struct server *server)
     mirror_close(server->mirror);
     if (server->api != NULL) writer_close(server->api->writer);
     api_close(server->api);
-    json_decref(server->signature_requests.memory);
+    signature_requests_close(server->signature_requests);
     keyfile_user_wipe(&server->key);
-    free(server->readers);
+    console_readers_close(server->readers);
     tokens_close(server->tokens);
     http_secrets_close(server->plain_tokens);
 }
@@ -903,7 +901,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
         notifier_start(server.notifier, server.mirror, server.follower,
-                       &server.signature_requests, console_url(&server, url));
+                       server.signature_requests, console_url(&server, url));
     err = runtime_run();
     follower_stop(server.follower);
     notifier_stop(server.notifier);

@@ -17,6 +17,26 @@
 
 enum { FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX };
 
+struct signature_requests {
+    const char *folder;
+    pthread_mutex_t lock;
+    json_t *memory; /* event hash -> entry; empty if there is a folder */
+};
+
+struct signature_requests *signature_requests_open(const char *folder)
+{
+    struct signature_requests *store = alloc_or_stop(sizeof *store);
+
+    *store = (struct signature_requests){folder, PTHREAD_MUTEX_INITIALIZER, json_object()};
+    return store;
+}
+
+void signature_requests_close(struct signature_requests *store)
+{
+    if (store != NULL) json_decref(store->memory);
+    free(store);
+}
+
 /* ---- single entries; the caller holds the lock ---- */
 
 static const char *hash_of(const json_t *entry)

@@ -7,7 +7,6 @@
 #ifndef SIGNATURES_SIGNATURE_REQUESTS_H
 #define SIGNATURES_SIGNATURE_REQUESTS_H
 
-#include <pthread.h>
 #include <tally/err.h>
 
 enum {
@@ -17,12 +16,13 @@ enum {
     SIGNATURE_REQUEST_DAYS = 14,
 };
 
-/* The owner initialises the members, and releases `memory`. */
-struct signature_requests {
-    const char *folder; /* borrowed, and created for the first entry; NULL selects memory */
-    pthread_mutex_t lock;
-    struct json_t *memory; /* event hash -> entry; empty if there is a folder */
-};
+struct json_t;
+struct signature_requests;
+
+/* `folder` is borrowed, and is created for the first entry. NULL selects memory. The process
+ * stops if memory runs out. */
+struct signature_requests *signature_requests_open(const char *folder);
+void signature_requests_close(struct signature_requests *store); /* NULL is accepted */
 
 /* Returns a new array of the entries, the first to expire first. Expired entries are deleted,
  * and damaged files are ignored. Errors: TALLY_E_IO. */
