@@ -343,25 +343,29 @@ static enum tally_err finish(struct exporter *exporter)
 
 enum tally_err export_extend(struct export_job *job, struct tally_diag *diag)
 {
-    struct exporter exporter = {job->directory, &job->source->checkpoint.checkpoint,
-                                .source = job->source};
+    struct exporter *exporter = calloc(1, sizeof *exporter);
     enum tally_err err = TALLY_OK;
 
+    if (exporter == NULL) return TALLY_E_NO_MEMORY;
+    exporter->directory = job->directory;
+    exporter->source = job->source;
+    exporter->goal = &job->source->checkpoint.checkpoint;
     if (job->old != NULL) {
-        exporter.resumed = job->old->size;
-        err = compare(&exporter, job->old);
-        if (err == TALLY_OK) err = resume(&exporter, job->old);
+        exporter->resumed = job->old->size;
+        err = compare(exporter, job->old);
+        if (err == TALLY_OK) err = resume(exporter, job->old);
         if (job->repeated && (err == TALLY_E_NOT_FOUND || err == TALLY_E_MALFORMED))
             err = TALLY_E_CORRUPT;
     }
-    exporter.sync_each =
-        job->repeated && exporter.goal->size <= exporter.resumed + SYNC_EACH_RECORDS;
-    if (err == TALLY_OK) err = download(&exporter, job);
-    if (err == TALLY_OK) err = finish(&exporter);
-    if (err != TALLY_OK && diag != NULL) *diag = exporter.diag;
-    job->reused = exporter.reused;
-    job->written = exporter.written;
-    free(exporter.bundle);
+    exporter->sync_each = job->repeated && job->source->checkpoint.checkpoint.size <=
+                                               exporter->resumed + SYNC_EACH_RECORDS;
+    if (err == TALLY_OK) err = download(exporter, job);
+    if (err == TALLY_OK) err = finish(exporter);
+    if (err != TALLY_OK && diag != NULL) *diag = exporter->diag;
+    job->reused = exporter->reused;
+    job->written = exporter->written;
+    free(exporter->bundle);
+    free(exporter);
     return err;
 }
 
@@ -398,21 +402,28 @@ static enum tally_err end_staging(struct exporter *exporter, enum tally_err err)
 enum tally_err export_repair(struct export_job *job, uint64_t published,
                              struct tally_diag *diag)
 {
-    struct exporter exporter = {job->directory, job->old, job->source, .repairs = true,
-                                .published = published < job->old->size ? published : 0};
+    struct exporter *exporter = calloc(1, sizeof *exporter);
     struct tally_hash root;
-    enum tally_err err = download(&exporter, job);
 
-    tiles_root(&exporter.builder, &root);
+    if (exporter == NULL) return TALLY_E_NO_MEMORY;
+    exporter->directory = job->directory;
+    exporter->source = job->source;
+    exporter->goal = job->old;
+    exporter->repairs = true;
+    exporter->published = published < job->old->size ? published : 0;
+    enum tally_err err = download(exporter, job);
+
+    tiles_root(&exporter->builder, &root);
     if (err == TALLY_OK && !hash_equal(&root, &job->old->root))
-        err = fail(&exporter.diag, TALLY_E_SPLIT_VIEW,
+        err = fail(&exporter->diag, TALLY_E_SPLIT_VIEW,
                    "the log does not extend the checkpoint saved in '%.80s', so it cannot "
                    "repair that directory; keep the directory as evidence",
                    job->directory);
-    err = end_staging(&exporter, err == TALLY_OK ? put_partials(&exporter) : err);
-    if (err != TALLY_OK) tally_diag_set(diag, "%s", exporter.diag.text);
-    job->written = exporter.written;
-    free(exporter.staged);
-    free(exporter.bundle);
+    err = end_staging(exporter, err == TALLY_OK ? put_partials(exporter) : err);
+    if (err != TALLY_OK) tally_diag_set(diag, "%s", exporter->diag.text);
+    job->written = exporter->written;
+    free(exporter->staged);
+    free(exporter->bundle);
+    free(exporter);
     return err;
 }

@@ -177,8 +177,10 @@ static struct tiled *tiled_new(uint64_t size, struct links links, struct arena *
     struct tiled *tiled = arena_zalloc(arena, 1, sizeof *tiled);
 
     if (tiled == NULL) return NULL;
-    tiled->tree =
-        (struct tile_tree){.read = read_tile, .context = tiled, .size = size, .diag = diag};
+    tiled->tree.read = read_tile;
+    tiled->tree.context = tiled;
+    tiled->tree.size = size;
+    tiled->tree.diag = diag;
     tiled->history = (struct fork_history){.links = links.list,
                                            .links_count = links.count,
                                            .tree = tile_tree_reader(&tiled->tree),

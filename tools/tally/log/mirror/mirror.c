@@ -340,20 +340,31 @@ void mirror_sweep(void)
 
 /* ---- copying --------------------------------------------------------------------------- */
 
+/* Sets up the tree of the copy's first `size` records. */
+static void open_tree(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
+{
+    memset(ret_tree, 0, sizeof *ret_tree);
+    ret_tree->read = tile_folder_hashes;
+    ret_tree->context = mirror->folder;
+    ret_tree->size = size;
+}
+
 /* Checks that the copy, if it is that long, has this root at `size`. */
 static enum tally_err check_prefix(struct mirror *mirror, uint64_t size,
                                    const struct tally_hash *root, const char *whose,
                                    struct tally_diag *diag)
 {
     const uint64_t copied = tile_folder_size(mirror->folder, TILE_LATEST);
-    struct tile_tree tree = {
-        .read = tile_folder_hashes, .context = mirror->folder, .size = copied, .diag = diag};
-    const struct merkle_reader reader = tile_tree_reader(&tree);
+    struct tile_tree *tree = size > copied ? NULL : malloc(sizeof *tree);
     struct tally_hash found;
 
-    if (size > copied) return TALLY_OK;
+    if (tree == NULL) return size > copied ? TALLY_OK : TALLY_E_NO_MEMORY;
+    open_tree(mirror, copied, tree);
+    tree->diag = diag;
+    const struct merkle_reader reader = tile_tree_reader(tree);
     const enum tally_err err = merkle_root_at(&reader, size, &found);
 
+    free(tree);
     if (err != TALLY_OK) return err == TALLY_E_IO ? err : TALLY_E_CORRUPT;
     if (hash_equal(&found, root)) return TALLY_OK;
     return fail(diag, TALLY_E_SPLIT_VIEW,
@@ -591,9 +602,7 @@ enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_
     reader->note = note;
     err = export_checkpoint_parse(buffer_bytes(note), &reader->checkpoint, diag);
     if (reader->tree.size != mirror_reader_size(reader))
-        reader->tree = (struct tile_tree){.read = tile_folder_hashes,
-                                          .context = mirror->folder,
-                                          .size = mirror_reader_size(reader)};
+        open_tree(mirror, mirror_reader_size(reader), &reader->tree);
     return err;
 }
 

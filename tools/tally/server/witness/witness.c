@@ -297,15 +297,19 @@ enum tally_err witness_prefix(const struct witness *witness, tile_read *read, vo
 {
     *ret_root = anchor->root;
     if (size == anchor->size) return TALLY_OK;
-    struct tile_tree tree = {.read = read == NULL ? tiles_read_hashes : read,
-                             .context = read == NULL ? witness->copy : context,
-                             .size = anchor->size,
-                             .diag = diag};
-    const struct merkle_reader reader = tile_tree_reader(&tree);
+    struct tile_tree *tree = calloc(1, sizeof *tree);
     struct merkle_proof proof;
+
+    if (tree == NULL) return TALLY_E_NO_MEMORY;
+    tree->read = read == NULL ? tiles_read_hashes : read;
+    tree->context = read == NULL ? witness->copy : context;
+    tree->size = anchor->size;
+    tree->diag = diag;
+    const struct merkle_reader reader = tile_tree_reader(tree);
     enum tally_err err = merkle_root_at(&reader, size, ret_root);
 
     if (err == TALLY_OK) err = merkle_prove_consistency(&reader, size, anchor->size, &proof);
+    free(tree);
     if (err != TALLY_OK || size == 0 ||
         tally_verify_consistency(size, ret_root, anchor->size, &anchor->root, proof.hashes,
                                  proof.count) == TALLY_OK)
