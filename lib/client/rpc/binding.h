@@ -109,9 +109,10 @@ enum tally_err binding_invalid(const struct binding_reader *reader, const char *
 #define TEXT(T, f, m)  {ONE_(T, f, m, TEXT, char *, const char *)}
 #define BYTES(T, f, m) {ONE_(T, f, m.data, BYTES, ProtobufCBinaryData, const uint8_t *)}
 
-/* An array of exactly `bytes` bytes. */
-#define FIXED(T, f, m, bytes, what) \
-    {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), .size = bytes, .noun = what}
+/* An array whose whole size the field must have. */
+#define FIXED(T, f, m, what) \
+    {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), \
+     .size = sizeof(((STRUCT_(T) *)0)->m), .noun = what}
 #define HASH_(what) .size = TALLY_HASH_BYTES, .noun = what
 #define HASH(T, f, m, what) {ONE_(T, f, m, HASH, ProtobufCBinaryData, uint8_t *), HASH_(what)}
 #define HASH_OR_ZEROS(T, f, m, what) \

@@ -265,7 +265,7 @@ static const struct binding_row transfer_rows[] = {
     U32(TRANSFER, member, transfer.member),
     U64(TRANSFER, time_ms, transfer.time_ms),
     HASH(TRANSFER, public_key, transfer.public_key, "a public key"),
-    FIXED(TRANSFER, signature, transfer.signature, 64, "a signature"),
+    FIXED(TRANSFER, signature, transfer.signature, "a signature"),
 };
 static const struct binding transfer = {BINDING(TRANSFER, transfer_request, transfer_rows)};
 

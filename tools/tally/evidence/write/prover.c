@@ -26,8 +26,8 @@ struct known_key {
 };
 
 struct prover {
-    struct report
-        *report;         /* its reader, if any, replaces its source and table, and the pages */
+    /* Its reader, if any, replaces its source and table, and `hashes` and `pages`. */
+    struct report *report;
     uint64_t size;       /* of the checkpoint */
     struct arena *found; /* the latest list of matches */
     /* Of the perfect subtrees of 256^level leaves. Level 0 has only the last, partial page. */
