@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 
 #include "base/fail.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "diff/diff.h"
@@ -30,8 +29,12 @@ static enum tally_err make_folder(const char *path, struct tally_diag *diag)
 }
 
 /* The thousands of small files are not synced one by one; pack_read() reads each again. */
-static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
+static enum tally_err write_file(const char *out, const char *name, struct bytes data,
+                                 struct tally_diag *diag)
 {
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", out, name);
     FILE *file = fopen(path, "wbx");
     bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
 
@@ -43,14 +46,13 @@ static enum tally_err write_file(const char *path, struct bytes data, struct tal
 static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
                                     const struct proof_extra *extra)
 {
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    char name[PACK_PATH_SIZE];
     struct bytes file;
     enum tally_err err;
 
     arena_reset(work->item, 0);
     err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
-    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
-    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
+    return err == TALLY_OK ? write_file(out, pack_path(index, name), file, &work->diag) : err;
 }
 
 enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
@@ -72,8 +74,7 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
 {
     struct output *output = work->report->output;
     const uint64_t size = work->report->checkpoint->checkpoint.size;
-    struct progress progress =
-        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    struct progress progress = output_progress(output, PROGRESS_RECORDS);
     char path[PATH_SIZE];
     enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
 
@@ -97,11 +98,10 @@ enum tally_err pack_write_files(struct pack_work *work, const char *out)
     enum tally_err err = write_receipts(work, out);
 
     (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
-    if (err == TALLY_OK && work->proofs != NULL) err = make_folder(path, &work->diag);
-    for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
-         proof = proof->next) {
-        (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
-        err = write_file(path, proof->file, &work->diag);
+    MAP_EACH (&work->proofs, proof) {
+        if (proof->size == 0) continue;
+        if (err == TALLY_OK && !disk_exists(path)) err = make_folder(path, &work->diag);
+        if (err == TALLY_OK) err = write_file(out, map_key(proof), *proof, &work->diag);
     }
     return err;
 }
@@ -111,7 +111,7 @@ enum tally_err pack_write_files(struct pack_work *work, const char *out)
 static enum tally_err write_document(const char *out, const struct document *document,
                                      struct tally_diag *diag)
 {
-    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+    char path[PATH_SIZE], stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
     enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
@@ -119,9 +119,9 @@ static enum tally_err write_document(const char *out, const struct document *doc
                    pack_document_stem(&document->id, stem));
     if (err == TALLY_OK && document->id.salted)
         err = document_salt_write(path, document->salt, 0644, false, diag);
-    (void)snprintf(path, sizeof path, "%s/%s%s", out, stem, pack_document_extension(document));
+    (void)snprintf(name, sizeof name, "%s%s", stem, pack_document_extension(document));
     return err == TALLY_OK
-               ? write_file(path, bytes_of(document->data, (size_t)document->size), diag)
+               ? write_file(out, name, bytes_of(document->data, (size_t)document->size), diag)
                : err;
 }
 
@@ -248,15 +248,6 @@ const char *pack_subject_of(const struct report *report)
                                    : report->scopes[REPORT_ENVIRONMENT].subject;
 }
 
-static void set_question(const struct report *report, struct pack_question *question)
-{
-    *question = (struct pack_question){.has_from = report->has_from,
-                                       .has_to = report->has_to,
-                                       .from_ms = report->from_ms,
-                                       .to_ms = report->to_ms};
-    (void)snprintf(question->subject, sizeof question->subject, "%s", pack_subject_of(report));
-}
-
 static enum tally_err add_rows(struct report *report, const struct pack *pack)
 {
     enum tally_err err = TALLY_OK;
@@ -282,14 +273,20 @@ static void note_expired(const struct report *report, const struct pack *pack)
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
-    struct pack pack = {.edition = PACK_EDITION, .hunks = &hunks};
+    struct pack pack = {.edition = PACK_EDITION,
+                        .hunks = &hunks,
+                        .question = {.has_from = report->has_from,
+                                     .has_to = report->has_to,
+                                     .from_ms = report->from_ms,
+                                     .to_ms = report->to_ms}};
     struct bytes trust = {0}, page = {0}, diff = {0};
     json_t *faults = json_array();
     char path[PATH_SIZE];
     enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
                                          report->arena, &trust, &report->refusal);
 
-    set_question(report, &pack.question);
+    (void)snprintf(pack.question.subject, sizeof pack.question.subject, "%s",
+                   pack_subject_of(report));
     if (err == TALLY_OK)
         err = pack_read(report->output, out, trust, report->arena, &pack, faults);
     const struct pack_folder folder = {.directory = out,
@@ -307,10 +304,10 @@ enum tally_err pack_write_page(struct report *report, const char *out)
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
     pack_hunks_free(&hunks);
-    (void)snprintf(path, sizeof path, "%s/" PACK_DIFF, out);
-    if (err == TALLY_OK && diff.size > 0) err = write_file(path, diff, &report->refusal);
-    (void)snprintf(path, sizeof path, "%s/" PACK_GUIDE, out);
-    if (err == TALLY_OK) err = write_file(path, text_bytes(pack_guide), &report->refusal);
+    if (err == TALLY_OK && diff.size > 0)
+        err = write_file(out, PACK_DIFF, diff, &report->refusal);
+    if (err == TALLY_OK)
+        err = write_file(out, PACK_GUIDE, text_bytes(pack_guide), &report->refusal);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
     free((void *)page.data);

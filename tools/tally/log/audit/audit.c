@@ -45,18 +45,15 @@ static enum tally_err check_root(const struct source *source, uint64_t size,
 static enum tally_err check_state_root(struct source *source, struct ledger_replay *replay,
                                        struct tally_diag *diag)
 {
-    struct source_page *page = calloc(1, sizeof *page);
+    struct source_page page;
     struct tally_hash expected;
-
-    if (page == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = source_page(source, replay_size(replay) - 1, page, diag);
+    enum tally_err err = source_page(source, replay_size(replay) - 1, &page, diag);
 
     if (err == TALLY_OK) err = replay_state_leaf(replay, &expected);
-    if (err == TALLY_OK && !hash_equal(&expected, &page->tile[0]))
+    if (err == TALLY_OK && !hash_equal(&expected, &page.tile[0]))
         err = fail(diag, TALLY_E_MISMATCH, "it does not match the StateRoot in record %" PRIu64,
-                   page->first);
-    source_page_free(page);
-    free(page);
+                   page.first);
+    source_page_free(&page);
     return err;
 }
 
@@ -669,18 +666,6 @@ enum tally_err audit_save(struct audit *audit)
     return replay_save(audit->replay, &audit->result->diag);
 }
 
-/* Builds the replay callbacks that the audit's sink needs. */
-static struct replay_sink sink_of(struct audit *audit)
-{
-    const struct audit_sink *sink = audit->options->sink;
-    struct replay_sink to = {.context = audit, .signature = queue_signature};
-
-    if (sink == NULL || sink->decision == NULL) return to;
-    to.decision = pass_decision;
-    to.asked = sink->asked;
-    return to;
-}
-
 uint32_t audit_default_threads(void)
 {
     const long cores = sysconf(_SC_NPROCESSORS_ONLN);
@@ -698,7 +683,11 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
     if (audit == NULL) return TALLY_E_NO_MEMORY;
     audit->options = options;
     audit->result = ret_result;
-    const struct replay_sink sink = sink_of(audit);
+    const bool explains = options->sink != NULL && options->sink->decision != NULL;
+    const struct replay_sink sink = {.context = audit,
+                                     .signature = queue_signature,
+                                     .decision = explains ? pass_decision : NULL,
+                                     .asked = explains ? options->sink->asked : 0};
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK)

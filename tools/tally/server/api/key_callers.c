@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
@@ -13,54 +12,34 @@
 #include "http_server/bearer.h"
 #include "output/out.h"
 
-struct key_callers {
-    pthread_mutex_t lock;
-    json_t *known; /* a set of key ids in hex; it has only keys that the ledger has enrolled */
-};
-
-struct key_callers *key_callers_open(void)
-{
-    struct key_callers *callers = alloc_or_stop(sizeof *callers);
-
-    *callers = (struct key_callers){PTHREAD_MUTEX_INITIALIZER, json_object()};
-    return callers;
-}
-
-void key_callers_close(struct key_callers *callers)
-{
-    if (callers != NULL) json_decref(callers->known);
-    free(callers);
-}
-
-static const char *id_of(const struct credential *credential, char to[OUT_HEX_SIZE])
+static struct tally_hash id_of(const struct credential *credential)
 {
     struct tally_hash id;
 
     pubkey_id(pubkey_bytes(&credential->key), &id);
-    return out_hex(id.bytes, to);
+    return id;
 }
 
-static bool is_known(struct key_callers *callers, const struct credential *credential)
+static bool is_known(struct api_table *keys, const struct credential *credential)
 {
-    char hex[OUT_HEX_SIZE];
+    const struct tally_hash id = id_of(credential);
 
-    (void)pthread_mutex_lock(&callers->lock);
-    const bool known = json_object_get(callers->known, id_of(credential, hex)) != NULL;
-    (void)pthread_mutex_unlock(&callers->lock);
+    (void)pthread_mutex_lock(&keys->lock);
+    const bool known = json_object_get(keys->entries, OUT_HEX(id.bytes)) != NULL;
+    (void)pthread_mutex_unlock(&keys->lock);
     return known;
 }
 
-static void set_known(struct key_callers *callers, const struct credential *credential,
-                      bool known)
+static void set_known(struct api_table *keys, const struct credential *credential, bool known)
 {
-    char hex[OUT_HEX_SIZE];
+    const struct tally_hash id = id_of(credential);
 
-    (void)pthread_mutex_lock(&callers->lock);
+    (void)pthread_mutex_lock(&keys->lock);
     if (known)
-        (void)json_object_set_new(callers->known, id_of(credential, hex), json_true());
+        (void)json_object_set_new(keys->entries, OUT_HEX(id.bytes), json_true());
     else
-        (void)json_object_del(callers->known, id_of(credential, hex));
-    (void)pthread_mutex_unlock(&callers->lock);
+        (void)json_object_del(keys->entries, OUT_HEX(id.bytes));
+    (void)pthread_mutex_unlock(&keys->lock);
 }
 
 /* ---- the head ---- */
@@ -101,17 +80,17 @@ static bool read_credential(const struct api *api, const struct http_request *he
 
 bool key_callers_offered(const struct api *api, const struct http_request *head)
 {
-    const char *text = api == NULL || api->key_callers == NULL ? NULL : http_bearer(head);
+    const char *text = api == NULL || !api->key_access ? NULL : http_bearer(head);
 
     return text != NULL && text_begins(text, CREDENTIAL_PREFIX);
 }
 
-bool key_callers_known(const struct api *api, const struct http_request *head)
+bool key_callers_known(struct api *api, const struct http_request *head)
 {
     struct credential credential;
 
     return key_callers_offered(api, head) && read_credential(api, head, &credential, NULL) &&
-           is_known(api->key_callers, &credential);
+           is_known(&api->known_keys, &credential);
 }
 
 static bool may_be_large(const struct http_request *head)
@@ -134,7 +113,7 @@ enum tally_err key_callers_admit(struct call *call)
 
     if (!read_credential(call->api, call->request, &credential, &call->diag))
         return unauthorised(call);
-    if (!may_be_large(call->request) || is_known(call->api->key_callers, &credential))
+    if (!may_be_large(call->request) || is_known(&call->api->known_keys, &credential))
         return TALLY_OK;
     return call_fail(call, TALLY_E_BUSY,
                      "this server has not yet looked up the key; send a request without a "
@@ -143,14 +122,12 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
-static enum tally_err find_principal(struct call *call, const struct credential *credential,
+static enum tally_err find_principal(struct call *call, const struct tally_hash *id,
                                      char ret_principal[LIMIT_SUBJECT_SIZE + 1])
 {
     const struct tally_key_result *key = NULL;
-    struct tally_hash id;
+    const enum tally_err err = tally_client_key(call->client, id->bytes, &key, &call->diag);
 
-    pubkey_id(pubkey_bytes(&credential->key), &id);
-    const enum tally_err err = tally_client_key(call->client, id.bytes, &key, &call->diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(ret_principal, LIMIT_SUBJECT_SIZE + 1, "%s", key->principal);
     tally_client_result_free(key);
@@ -162,9 +139,7 @@ static enum tally_err encode_note(struct call *call, const struct credential *cr
                                   const char *principal, struct bytes *ret_event)
 {
     struct pubkey_wrapped key;
-    struct tally_hash digest;
-
-    pubkey_id(pubkey_bytes(&credential->key), &digest);
+    const struct tally_hash digest = id_of(credential);
     const struct tally_signer signer = {.name = "caller", .public_key = key.bytes};
     const struct draft_fill fill = {.ledger_id = &credential->ledger_id,
                                     .signers = &signer,
@@ -212,20 +187,21 @@ enum tally_err key_callers_confirm(struct call *call)
 
     if (!read_credential(call->api, call->request, &credential, &call->diag))
         return unauthorised(call);
+    const struct tally_hash id = id_of(&credential);
     enum tally_err err = call_client(call);
 
-    if (err == TALLY_OK) err = find_principal(call, &credential, principal);
+    if (err == TALLY_OK) err = find_principal(call, &id, principal);
     if (err == TALLY_OK) err = encode_note(call, &credential, principal, &note);
     if (err == TALLY_OK) err = find_fault(call, note, &fault);
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {
-        if (err != TALLY_E_WRONG_LEDGER) set_known(call->api->key_callers, &credential, false);
+        if (err != TALLY_E_WRONG_LEDGER) set_known(&call->api->known_keys, &credential, false);
         tally_diag_set(&call->diag, "%s; use a valid key of this ledger, or a token", fault);
         return unauthorised(call);
     }
     if (err != TALLY_OK) return err;
-    set_known(call->api->key_callers, &credential, true);
+    set_known(&call->api->known_keys, &credential, true);
     (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s", CALLER_NAME_SIZE - 1,
                    principal);
     http_note_caller(call->request, call->caller.name);

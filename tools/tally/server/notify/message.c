@@ -109,7 +109,6 @@ void notify_log_close(struct notify_log *log)
 {
     if (log->settings != NULL) report_close(&log->report);
     json_decref(log->principals);
-    protections_close(&log->protections);
     *log = (struct notify_log){.settings = NULL};
 }
 
@@ -124,23 +123,9 @@ enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item
     if (event->type == EVENT_LEDGER_GENESIS)
         for (uint32_t i = 0; i < event->genesis.principals_count; i++)
             out_pushf(log->principals, "principal/%s", event->genesis.principals[i].id);
-    const enum tally_err err = protections_learn(&log->protections, event);
+    const enum tally_err err = protections_learn(&log->protections, log->report.arena, event);
 
     return err == TALLY_OK ? report_learn(&log->report, item) : err;
-}
-
-/* A request that repeats an open one asks nobody for anything new. */
-static enum tally_err is_repetition(struct notify_log *log, const struct event *event,
-                                    bool *ret_repeats)
-{
-    struct request request;
-    bool found = false;
-    enum tally_err err = TALLY_OK;
-
-    if (event->type == EVENT_APPROVAL_REQUESTED)
-        err = request_get(report_entries(&log->report), &event->hash, &found, &request);
-    *ret_repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
-    return err;
 }
 
 enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item *item,
@@ -149,7 +134,8 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
     struct judgement judgement;
-    bool repeats = false;
+    struct request request;
+    bool found = false;
 
     *ret_topic =
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
@@ -158,7 +144,11 @@ enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item 
     enum tally_err err =
         judgement_of(report_entries(&log->report), event, item->record.index, &judgement);
 
-    if (err == TALLY_OK) err = is_repetition(log, event, &repeats);
+    if (err == TALLY_OK && event->type == EVENT_APPROVAL_REQUESTED)
+        err = request_get(report_entries(&log->report), &event->hash, &found, &request);
+    /* A request that repeats an open one asks nobody for anything new. */
+    const bool repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
+
     if (event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_RECIPE_PROPOSED)
         ret_topic->type = repeats ? NOTIFY_RECORD : NOTIFY_REQUEST;
     else if (event->type == EVENT_APPROVAL_COMMENTED)

@@ -48,15 +48,10 @@
 #include "server/runtime/metrics.h"
 #include "server/serve/settings.h"
 #include "server/signatures/signature_requests.h"
-#include "server/tiles/follow.h"
 #include "server/tiles/read.h"
 
-/* The state of /readyz. Set the first two members, and zero the others. One thread at a
- * time. */
+/* The state of /readyz, which begins zeroed. One thread at a time. */
 struct readiness {
-    struct cluster_options cluster;
-    bool reads_log; /* the server needs full access; otherwise gate access is enough */
-
     struct tally_client *client;
     uint64_t asked_ms; /* monotonic */
     const char *reason;
@@ -397,16 +392,16 @@ static enum tally_err read_status(struct tally_client *client, struct tally_hash
     return err;
 }
 
-static enum tally_err ask_cluster(struct readiness *readiness)
+static enum tally_err ask_cluster(const struct server *server, struct readiness *readiness)
 {
-    struct cluster_options options = readiness->cluster;
+    struct cluster_options options = server->settings->api.cluster;
     enum tally_err err = TALLY_OK;
 
     options.timeout_ms = TIMEOUT_MS;
     if (readiness->client == NULL)
         err = cluster_connect(&options, true, &readiness->client, NULL);
     if (err == TALLY_OK) err = read_log(readiness->client);
-    if (err == TALLY_OK || (err == TALLY_E_ACCESS && !readiness->reads_log))
+    if (err == TALLY_OK || (err == TALLY_E_ACCESS && !server_reads_log(server->settings)))
         err = read_status(readiness->client, &readiness->ledger_id);
     if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
         tally_client_close(readiness->client);
@@ -417,11 +412,11 @@ static enum tally_err ask_cluster(struct readiness *readiness)
 
 /* Returns NULL, or a static sentence that says what is wrong. It waits 2 seconds for a
  * response, and asks at most once a second. */
-static const char *readiness_of_nodes(struct readiness *readiness)
+static const char *readiness_of_nodes(const struct server *server, struct readiness *readiness)
 {
     if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
         return readiness->reason;
-    const enum tally_err err = ask_cluster(readiness);
+    const enum tally_err err = ask_cluster(server, readiness);
 
     readiness->asked_ms = clock_monotonic_ms();
     readiness->reason =
@@ -607,7 +602,7 @@ static void put_resources(void *server, FILE *out)
 static const char *unready(void *context)
 {
     struct server *server = context;
-    const char *reason = readiness_of_nodes(&server->readiness);
+    const char *reason = readiness_of_nodes(server, &server->readiness);
 
     if (reason == NULL) reason = readiness_of_files(server);
     return reason != NULL || server->follower == NULL ? reason
@@ -722,8 +717,9 @@ static enum tally_err open_api(struct server *server)
     if (err == TALLY_OK) err = api_open_documents(api);
     api->console_queries = settings->console ? console_queries : NULL;
     api->signature_requests = server->signature_requests;
-    api->uploads = uploads_open(settings->upload_quota, settings->upload_size);
-    if (api->documents != NULL && settings->key_access) api->key_callers = key_callers_open();
+    api->upload_quota = settings->upload_quota;
+    api->upload_size = settings->upload_size;
+    api->key_access = api->documents != NULL && settings->key_access;
     api->keys_read_all = settings->keys_read_all;
     if (err == TALLY_OK && !settings->read_only && settings->api.cluster.trust_file != NULL)
         err = open_writer(server);
@@ -752,8 +748,6 @@ static enum tally_err open_copy(struct server *server)
     const struct server_settings *settings = server->settings;
     struct source source = {.directory = NULL};
     struct tally_diag diag = {""};
-
-    ALLOCATED(arena_open(0, &source.arena) == TALLY_OK);
     enum tally_err err =
         source_load_trust(server->output, settings->copy.follower.log.trust_file, &source);
 
@@ -877,14 +871,10 @@ static void follow_nodes(struct server *server)
 
 enum tally_err server_run(struct output *output, const struct server_settings *settings)
 {
-    struct server server = {
-        .output = output,
-        .settings = settings,
-        .monitored = {unready, put_metrics, &server, expiring_of(settings, &server),
-                      put_resources},
-        .readiness = {.cluster = settings->api.cluster,
-                      .reads_log = settings->console || !settings->gateway ||
-                                   settings->tiles != NULL || settings->notifier != NULL}};
+    struct server server = {.output = output,
+                            .settings = settings,
+                            .monitored = {unready, put_metrics, &server,
+                                          expiring_of(settings, &server), put_resources}};
     struct http_server *listener = NULL;
     char url[URL_SIZE] = "";
     struct tally_diag diag = {""};

@@ -266,7 +266,7 @@ enum tally_err witness_open(struct output *output, const char *folder, bool to_s
         err = lost_state(WITNESS_PATH(witness, "audited"), diag);
     if (err == TALLY_OK && to_sign)
         err = tile_folder_open(WITNESS_PATH(witness, "log"), &witness->copy, diag);
-    if (err == TALLY_OK && to_sign) err = witness_conflict_resume(witness, diag);
+    if (err == TALLY_OK && to_sign) err = witness_conflict_resume(witness, arena, diag);
     witness->latest_size = witness->audited.size;
     arena_close(arena);
     return err;
@@ -350,17 +350,13 @@ enum tally_err witness_check_note(struct witness *witness, const struct export_c
 enum tally_err witness_follow_link(struct witness *witness, struct bytes link,
                                    struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX], name[64];
+    char name[64];
     unsigned number = 1;
 
     if (!trust_chain_follow(witness->chain, link)) return TALLY_OK;
-    enum tally_err err = export_dir_make(witness_path(witness->folder, "members", path), diag);
-
-    if (err == TALLY_OK)
-        err = export_dir_make(witness_path(witness->folder, "members/chain", path), diag);
     do (void)snprintf(name, sizeof name, "members/chain/%u.tlog-proof", number++);
-    while (disk_exists(witness_path(witness->folder, name, path)));
-    return err == TALLY_OK ? file_write(path, link, 0644, diag) : err;
+    while (disk_exists(WITNESS_PATH(witness, name)));
+    return export_file_write_synced(witness->folder, name, link, diag);
 }
 
 void witness_keep_conflict(struct witness *witness, const struct export_checkpoint *note)
