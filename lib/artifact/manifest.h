@@ -8,7 +8,6 @@
 #include <stdbool.h>
 #include <tally/manifest.h>
 
-#include "artifact/claim.h"
 #include "artifact/manifest_hash.h"
 #include "base/os/disk.h"
 

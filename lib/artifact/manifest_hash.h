@@ -4,14 +4,34 @@
 #ifndef ARTIFACT_MANIFEST_HASH_H
 #define ARTIFACT_MANIFEST_HASH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/manifest.h>
 
-#include "artifact/claim.h"
+#include "base/bytes.h"
+#include "crypto/digest.h"
 
 enum { MANIFEST_THREADS_MAX = 32 };
+
+/* A third-party file digest, which is verified while a manifest is being hashed.
+ *
+ * Each file is read once, whatever the digest algorithm, so a claim is compared with exactly
+ * the data that the manifest entry covers. */
+struct claim {
+    const char *path; /* relative, as in the manifest */
+    const struct digest_kind *kind;
+    uint64_t piece_size;  /* bytes; 0: one digest of the whole file */
+    struct bytes digests; /* the digests of its pieces, concatenated */
+    bool holds;           /* set after reading: the digests match */
+};
+
+/* Claims sorted by path in raw byte order, without duplicates. */
+struct claims {
+    struct claim *items;
+    size_t count;
+};
 
 struct manifest_hash;
 

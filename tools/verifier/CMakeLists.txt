@@ -65,7 +65,7 @@ set(patterns
   lib/base/text/{redact,text}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
-  lib/artifact/{claim,faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
+  lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,build/workflow,read/names}.c

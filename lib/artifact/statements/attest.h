@@ -14,10 +14,33 @@
 #include <tally/manifest.h>
 #include <tally/verify.h>
 
+#include "artifact/manifest_hash.h"
 #include "artifact/statements/dsse.h"
-#include "artifact/statements/statement.h"
 #include "base/arena.h"
 #include "base/bytes.h"
+
+enum { STATEMENT_FILES_MAX = 1024 * 1024 };
+
+struct statement_file {
+    const char *name;      /* as written, without a leading "./"; may be "" */
+    const char *algorithm; /* the digest algorithm, as written */
+    bool is_sha256;        /* `sha256` holds the digest of the whole file */
+    struct tally_hash sha256;
+    const struct claim *claim; /* any other digest; NULL if none can be compared */
+    uint64_t size;             /* in bytes, of a file in pieces */
+};
+
+/* Texts live in the arena. */
+struct statement {
+    const char *predicate; /* its type */
+    bool is_model;         /* a model signature: no file may be missing or left out */
+    bool in_pieces;        /* its digests are of pieces of files: an empty file has none */
+    uint32_t files_count;  /* at least 1 */
+    const struct statement_file *files; /* sorted by name */
+    struct claims claims;               /* for manifest_read(), before they are compared */
+    uint32_t ignored_count;
+    const char *const *ignored; /* paths and subtrees that the signer excluded */
+};
 
 enum { ATTEST_SIZE_MAX = 128 * 1024 * 1024 }; /* the same limit as cosign's */
 

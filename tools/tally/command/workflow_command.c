@@ -18,14 +18,13 @@
 #include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "command/options.h"
-#include "command/version_list.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "submit/recipe_file.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 /* ---- building and submitting an event -------------------------------------------------- */
 

@@ -14,20 +14,10 @@ TALLY_NODISCARD enum tally_err diff_add_training(struct records records,
                                                  const struct diff_query *query,
                                                  struct json_t *diff);
 
-/* Returns a CONTENT. */
-struct json_t *diff_content(const struct version_pair *pair, const struct file_change *change,
-                            struct line_method lines);
-/* Adds `view` and `renamed_to` to the [FILE] of the pair's changes, and sets their `utf16`. */
-bool diff_add_views(const struct version_pair *pair, struct json_t *changes);
-
 /* Pairs two arrays of strings. For each new string, the result in the arena has the index of an
  * equal or similar old one, or -1. No index occurs twice. */
 long long *diff_match(const struct json_t *old, const struct json_t *new, struct arena *arena);
 /* The `align` of a line_method. */
 struct json_t *diff_align_lists(const struct json_t *old, const struct json_t *new, bool plain);
-
-/* Replaces the hunks and long values of a CONTENT, a METADATA or a KEY with the words around
- * their changes. Returns the number of values and of changed runs that it then has. */
-size_t diff_excerpt(struct json_t *part);
 
 #endif

@@ -1,4 +1,3 @@
-#include "review/concerns.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -6,7 +5,7 @@
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
-#include "diff/diff_print.h"
+#include "diff/diff.h"
 #include "formats/event/event.h"
 #include "log/cluster.h"
 #include "review/review.h"

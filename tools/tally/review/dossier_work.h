@@ -1,5 +1,5 @@
-/* dossier_work - The state and the helpers that the dossier*.c files share. Errors are those of
- * the client, and TALLY_E_NO_MEMORY. */
+/* dossier_work - What the files of this folder share. The facts are unverified responses of a
+ * node. Errors are those of the client, and TALLY_E_NO_MEMORY. One thread. */
 #ifndef REVIEW_DOSSIER_WORK_H
 #define REVIEW_DOSSIER_WORK_H
 
@@ -32,13 +32,6 @@ static inline struct records dossier_records(const struct dossier_work *work)
     return (struct records){work->cluster, work->arena, work->diag};
 }
 
-/* ---- dossier_inputs.c ---- */
-
-/* Add `base`, `data` and `sources`. */
-TALLY_NODISCARD enum tally_err dossier_inputs_add(struct dossier_work *work,
-                                                  const struct event *registered,
-                                                  const struct tally_approvals_result *known);
-
 /* ---- dossier_results.c ---- */
 
 enum { DOSSIER_DECIMAL_SIZE = 512 };
@@ -53,5 +46,26 @@ TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work,
 TALLY_NODISCARD enum tally_err dossier_history_add(struct dossier_work *work,
                                                    const struct dossier_name *own,
                                                    const struct tally_approvals_result *known);
+
+/* ---- renewal.c ---- */
+
+struct json_t;
+
+/* If the version was ever approved there, add `last_approval` to a request that has `facts`;
+ * responses.yaml describes it. `in_use` is `itself` of struct dossier_usage.
+ * Errors: those of the client, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err renewal_add(struct records records, bool in_use,
+                                           struct json_t *request);
+
+/* ---- stopped_prompts.c ---- */
+
+struct documents;
+
+/* Add the warnings `stopped_prompts` to a request that has its `facts` and its `active`, and
+ * add to the `limits` of those facts what was not searched. `store` may be NULL.
+ * Errors: those of the client, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err stopped_prompts_warn(struct records records,
+                                                    const struct documents *store,
+                                                    struct json_t *request);
 
 #endif

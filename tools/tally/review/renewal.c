@@ -1,10 +1,12 @@
-/* A renewal is `unchanged` only if the approval was not withdrawn, does not depend on a
+/* Describes the last approval of a requested version in the request's environment,
+ * and what has been recorded since.
+ *
+ * A renewal is `unchanged` only if the approval was not withdrawn, does not depend on a
  * compromised key, and no other version has taken the version's place. An expired approval is
  * still about the same files.
  *
  * Monitoring and nightly evaluations repeat, so records that say the same about one subject
  * share an entry. A single breach therefore stays visible among a year of ordinary reports. */
-#include "review/renewal.h"
 
 #include <jansson.h>
 #include <string.h>

@@ -19,7 +19,6 @@
 #include "client/documents/documents.h"
 #include "client/read/cluster.h"
 #include "diff/diff.h"
-#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
@@ -28,8 +27,7 @@
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
-#include "review/renewal.h"
-#include "review/stopped_prompts.h"
+#include "review/dossier_work.h"
 
 /* ---- questions and answers --------------------------------------------------------------- */
 

@@ -1,7 +1,10 @@
-/* The ledger attaches a finding to prompts only together with what they run on, so the same
+/* Searches the revoked and the quarantined versions for the prompts of a
+ * requested version. docs/reference/review.md defines what counts as a prompt.
+ *
+ * The ledger attaches a finding to prompts only together with what they run on, so the same
  * prompts in another package are not stopped. This search compares single files by content,
  * whatever their names are, so that the approver at least learns of the finding. */
-#include "review/stopped_prompts.h"
+#include "review/dossier_work.h"
 
 #include <ctype.h>
 #include <fnmatch.h>

@@ -7,6 +7,7 @@
 
 #include <tally/eligibility.h>
 
+#include "client/read/delegations.h"
 #include "output/output.h"
 
 struct json_t;
@@ -21,5 +22,8 @@ TALLY_NODISCARD enum tally_err overview_read_serving(struct output *output,
 TALLY_NODISCARD enum tally_err overview_read(struct output *output, struct tally_client *client,
                                              struct tally_serving_query query, const char *me,
                                              struct json_t **ret_overview);
+
+/* Prints `delegations_at_risk` as warnings on standard error. NULL is accepted. */
+void delegations_print_notices(struct output *output, const struct json_t *notices);
 
 #endif

@@ -27,7 +27,7 @@
 #include "formats/record/batch.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 struct bench_load {
     struct cli *cli;

@@ -24,7 +24,7 @@
 #include "log/snapshot_manifest.h"
 #include "output/out.h"
 #include "submit/recovery_build.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 /* ---- what the recovery does not carry over --------------------------------------------- */
 

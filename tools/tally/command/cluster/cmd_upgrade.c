@@ -10,11 +10,9 @@
 #include "governance/eligibility/verdict.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "status/effects.h"
 #include "status/serving_list.h"
 #include "submit/members.h"
-#include "submit/signers.h"
-#include "submit/submit_receipt.h"
+#include "submit/submit.h"
 
 enum { ONE_MS = 3000 };
 

@@ -30,7 +30,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "output/output.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 enum attest_verdict {
     ATTEST_VERIFIED = 1,

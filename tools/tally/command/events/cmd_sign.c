@@ -9,10 +9,9 @@
 #include "governance/policy/policy_text.h"
 #include "output/out.h"
 #include "report/report.h"
-#include "status/effects.h"
+#include "status/serving_list.h"
 #include "submit/pending.h"
 #include "submit/recovery_build.h"
-#include "submit/signers.h"
 #include "submit/submit.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };

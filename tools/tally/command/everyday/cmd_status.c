@@ -13,7 +13,6 @@
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "status/answer.h"
-#include "status/delegations.h"
 #include "status/overview.h"
 #include "status/serving_list.h"
 

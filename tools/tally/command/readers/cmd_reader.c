@@ -32,8 +32,7 @@
 #include "formats/event/level.h"
 #include "output/out.h"
 #include "submit/members.h"
-#include "submit/signers.h"
-#include "submit/submit_receipt.h"
+#include "submit/submit.h"
 
 /* ---- recording in the ledger: restrict, open ------------------------------------------- */
 

@@ -1,6 +1,5 @@
 /* `tally tiles`: the preset of the server that serves the log in the C2SP tlog-tiles format. */
 #include "command/options.h"
-#include "command/serve/server_options.h"
 #include "server/serve/server.h"
 #include "server/tiles/cosigning_policy.h"
 #include "server/tiles/read.h"

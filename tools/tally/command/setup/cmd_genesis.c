@@ -13,7 +13,7 @@
 #include "formats/record/genesis.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 

@@ -14,7 +14,7 @@
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "server/serve/config.h"
-#include "submit/submit_receipt.h"
+#include "submit/submit.h"
 
 struct save {
     struct export_steps export;
