@@ -441,16 +441,11 @@ enum tally_err tally_manifest_read_model(const char *directory,
     return manifest_read_with(directory, NULL, progress, context, ret_manifest, diag);
 }
 
-static int compare_path_to_file(const void *path, const void *file)
-{
-    return strcmp(path, ((const struct tally_manifest_file *)file)->path);
-}
-
 const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,
                                                 const char *path)
 {
-    return bsearch(path, manifest->files, manifest->files_count, sizeof *manifest->files,
-                   compare_path_to_file);
+    return bsearch(&(struct tally_manifest_file){.path = path}, manifest->files,
+                   manifest->files_count, sizeof *manifest->files, compare_files);
 }
 
 void tally_manifest_free(struct tally_manifest *manifest)

@@ -142,7 +142,7 @@ END_TEST
 /* What every entry of the table must have, and what help and the manual page make of it. */
 static void check_command(const struct cli_command *command)
 {
-    ck_assert(command->run != NULL && command->arguments != NULL);
+    ck_assert(command->run != NULL);
     ck_assert_str_ne(command->summary, "");
     ck_assert(command->summary[strlen(command->summary) - 1] != '.');
     ck_assert_str_ne(command->description, "");
@@ -152,7 +152,7 @@ static void check_command(const struct cli_command *command)
 
     ck_assert_uint_le(arity.max, CLI_ARGUMENTS_MAX);
     ck_assert_uint_le(arity.min, arity.max);
-    ck_assert_int_eq(command->arguments[0] == '\0', arity.max == 0);
+    ck_assert_int_eq(command->arguments == NULL, arity.max == 0);
     for (size_t i = 0; i < command->options_count; i++) {
         const struct cli_option *option = &command->options[i];
         char text[128];

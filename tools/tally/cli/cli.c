@@ -102,6 +102,7 @@ struct cli_arity cli_arity(const char *arguments)
     struct cli_arity arity = {0, 0};
     uint32_t words = 0, brackets = 0;
 
+    if (arguments == NULL) return arity;
     for (const char *at = arguments; *at != '\0' && !text_begins(at, "--"); at++) {
         const bool begins_word = at == arguments || at[-1] == ' ';
 

@@ -76,7 +76,7 @@ struct cli;
 
 struct cli_command {
     const char *name;      /* "genesis new": one or two words */
-    const char *arguments; /* as in the usage line, which cli_arity() reads; "" for none */
+    const char *arguments; /* as in the usage line, which cli_arity() reads; NULL for none */
     bool takes_program;    /* "--" and the command line of another program must follow */
     bool is_stop;          /* it always records a stop, so no key in --comment refuses it */
     const struct cli_option *options;
@@ -152,6 +152,13 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
 void cli_begin(struct cli *cli);
 /* Returns false unless the text is a duration or a number of seconds in the option's range. */
 bool cli_parse_duration(const struct cli_option *option, const char *text, uint64_t *ret_ms);
+
+/* Returns `err`, after printing it as cli_fail() does unless it is TALLY_OK. */
+static inline enum tally_err cli_status(struct cli *cli, enum tally_err err,
+                                        const struct tally_diag *diag)
+{
+    return err == TALLY_OK ? err : output_fail(cli->output, err, diag);
+}
 
 /* Abbreviations of output_fail(), output_failf() and output_note(). */
 #define cli_fail(cli, ...)  output_fail((cli)->output, __VA_ARGS__)

@@ -342,7 +342,8 @@ static void print_usage(const struct cli_command *command, FILE *out)
         else
             text_put(&usage, option->required ? " %s" : " [%s]", text);
     }
-    text_put(&usage, "%s %s", omitted ? " [common-options]" : "", command->arguments);
+    text_put(&usage, "%s %s", omitted ? " [common-options]" : "",
+             command->arguments == NULL ? "" : command->arguments);
     (void)fputs("usage: ", out);
     cli_wrap(out, line, 7, 7);
 }
@@ -455,7 +456,7 @@ static void man_command(const struct cli_command *command, FILE *out)
     (void)fputs(".SS ", out);
     roff(out, command->name);
     (void)fputc(' ', out);
-    roff(out, command->arguments);
+    if (command->arguments != NULL) roff(out, command->arguments);
     (void)fputs("\n", out);
     roff(out, summary_sentence(command, summary));
     (void)fputs("\n.PP\n", out);

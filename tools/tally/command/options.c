@@ -1,7 +1,6 @@
 #include "command/options.h"
 
 #include <limits.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,10 +26,11 @@ uint32_t options_threads(const struct cli *cli)
 enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
-                                               cli->arena, ret_trust, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli,
+                      disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, cli->arena,
+                                      ret_trust, &diag),
+                      &diag);
 }
 
 enum tally_err options_load_key(struct cli *cli, struct user_key *ret_key)
@@ -39,7 +39,7 @@ enum tally_err options_load_key(struct cli *cli, struct user_key *ret_key)
     struct tally_diag diag = {""};
     const enum tally_err err = path == NULL ? TALLY_OK : signers_load_own(path, ret_key, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 /* ---- the cluster ---- */

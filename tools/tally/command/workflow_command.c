@@ -365,15 +365,13 @@ static void fill_next(struct workflow_run *run)
     }
 }
 
-static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
-                                 struct signers *signers)
+static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
 {
     struct submit *submit = &made->submit;
     struct workflow_run *run = &made->run;
     const char *type = event_type_name(run->row->type);
     enum tally_err err = submit_draft(submit, run->event);
 
-    if (err == TALLY_OK) err = signers_sign(signers);
     if (err != TALLY_OK) return err;
     if (run->next[0] == '\0' && run->row->next != NULL) fill_next(run);
     if (!cli_flag(cli, "json"))
@@ -389,7 +387,6 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
 static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
-    struct signers signers = {0};
     enum tally_err err = submit_workflow_open(cli, row, skip, made);
 
     made->submit.may_race = skip < RACES_MAX;
@@ -397,8 +394,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
         err = cli_invalid(
             cli, "--draft prints the event and --dry-run prints its decision; give only "
                  "one of them");
-    if (err == TALLY_OK)
-        err = signers_open(&made->submit, row->type, made->run.event, &signers);
+    if (err == TALLY_OK) err = signers_open(&made->submit, row->type, made->run.event);
     if (err == TALLY_OK && cli_flag(cli, "draft") && made->run.staged != NULL)
         cli_note(cli, "a draft stores no documents; if you record it with 'tally append', add "
                       "its files with 'tally documents add'");
@@ -406,8 +402,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
         err = out_json(cli->output, json_incref(made->run.event));
     else if (err == TALLY_OK)
         err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made->run)
-                                             : send_event(cli, made, &signers);
-    signers_close(&signers);
+                                             : send_event(cli, made);
     submit_workflow_close(made);
     return err;
 }
@@ -516,7 +511,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
 
     *command = (struct cli_command){
         .name = row->name,
-        .arguments = arguments == 0  ? ""
+        .arguments = arguments == 0  ? NULL
                      : may_be_hosted ? "[DIR|ROOT]"
                                      : "DIR|ROOT",
         .is_stop = event_is_stop(&(struct event){.type = row->type}),

@@ -9,7 +9,6 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
-#include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "diff/diff_work.h"
 #include "formats/event/erasure_index.h"

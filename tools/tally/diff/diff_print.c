@@ -17,7 +17,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
-#include "diff/diff_work.h"
 #include "output/out.h"
 
 enum {

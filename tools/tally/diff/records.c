@@ -1,9 +1,5 @@
 #include "diff/records.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "compare/compare.h"
 #include "formats/event/prompts.h"
 #include "governance/rules/subjects.h"
 

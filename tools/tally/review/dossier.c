@@ -168,8 +168,7 @@ static void add_change(json_t *changes, const char *what, const json_t *before,
 {
     char *old = NULL, *new = NULL;
 
-    if (before == after || (before != NULL && after != NULL && json_equal(before, after)))
-        return;
+    if (before == after || json_equal(before, after)) return;
     old = text_of(before);
     new = text_of(after);
     if (old != NULL && new != NULL) out_pushf(changes, "%s: %s -> %s", what, old, new);

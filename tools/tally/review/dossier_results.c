@@ -69,7 +69,9 @@ static json_t *metrics_of(const json_t *payload)
 #define COPY_DETAIL(type, key, ...)                                                            \
     (void)json_object_set(result, key, json_object_get(payload, key))
 
-static json_t *result_of(struct dossier_work *work, const struct history_event *item)
+/* Return a RESULT. `judged` is NULL unless the node has judged it. */
+static json_t *result_of(struct dossier_work *work, const struct history_event *item,
+                         const struct tally_version_result *judged)
 {
     const struct event *event = &item->event;
     const bool assesses = event->type == EVENT_RISK_ASSESSED;
@@ -94,15 +96,6 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     if (attests && !event_is_compared(event)) out_set_text(result, "result", "not-compared");
     out_put(result, "metrics", metrics_of(payload));
     json_decref(payload);
-    return result;
-}
-
-/* Return a RESULT. `judged` is NULL unless the node has judged it. */
-static json_t *judged_result_of(struct dossier_work *work, const struct history_event *item,
-                                const struct tally_version_result *judged)
-{
-    json_t *result = result_of(work, item);
-
     if (strcmp(item->event.subject, out_text_in(work->dossier, "version")) != 0)
         out_set_text(result, "version", item->event.subject);
     if (judged == NULL) return result;
@@ -150,7 +143,7 @@ static enum tally_err add_result(struct dossier_work *work, const struct history
         return fail(work->diag, TALLY_E_BUSY,
                     "the node has no result in record %llu; try again",
                     (unsigned long long)judged->index);
-    (void)json_array_insert_new(list, 0, judged_result_of(work, item, judged));
+    (void)json_array_insert_new(list, 0, result_of(work, item, judged));
     return TALLY_OK;
 }
 
@@ -402,7 +395,7 @@ static json_t *run_of(const struct runs *runs, const struct run *run, json_t *mi
 {
     const struct tally_version_result *judged = judged_at(runs, run->item->index);
     const struct history_event *retraction = retraction_of(run);
-    json_t *row = judged_result_of(runs->work, run->item, judged);
+    json_t *row = result_of(runs->work, run->item, judged);
 
     if (judged == NULL && !hash_equal(root_of(run->name), root_of(runs->own)))
         out_set_text(row, "artifact", "relative");

@@ -7,11 +7,9 @@
 #include "review/review.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "artifact/adapter.h"
-#include "base/limits.h"
 #include "base/text/text.h"
 #include "client/build/discussion.h"
 #include "client/build/notes.h"
@@ -125,8 +123,7 @@ static void add_metrics(const struct tally_approval_metrics *metrics, json_t *ro
                       "outcome", text_or_null(metric->outcome));
     }
     out_put(row, "metrics", list);
-    if (metrics->version_in_use[0] != '\0')
-        out_put(row, "version_in_use", json_string(metrics->version_in_use));
+    out_set_text(row, "version_in_use", metrics->version_in_use);
     if (metrics->omitted > 0) out_put(row, "metrics_omitted", json_integer(metrics->omitted));
 }
 
@@ -589,9 +586,7 @@ static void add_comments(struct work *work, const struct history_event *asked, j
     json_t *list = json_array();
 
     JSON_EACH (json_object_get(request, "discussion"), entry) {
-        json_t *view = view_of(work, event_in(work, entry, "event"), NOTES_COMMENT);
-
-        if (view != NULL) out_put(entry, "comment", view);
+        out_put(entry, "comment", view_of(work, event_in(work, entry, "event"), NOTES_COMMENT));
     }
     for (uint32_t i = 0; i < work->history.count; i++) {
         const struct history_event *item = &work->history.events[i];
@@ -639,9 +634,8 @@ static enum tally_err review_documents_add(const struct inbox *inbox, struct jso
     struct work work = work_on(inbox, out_text_in(request, "version"));
     const struct history_event *asked = event_in(&work, request, "request");
     const json_t *facts = json_object_get(request, "facts");
-    json_t *reason = view_of(&work, asked, NOTES_REASON);
 
-    if (reason != NULL) out_put(request, "reason", reason);
+    out_put(request, "reason", view_of(&work, asked, NOTES_REASON));
     if (facts == NULL) return work_end(&work);
     add_views(&work, asked, request);
     add_card(&work, request);
@@ -674,17 +668,6 @@ static enum tally_err load_subject(void *context, struct naming_index *index,
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 
-/* Add `names` (principal/<id> -> name) for the principals that occur in the review. */
-static enum tally_err review_documents_add_names(const struct inbox *inbox,
-                                                 struct json_t *review)
-{
-    struct naming_index index = {.load = load_subject, .context = (void *)inbox};
-
-    out_put(review, "names", document_view_names(&index, inbox->store, review));
-    naming_free(&index);
-    return index.err;
-}
-
 /* ---- the review -------------------------------------------------------------------------- */
 
 /* Adds the facts that need look-ups of the version. */
@@ -705,16 +688,19 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     return err;
 }
 
+/* Also adds `names` (principal/<id> -> name) for the principals that occur in the review. */
 static enum tally_err add_documents(struct inbox *inbox, json_t *review)
 {
-    const json_t *requests = json_object_get(review, "requests");
-    enum tally_err err = TALLY_OK;
+    struct naming_index index = {.load = load_subject, .context = inbox};
 
-    for (size_t i = 0; err == TALLY_OK && i < json_array_size(requests); i++) {
+    JSON_EACH (json_object_get(review, "requests"), request) {
         arena_reset(inbox->arena, 0);
-        err = review_documents_add(inbox, json_array_get(requests, i));
+        const enum tally_err err = review_documents_add(inbox, request);
+        if (err != TALLY_OK) return err;
     }
-    return err == TALLY_OK ? review_documents_add_names(inbox, review) : err;
+    out_put(review, "names", document_view_names(&index, inbox->store, review));
+    naming_free(&index);
+    return index.err;
 }
 
 enum tally_err review_read(struct tally_client *client, const struct review_query *query,

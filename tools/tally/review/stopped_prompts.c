@@ -20,7 +20,6 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "governance/state/subject.h"
-#include "review/dossier.h"
 
 enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
 

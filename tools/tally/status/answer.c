@@ -50,7 +50,7 @@ static json_t *input_json(const struct tally_input *input)
 {
     if (input->subject[0] == '\0') return json_null();
     return json_pack("{s:s, s:o}", "subject", input->subject, "manifest_root",
-                     out_json_hex(input->manifest_root, sizeof input->manifest_root));
+                     out_json_hash(input->manifest_root));
 }
 
 json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
@@ -74,8 +74,8 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
                   (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,
                   "warning", answer->check.warning, "warnings", warnings, "model",
                   answer->model, "base", input_json(&answer->base), "inputs", inputs,
-                  "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
-                  "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
+                  "valid_until", out_json_time_or_null(end_ms), "valid_until_ms",
+                  end_ms == 0 ? json_null() : out_json_number(end_ms)));
     const bool automatic = text_or_null(answer->recipe) != NULL;
     failed |=
         json_object_update_new(object, json_pack("{s:b, s:s}", "automatic", automatic, "recipe",

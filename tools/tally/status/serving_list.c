@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/limits.h"
 #include "base/text/out_values.h"
 #include "log/cluster.h"
 #include "output/out.h"
@@ -49,7 +48,7 @@ static json_t *serving_place_json(const struct tally_serving *item)
                      "deployment", alias || observed ? "" : item->name, "replica",
                      observed ? item->name : "", "alias", alias ? item->name : "",
                      "environment", item->environment, "version", version, "manifest_root",
-                     out_json_hex(item->manifest_root, sizeof item->manifest_root));
+                     out_json_hash(item->manifest_root));
 }
 
 json_t *serving_json(const struct tally_serving *item)
@@ -94,10 +93,9 @@ static json_t *effect_json(const struct tally_effect *effect)
 
     if (json_object_update_new(object, serving_place_json(&effect->item)) == 0 &&
         json_object_update_new(
-            object, json_pack("{s:o, s:o, s:o, s:o}", "from",
-                              from_ms == 0 ? json_null() : out_json_time(from_ms), "from_ms",
-                              from_ms == 0 ? json_null() : out_json_number(from_ms), "before",
-                              answer_or_null(effect->item.answer), "after",
+            object, json_pack("{s:o, s:o, s:o, s:o}", "from", out_json_time_or_null(from_ms),
+                              "from_ms", from_ms == 0 ? json_null() : out_json_number(from_ms),
+                              "before", answer_or_null(effect->item.answer), "after",
                               answer_or_null(effect->item.next_answer))) == 0)
         return object;
     json_decref(object);
@@ -123,14 +121,9 @@ json_t *effects_json(const struct tally_effects *effects)
 
 /* ---- text ---- */
 
-static unsigned long long number_in(const json_t *object, const char *name)
-{
-    return (unsigned long long)out_number_in(object, name);
-}
-
 bool effects_none(const json_t *effects)
 {
-    return out_true_in(effects, "complete") && number_in(effects, "total") == 0;
+    return out_true_in(effects, "complete") && out_number_in(effects, "total") == 0;
 }
 
 void effects_print_answer(struct output *output, const char *when, const json_t *answer)
@@ -161,7 +154,7 @@ static void print_effect(struct output *output, const json_t *effect)
 void effects_print(struct output *output, const json_t *effects)
 {
     const json_t *items = json_object_get(effects, "items");
-    const unsigned long long total = number_in(effects, "total");
+    const unsigned long long total = (unsigned long long)out_number_in(effects, "total");
 
     if (!out_true_in(effects, "known")) {
         out_line(output, "effects",
@@ -172,8 +165,8 @@ void effects_print(struct output *output, const json_t *effects)
     if (effects_none(effects)) out_line(output, "effects", "none on what is serving");
     JSON_EACH (items, effect) print_effect(output, effect);
     if (total > json_array_size(items))
-        out_line(output, "effects", "%llu more are not listed; %llu of all %llu are a new no",
-                 total - json_array_size(items), number_in(effects, "refused"), total);
+        out_line(output, "effects", "%llu more are not listed; %lld of all %llu are a new no",
+                 total - json_array_size(items), out_number_in(effects, "refused"), total);
     if (!out_true_in(effects, "complete"))
         out_line(output, "effects",
                  "not all are known, because the node had no time to examine everything that "

@@ -1,7 +1,5 @@
 #include "submit/recovery_build.h"
 
-#include <string.h>
-
 #include "base/fail.h"
 #include "base/text/out_values.h"
 #include "cluster/publication.h"

@@ -49,7 +49,7 @@ static json_t *notes_of(const struct tally_ask_result *result)
     json_t *notes = result->remarks_count == 0 ? NULL : json_array();
 
     for (size_t i = 0; i < result->remarks_count; i++)
-        (void)json_array_append_new(notes, json_string(result->remarks[i]));
+        out_push(notes, json_string(result->remarks[i]));
     return notes;
 }
 
@@ -520,8 +520,15 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
                            : err;
 }
 
+static void wipe_signers(struct submit *submit)
+{
+    while (submit->signers_count > 0)
+        keyfile_user_wipe(&submit->signers[--submit->signers_count].key);
+}
+
 void submit_close(struct submit *submit)
 {
+    wipe_signers(submit);
     lend_key(submit, NULL);
     keyfile_user_wipe(&submit->key);
     json_decref(submit->notes);
@@ -633,7 +640,7 @@ static enum tally_err store_documents(struct submit *submit)
     return workflow_store_staged(run, event_is_stop(&submit->pending.event));
 }
 
-/* Runs the precondition check, stores the documents, and signs with the key of --key. The
+/* Runs the precondition check, stores the documents, and signs with each secret key. The
  * documents of a denied event could not be erased through the ledger, so they are held back if
  * a denial is expected. An event with several signers may be sent later, and may then pass. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
@@ -643,12 +650,12 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
         err = store_documents(submit);
     if (err != TALLY_OK) return err;
-    return sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
-}
-
-enum tally_err submit_sign(struct submit *submit, const struct tally_signer *key)
-{
-    return sign_pending(submit, key, false);
+    err = sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
+    for (uint32_t i = 0; i < submit->signers_count && err == TALLY_OK; i++)
+        if (submit->signers[i].signs_now)
+            err = sign_pending(submit, &submit->signers[i].key.signer, false);
+    wipe_signers(submit);
+    return err;
 }
 
 enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
@@ -728,10 +735,8 @@ struct json_t *submit_json_missing(const struct pending *pending)
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:s}", "key_id",
-                            out_json_hex(missing[i].key_id.bytes, TALLY_HASH_BYTES), "meaning",
-                            event_meaning_name(missing[i].meaning)));
+        out_push(list, json_pack("{s:o, s:s}", "key_id", out_json_hash(missing[i].key_id.bytes),
+                                 "meaning", event_meaning_name(missing[i].meaning)));
     return list;
 }
 
@@ -776,10 +781,9 @@ static enum tally_err tell_missing(struct submit *submit)
     return out_json(output,
                     json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*, s:O*}", "sent", 0, "pending",
                               submit->out == NULL ? NULL : submit->pending_path, "event_hash",
-                              out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES),
-                              "missing", submit_json_missing(&submit->pending), "effects",
-                              submit->effects, "notes", submit->notes, "warnings",
-                              submit->warnings));
+                              out_json_hash(submit->pending.event.hash.bytes), "missing",
+                              submit_json_missing(&submit->pending), "effects", submit->effects,
+                              "notes", submit->notes, "warnings", submit->warnings));
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */
@@ -874,27 +878,28 @@ enum tally_err signers_load(struct output *output, const char *option, char *tex
     return TALLY_OK;
 }
 
-static enum tally_err open_all(struct submit *submit, struct signers *signers)
+static enum tally_err open_all(struct submit *submit)
 {
     const char *with = submit->options.with;
     enum tally_err err = TALLY_OK;
     char text[DISK_PATH_MAX];
 
-    signers->submit = submit;
+    submit->signers = arena_zalloc(submit->arena, LIMIT_EVENT_SIGNERS, sizeof(struct signer));
+    if (submit->signers == NULL) return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
     while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
-        if (signers->count + 1 == LIMIT_EVENT_SIGNERS)
+        if (submit->signers_count + 1 == LIMIT_EVENT_SIGNERS)
             return output_failf(
                 submit->output, TALLY_E_INVALID,
                 "--with lists too many keys; an event can have at most %d additional signers",
                 LIMIT_EVENT_SIGNERS - 1);
-        err = signers_load(submit->output, "with", text, &signers->items[signers->count++]);
+        err = signers_load(submit->output, "with", text,
+                           &submit->signers[submit->signers_count++]);
     }
     return err;
 }
 
 /* Lists the signers in the event: the key of --key first, then those of --with. */
-static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event,
-                                   const struct signers *signers)
+static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event)
 {
     struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
         {.public_key = submit->key.signer.public_key}};
@@ -902,32 +907,31 @@ static enum tally_err list_signers(struct submit *submit, enum event_type type, 
     if (!submit->has_key)
         return output_failf(submit->output, TALLY_E_INVALID,
                             "--with requires --key, the key of the event's actor");
-    for (uint32_t i = 0; i < signers->count; i++) {
-        list[i + 1].public_key = signers->items[i].public_key.bytes;
-        list[i + 1].meaning = signers->items[i].meaning;
+    for (uint32_t i = 0; i < submit->signers_count; i++) {
+        list[i + 1].public_key = submit->signers[i].public_key.bytes;
+        list[i + 1].meaning = submit->signers[i].meaning;
     }
-    const enum tally_err err = draft_signers(event, type, list, signers->count + 1);
+    const enum tally_err err = draft_signers(event, type, list, submit->signers_count + 1);
     return err == TALLY_OK ? err : output_fail(submit->output, err, NULL);
 }
 
-enum tally_err signers_open(struct submit *submit, enum event_type type, struct json_t *event,
-                            struct signers *ret_signers)
+enum tally_err signers_open(struct submit *submit, enum event_type type, struct json_t *event)
 {
-    const enum tally_err err = open_all(submit, ret_signers);
+    const enum tally_err err = open_all(submit);
 
     if (err != TALLY_OK) return err;
     if (submit->options.as_root && json_object_set_new(event, "actor", json_string("")) != 0)
         return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
-    if (ret_signers->count == 0) return TALLY_OK; /* submit_draft() lists the key of --key */
-    return list_signers(submit, type, event, ret_signers);
+    if (submit->signers_count == 0) return TALLY_OK; /* submit_draft() lists the key of --key */
+    return list_signers(submit, type, event);
 }
 
-enum tally_err signers_open_listed(struct submit *submit, struct signers *ret_signers)
+enum tally_err signers_open_listed(struct submit *submit)
 {
-    const enum tally_err err = open_all(submit, ret_signers);
+    const enum tally_err err = open_all(submit);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < ret_signers->count; i++)
-        if (!ret_signers->items[i].signs_now || ret_signers->items[i].meaning != NULL)
+    for (uint32_t i = 0; err == TALLY_OK && i < submit->signers_count; i++)
+        if (!submit->signers[i].signs_now || submit->signers[i].meaning != NULL)
             return output_failf(
                 submit->output, TALLY_E_INVALID,
                 "the event already lists its required_signers, so --with accepts only their "
@@ -935,30 +939,12 @@ enum tally_err signers_open_listed(struct submit *submit, struct signers *ret_si
     return err;
 }
 
-enum tally_err signers_sign(struct signers *signers)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < signers->count && err == TALLY_OK; i++)
-        if (signers->items[i].signs_now)
-            err = submit_sign(signers->submit, &signers->items[i].key.signer);
-    return err;
-}
-
-void signers_close(struct signers *signers)
-{
-    for (uint32_t i = 0; i < signers->count; i++) keyfile_user_wipe(&signers->items[i].key);
-}
-
 enum tally_err signers_draft(struct submit *submit, enum event_type type, struct json_t *event)
 {
-    struct signers signers = {0};
     enum tally_err err = event == NULL ? output_fail(submit->output, TALLY_E_NO_MEMORY, NULL)
-                                       : signers_open(submit, type, event, &signers);
+                                       : signers_open(submit, type, event);
 
     if (err == TALLY_OK) err = submit_draft(submit, event);
-    if (err == TALLY_OK) err = signers_sign(&signers);
-    signers_close(&signers);
     json_decref(event);
     return err;
 }

@@ -39,7 +39,7 @@ struct workflow_run;
 struct submit_options {
     struct cluster_options cluster;
     const char *key_file;       /* the actor's secret key */
-    const char *with;           /* further signers, as "FILE[:MEANING],..." (signers.h) */
+    const char *with;           /* further signers, as "FILE[:MEANING],..." */
     bool as_root;               /* the signers are root keys, and the event has no actor */
     const char *trust_file;     /* against which the receipt is verified */
     const char *ack;            /* "proof", which is the default, or "committed" */
@@ -50,6 +50,14 @@ struct submit_options {
     bool no_wait;               /* for a membership change to take effect (members.h) */
     uint32_t change_timeout_ms; /* the limit of that wait */
     const struct command_context *workflow; /* names the document store, for an erasure */
+};
+
+/* One signer from --with. */
+struct signer {
+    const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
+    bool signs_now;      /* the secret key is available */
+    struct pubkey_wrapped public_key;
+    struct user_key key; /* secret */
 };
 
 struct submit {
@@ -86,6 +94,8 @@ struct submit {
     uint64_t index;           /* of the record, after submit_send() succeeds */
     bool unwitnessed;         /* the receipt in `out` lacks the outside cosignatures */
     uint32_t deleted;         /* the documents that an erasure deleted from the store */
+    struct signer *signers;   /* of --with, in the arena, until they have signed */
+    uint32_t signers_count;
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };
@@ -106,9 +116,6 @@ TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t *draft);
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
-/* Adds a signature by another secret key. */
-TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit,
-                                           const struct tally_signer *key);
 /* Sends the event and writes the receipt. If signatures are missing, it still gets the receipt
  * of an event that another signer has submitted.
  * TALLY_E_DENIED: the event was recorded as denied. */
@@ -147,17 +154,10 @@ TALLY_NODISCARD enum tally_err preview_status(struct output *output,
 
 /* ---- further signers --------------------------------------------------------------------- */
 
-/* Handles an event's additional signers, which the --with option names.
- *
+/* Handles an event's additional signers, which the --with option names. Load them before
+ * submit_draft() or submit_file(), which sign with the secret keys and then wipe them.
  * Errors are reported through output_fail. It is not thread-safe. */
 
-/* One signer from --with. */
-struct signer {
-    const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
-    bool signs_now;      /* the secret key is available */
-    struct pubkey_wrapped public_key;
-    struct user_key key; /* secret; wiped by signers_close() */
-};
 /* Loads the key of --key like keyfile_user_load(). If the file cannot be read, `diag`, which
  * must not be NULL, also says where its path came from. */
 TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
@@ -167,27 +167,17 @@ TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_ke
 TALLY_NODISCARD enum tally_err signers_load(struct output *output, const char *option,
                                             char *text, struct signer *signer);
 
-struct signers {
-    struct submit *submit;
-    uint32_t count;
-    struct signer items[LIMIT_EVENT_SIGNERS];
-};
-
 /* Loads the keys of --with and lists all signers in the event. The actor signs with the meaning
  * of the event type; the others sign with `approve` unless --with gives another meaning. With
  * --as-root the event has no actor, and everyone signs with the meaning of the type. Errors:
  * those of loading key files, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err signers_open(struct submit *submit, enum event_type type,
-                                            struct json_t *event, struct signers *ret_signers);
+                                            struct json_t *event);
 /* Like signers_open(), for an event that already lists its signers. --with may then name only
  * their secret keys. */
-TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit,
-                                                   struct signers *ret_signers);
-/* Signs with every available secret key, after submit_draft(). Errors: as for submit_sign(). */
-TALLY_NODISCARD enum tally_err signers_sign(struct signers *signers);
-void signers_close(struct signers *signers); /* also accepts a zeroed struct */
+TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit);
 
-/* Loads the keys, calls submit_draft() and signs. It releases `event`. Errors: those of
+/* Calls signers_open() and submit_draft(). It releases `event`. Errors: those of
  * these steps, and TALLY_E_NO_MEMORY if `event` is NULL. */
 TALLY_NODISCARD enum tally_err signers_draft(struct submit *submit, enum event_type type,
                                              struct json_t *event);

@@ -288,26 +288,22 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         "verdict", outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated,
         "failed_rules",
         denial_json(submit->client, submit->arena, &submit->pending.event, outcome),
-        "event_hash", out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES));
+        "event_hash", out_json_hash(submit->pending.event.hash.bytes));
 
     if (!outcome->allowed && submit->causes != NULL)
-        (void)json_object_set_new(object, "why", json_string(submit->causes));
+        out_put(object, "why", json_string(submit->causes));
     if (submit->notes != NULL) (void)json_object_set(object, "notes", submit->notes);
     if (submit->warnings != NULL) (void)json_object_set(object, "warnings", submit->warnings);
-    if (object != NULL && submit->out != NULL) {
-        (void)json_object_set_new(object, "receipt", json_string(submit->out));
-        (void)json_object_set_new(object, "checked",
-                                  json_boolean(submit->has_trust && !submit->unwitnessed));
-        if (submit->unwitnessed) (void)json_object_set_new(object, "unwitnessed", json_true());
+    if (submit->out != NULL) {
+        out_put(object, "receipt", json_string(submit->out));
+        out_put(object, "checked", json_boolean(submit->has_trust && !submit->unwitnessed));
+        if (submit->unwitnessed) out_put(object, "unwitnessed", json_true());
     }
     if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
-        (void)json_object_set_new(object, "documents_deleted",
-                                  out_json_number(submit->deleted));
+        out_put(object, "documents_deleted", out_json_number(submit->deleted));
     (void)json_object_set(object, "effects", submit->effects);
-    if (object != NULL && has_next(submit, outcome))
-        (void)json_object_set_new(object, "next", json_string(submit->next));
-    if (object != NULL && submit->extra != NULL)
-        (void)json_object_update_missing(object, submit->extra);
+    if (has_next(submit, outcome)) out_put(object, "next", json_string(submit->next));
+    if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
     return out_json(submit->output, object);
 }
 

@@ -297,7 +297,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_audit = {
     .name = "audit",
-    .arguments = "",
     CLI_OPTIONS(options_table),
     .summary = "verify a whole log: its encoding, Merkle tree, signatures and decisions",
     .description =

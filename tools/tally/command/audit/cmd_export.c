@@ -15,12 +15,6 @@
 
 /* ---- the steps, which `tally snapshot save` shares --------------------------------------- */
 
-/* Returns the number of records that the directory had before. */
-static uint64_t resumed(const struct export_job *job)
-{
-    return job->old == NULL ? 0 : job->old->size;
-}
-
 /* Creates the directory, or reads the checkpoint of an earlier export into `old`. */
 static enum tally_err prepare(struct export_job *job, struct arena *arena,
                               struct export_checkpoint *old, struct tally_diag *diag)
@@ -50,8 +44,7 @@ enum tally_err export_steps_prepare(struct export_steps *steps)
                             .source = &steps->source,
                             .reuse = true,
                             .progress = cli_flag(cli, "json") ? NULL : cli->output->err};
-    const enum tally_err err = prepare(&steps->job, cli->arena, &steps->old, &diag);
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(cli, prepare(&steps->job, cli->arena, &steps->old, &diag), &diag);
 }
 
 enum tally_err export_steps_extend(struct export_steps *steps)
@@ -65,7 +58,7 @@ enum tally_err export_steps_extend(struct export_steps *steps)
                           &diag);
     steps->recoveries = json_array();
     if (err == TALLY_OK) err = source_recoveries(&steps->source, steps->recoveries, &diag);
-    return err == TALLY_OK ? err : cli_fail(steps->cli, err, &diag);
+    return cli_status(steps->cli, err, &diag);
 }
 
 enum tally_err export_steps_audit(struct export_steps *steps, struct inventory *inventory,
@@ -94,7 +87,7 @@ enum tally_err export_steps_commit(struct export_steps *steps)
         export_file_write_synced(steps->job.directory, "checkpoint", note, &diag);
 
     steps->job.written += note.size;
-    return err == TALLY_OK ? err : cli_fail(steps->cli, err, &diag);
+    return cli_status(steps->cli, err, &diag);
 }
 
 enum tally_err export_steps_print(const struct export_steps *steps,
@@ -104,6 +97,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
     struct cli *cli = steps->cli;
     const struct export_job *job = &steps->job;
     const struct checkpoint *checkpoint = &job->source->checkpoint.checkpoint;
+    const uint64_t added = checkpoint->size - (job->old == NULL ? 0 : job->old->size);
     const bool checked = job->source->trust != NULL;
     const bool unwitnessed = job->source->found.unwitnessed;
 
@@ -113,9 +107,8 @@ enum tally_err export_steps_print(const struct export_steps *steps,
                       job->directory, "origin", (const char *)checkpoint->origin.data,
                       checkpoint->origin.size, "size", out_json_number(checkpoint->size),
                       "root", out_json_hash(checkpoint->root.bytes), "added",
-                      out_json_number(checkpoint->size - resumed(job)), "reused",
-                      out_json_number(job->reused), "bytes_written",
-                      out_json_number(job->written), "checkpoint_checked",
+                      out_json_number(added), "reused", out_json_number(job->reused),
+                      "bytes_written", out_json_number(job->written), "checkpoint_checked",
                       checked && !unwitnessed, "unwitnessed", unwitnessed ? json_true() : NULL,
                       "documents", changes != NULL ? reconcile_json_changes(changes) : NULL,
                       "recoveries", steps->recoveries);
@@ -126,8 +119,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
     cli_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
              (const char *)checkpoint->origin.data);
     cli_line(cli, "records", "%llu, of which %llu are new",
-             (unsigned long long)checkpoint->size,
-             (unsigned long long)(checkpoint->size - resumed(job)));
+             (unsigned long long)checkpoint->size, (unsigned long long)added);
     recoveries_print(cli->output->out, steps->recoveries);
     cli_line(cli, "root", "%s", OUT_HEX(checkpoint->root.bytes));
     cli_line(cli, "signatures", "%s",

@@ -202,7 +202,6 @@ static const struct cli_exit prove_exits[] = {
 };
 const struct cli_command command_prove = {
     .name = "prove",
-    .arguments = "",
     CLI_OPTIONS(prove_options),
     .summary = "fetch an inclusion proof for a record under the latest checkpoint",
     .description =

@@ -581,7 +581,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_bench = {
     .name = "bench",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "measure a cluster's throughput, latency and disk writes",
     .description =

@@ -1,5 +1,6 @@
 /* `tally cluster add`, `promote`, `remove` and `move`: change the membership of the cluster,
- * or the URLs of a member, with a ledger.member_changed event. `transfer` changes the leader. */
+ * or the URLs of a member, with a ledger.member_changed event.
+ * `transfer` changes the leader. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -178,8 +178,7 @@ static enum tally_err take_paths(struct recover *recover)
             "'%s' already contains ledger.genesis or ledger.trust; start the nodes "
             "from it, or give another directory in --out",
             recover->directory);
-    const enum tally_err err = export_dir_make(recover->directory, &diag);
-    return err == TALLY_OK ? err : cli_fail(recover->cli, err, &diag);
+    return cli_status(recover->cli, export_dir_make(recover->directory, &diag), &diag);
 }
 
 _Static_assert((int)CLI_ARGUMENTS_MAX == LIMIT_VOTERS, "each LINE becomes a voter");

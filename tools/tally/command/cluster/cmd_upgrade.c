@@ -347,7 +347,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "upgrade the ledger to the next feature level",
     .description =

@@ -390,7 +390,7 @@ static enum tally_err purge_named(struct cli *cli, struct erasing *erasing, cons
     if (err == TALLY_OK && present && (remote || entry == NULL))
         err = documents_remove(store, &id, &gone, &diag);
     erasing->deleted += (remote ? 0 : one.deleted) + gone;
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
@@ -442,8 +442,7 @@ static enum tally_err open_store(struct cli *cli, const struct tally_hash *ledge
     const struct api_settings *api = &server_config_settings(*ret_config)->api;
 
     if (api->documents == NULL) return cli_invalid(cli, "%s switches the documents off", file);
-    err = api_store_open(api, ret_store, &diag);
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(cli, api_store_open(api, ret_store, &diag), &diag);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -488,7 +487,6 @@ static const struct cli_exit check_exits[] = {
 };
 const struct cli_command command_documents_check = {
     .name = "documents check",
-    .arguments = "",
     COMMON(check_exits),
     .summary = "verify the document store, and list what is missing or damaged",
     .description =
@@ -535,7 +533,6 @@ static const struct cli_exit upload_exits[] = {
 };
 const struct cli_command command_documents_upload = {
     .name = "documents upload",
-    .arguments = "",
     COMMON(upload_exits),
     .summary = "copy your private documents to the shared document store",
     .description =

@@ -310,7 +310,7 @@ static enum tally_err load_trust(struct cli *cli, struct attest_found *found,
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
     err = key != NULL ? pem_key_digest(*ret_key, &found->trust_digest)
                       : pem_root_digest(*ret_root, &found->trust_digest);
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, NULL);
+    return cli_status(cli, err, NULL);
 }
 
 /* A signature that does not verify is recorded only with --record-failed. */

@@ -11,31 +11,23 @@
 /* The JSON may be larger than the event that it describes, because hex doubles every byte. */
 enum { JSON_SIZE_MAX = 4 * LIMIT_EVENT_SIZE };
 
-static enum tally_err load_draft(struct submit *submit, json_t *draft, struct signers *signers)
-{
-    const struct event_type_info *info = draft_type(draft); /* NULL: submit_draft() refuses */
-    const enum tally_err err =
-        info == NULL || json_object_get(draft, "required_signers") != NULL
-            ? signers_open_listed(submit, signers)
-            : signers_open(submit, info->type, draft, signers);
-
-    return err == TALLY_OK ? submit_draft(submit, draft) : err;
-}
-
-static enum tally_err load_event(struct cli *cli, struct submit *submit, struct bytes file,
-                                 struct signers *signers)
+static enum tally_err load_event(struct cli *cli, struct submit *submit, struct bytes file)
 {
     struct tally_diag diag = {""};
     json_t *draft = NULL;
     enum tally_err err;
 
     if (pending_is(file)) {
-        err = signers_open_listed(submit, signers);
+        err = signers_open_listed(submit);
         return err == TALLY_OK ? submit_file(submit, file) : err;
     }
     err = draft_parse(file, &draft, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", cli->arguments[0], diag.text);
-    err = load_draft(submit, draft, signers);
+    const struct event_type_info *info = draft_type(draft); /* NULL: submit_draft() refuses */
+    err = info == NULL || json_object_get(draft, "required_signers") != NULL
+              ? signers_open_listed(submit)
+              : signers_open(submit, info->type, draft);
+    if (err == TALLY_OK) err = submit_draft(submit, draft);
     json_decref(draft);
     return err;
 }
@@ -43,7 +35,6 @@ static enum tally_err load_event(struct cli *cli, struct submit *submit, struct 
 static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
-    struct signers signers = {0};
     struct submit submit;
     struct bytes file = {0};
     char key[PATH_MAX];
@@ -56,9 +47,7 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = options_open_submit(cli, &submit);
 
     if (err == TALLY_OK && loaded != TALLY_OK) err = cli_fail(cli, loaded, &diag);
-    if (err == TALLY_OK) err = load_event(cli, &submit, file, &signers);
-    if (err == TALLY_OK) err = signers_sign(&signers);
-    signers_close(&signers);
+    if (err == TALLY_OK) err = load_event(cli, &submit, file);
     if (err == TALLY_OK) err = submit_send(&submit);
     submit_close(&submit);
     return err;

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/text/text.h"
 #include "command/workflow_command.h"
@@ -119,7 +120,6 @@ static const struct cli_exit events_exits[] = {
 };
 const struct cli_command command_events = {
     .name = "events",
-    .arguments = "",
     CLI_OPTIONS(events_options),
     .summary = "list the event types",
     .description =
@@ -215,8 +215,9 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
 }
 
 /* Prints the description or the schema of the type named on the command line. */
-static enum tally_err print_named_type(struct cli *cli, bool schema)
+static enum tally_err run_describe(struct cli *cli)
 {
+    const bool schema = strcmp(cli->command->name, "schema") == 0;
     const struct event_type_info *info = event_type_named(cli->arguments[0]);
 
     if (info == NULL)
@@ -234,11 +235,6 @@ static enum tally_err print_named_type(struct cli *cli, bool schema)
     }
     json_decref(json);
     return TALLY_OK;
-}
-
-static enum tally_err run_describe(struct cli *cli)
-{
-    return print_named_type(cli, false);
 }
 
 static const struct cli_option describe_options[] = {CLI_JSON};
@@ -261,11 +257,6 @@ const struct cli_command command_events_describe = {
 
 /* ---- schema -------------------------------------------------------------------------- */
 
-static enum tally_err run_schema(struct cli *cli)
-{
-    return print_named_type(cli, true);
-}
-
 const struct cli_command command_schema = {
     .name = "schema",
     .arguments = "TYPE",
@@ -277,5 +268,5 @@ const struct cli_command command_schema = {
                    "between fields, but 'tally append' checks all of them.",
     .examples = "tally schema evaluation.recorded",
     CLI_EXITS(type_exits),
-    .run = run_schema,
+    .run = run_describe,
 };

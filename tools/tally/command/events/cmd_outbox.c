@@ -167,7 +167,7 @@ static enum tally_err accept_loss(struct cli *cli, const char *path)
     if (err == TALLY_OK) err = outbox_open(path, &ledger_id, UINT64_MAX, &outbox, &diag);
     if (err == TALLY_OK) err = outbox_forget(outbox, &diag);
     outbox_close(outbox);
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static enum tally_err run(struct cli *cli)

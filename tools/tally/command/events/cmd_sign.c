@@ -150,17 +150,6 @@ static bool print_policy(struct cli *cli, struct bytes encoded)
 
 /* ---- signing ---- */
 
-static enum tally_err print_json(struct cli *cli, const struct pending *pending, bool added,
-                                 json_t *dry_run)
-{
-    json_t *object = json_pack("{s:b, s:o, s:o}", "added", added, "event_hash",
-                               out_json_hash(pending->event.hash.bytes), "missing",
-                               submit_json_missing(pending));
-
-    (void)json_object_update(object, dry_run);
-    return out_json(cli->output, object);
-}
-
 /* The fields do not go through cli_line(), which truncates a long value. */
 static void print_event(struct cli *cli, const struct event *event, json_t *details)
 {
@@ -184,10 +173,19 @@ static void print_event(struct cli *cli, const struct event *event, json_t *deta
     }
 }
 
-static void print_text(struct cli *cli, const struct pending *pending, bool added)
+static enum tally_err print_signed(struct cli *cli, const struct pending *pending, bool added,
+                                   json_t *dry_run)
 {
     const struct event *event = &pending->event;
 
+    if (cli_flag(cli, "json")) {
+        json_t *object = json_pack("{s:b, s:o, s:o}", "added", added, "event_hash",
+                                   out_json_hash(event->hash.bytes), "missing",
+                                   submit_json_missing(pending));
+
+        (void)json_object_update(object, dry_run);
+        return out_json(cli->output, object);
+    }
     cli_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
         cli_line(cli, "missing", "none; repeat the original command%s",
@@ -195,6 +193,7 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
                      ? ""
                      : ", or send the event with 'tally append'");
     submit_print_missing(cli->output, pending);
+    return TALLY_OK;
 }
 
 /* The file is read again, because another signer may have changed it during the dry run. */
@@ -216,9 +215,7 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, json_t *d
     keyfile_user_wipe(&key);
     if (err == TALLY_OK && added) err = pending_write(path, &pending, cli->arena, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (cli_flag(cli, "json")) return print_json(cli, &pending, added, dry_run);
-    print_text(cli, &pending, added);
-    return TALLY_OK;
+    return print_signed(cli, &pending, added, dry_run);
 }
 
 static enum tally_err run(struct cli *cli)

@@ -38,17 +38,12 @@ enum {
 /* A file that was cut short must not pass for one without a base or digests. */
 static const char last_line[] = "end\n";
 
-static void put_line(FILE *file, const char *name, const uint8_t *hash)
-{
-    (void)fprintf(file, "%s %s\n", name, OUT_HEX(hash));
-}
-
 static bool put_lines(FILE *file, const struct tally_question *asked, bool complete)
 {
-    put_line(file, "root", asked->check.manifest_root);
-    if (asked->base_root != NULL) put_line(file, "base", asked->base_root);
+    (void)fprintf(file, "root %s\n", OUT_HEX(asked->check.manifest_root));
+    if (asked->base_root != NULL) (void)fprintf(file, "base %s\n", OUT_HEX(asked->base_root));
     for (size_t i = 0; complete && i < asked->weights_count; i++)
-        put_line(file, "weights", asked->weights[i].bytes);
+        (void)fprintf(file, "weights %s\n", OUT_HEX(asked->weights[i].bytes));
     if (complete) (void)fputs(last_line, file);
     return ferror(file) == 0;
 }
@@ -197,10 +192,12 @@ static enum tally_err write_proof(struct cli *cli, const struct tally_gate_resul
         cli_note(cli, "the proof of this no has only the members' cosignatures; create it "
                       "again later, without --cache, to include the outside witnesses");
     if (proof.size == 0 && !disk_exists(path)) return TALLY_OK;
-    const enum tally_err err = receipt_file_refresh(
-        path, proof.size > 0 ? bytes_of(proof.data, proof.size) : bytes_of("", 0), &diag);
 
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(
+        cli,
+        receipt_file_refresh(
+            path, proof.size > 0 ? bytes_of(proof.data, proof.size) : bytes_of("", 0), &diag),
+        &diag);
 }
 
 /* An empty or missing file proves nothing, which is better than the proof of an earlier yes. */

@@ -2,7 +2,6 @@
  * server for as long as it may. */
 #include <ctype.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <tally/watch.h>
 #include <unistd.h>
@@ -69,7 +68,7 @@ static enum tally_err open_watch(struct follow *follow)
     /* The watch has its own connections, and a node limits their number. */
     cluster_calls->close(check->client);
     check->client = NULL;
-    return err == TALLY_OK ? err : cli_fail(check->cli, err, &follow->diag);
+    return cli_status(check->cli, err, &follow->diag);
 }
 
 /* Checks the artifact that the command line names, and starts to watch a yes. The results are
@@ -240,10 +239,6 @@ struct checked_path {
     char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
 };
 
-struct checked_paths {
-    struct checked_path artifact, base;
-};
-
 static void replace_option(struct cli *cli, const char *option, const char *value)
 {
     for (size_t i = 0; i < cli->command->options_count; i++)
@@ -274,16 +269,20 @@ static void resolve_copy(struct cli *cli, const char *option, struct checked_pat
     replace_option(cli, option, to->served);
 }
 
-/* Resolves DIR, --base, --copy and --copy-base, and replaces them in `cli`. */
-static void resolve_paths(struct cli *cli, struct checked_paths *ret_paths)
+/* Resolves DIR, --base, --copy and --copy-base into zeroed paths, and replaces them in
+ * `cli`. */
+static void resolve_paths(struct cli *cli, struct checked_path *artifact,
+                          struct checked_path *base)
 {
-    ret_paths->artifact.served = ret_paths->base.served = NULL;
-    cli->arguments[0] = resolve_source(cli->arguments[0], &ret_paths->artifact);
-    replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &ret_paths->base));
-    resolve_copy(cli, "copy", &ret_paths->artifact);
-    resolve_copy(cli, "copy-base", &ret_paths->base);
+    cli->arguments[0] = resolve_source(cli->arguments[0], artifact);
+    replace_option(cli, "base", resolve_source(cli_text(cli, "base"), base));
+    resolve_copy(cli, "copy", artifact);
+    resolve_copy(cli, "copy-base", base);
 }
 
+/* Call it after the check. A .gguf file is checked under the name that was given, so a link to
+ * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
+ * that link has moved. */
 static enum tally_err confirm_path(struct cli *cli, const struct checked_path *path)
 {
     char now[PATH_MAX];
@@ -295,16 +294,6 @@ static enum tally_err confirm_path(struct cli *cli, const struct checked_path *p
                      "%s was moved during the check; run the command again", path->source);
 }
 
-/* Call it after the check. A .gguf file is checked under the name that was given, so a link to
- * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
- * that link has moved. */
-static enum tally_err confirm_paths(struct cli *cli, const struct checked_paths *paths)
-{
-    const enum tally_err err = confirm_path(cli, &paths->artifact);
-
-    return err == TALLY_OK ? confirm_path(cli, &paths->base) : err;
-}
-
 enum {
     GRACE_S = 10,
     LEASE_MS_MIN = 5000,
@@ -314,7 +303,7 @@ enum {
 
 struct exec {
     struct cli *cli;
-    struct checked_paths paths;
+    struct checked_path artifact, base;
     struct supervisor supervisor;
     struct observer *observer; /* NULL without --key */
     struct follow follow;
@@ -348,11 +337,11 @@ static enum tally_err open_supervisor(struct exec *exec)
 {
     struct cli *cli = exec->cli;
     const struct supervisor_variable variables[] = {
-        {"TALLY_CHECKED_DIR", exec->paths.artifact.served},
-        {"TALLY_CHECKED_BASE_DIR", exec->paths.base.served},
+        {"TALLY_CHECKED_DIR", exec->artifact.served},
+        {"TALLY_CHECKED_BASE_DIR", exec->base.served},
         {"TALLY_PASSPHRASE_FILE", NULL}, /* only with --key */
     };
-    const char **argv = calloc(cli->program_count + 1, sizeof *argv);
+    const char **argv = arena_zalloc(cli->arena, cli->program_count + 1, sizeof *argv);
     const struct supervisor_options options = {
         .argv = argv,
         .variables = variables,
@@ -363,10 +352,7 @@ static enum tally_err open_supervisor(struct exec *exec)
 
     if (argv == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     memcpy(argv, cli->program, cli->program_count * sizeof *argv);
-    const enum tally_err err = supervisor_open(&options, &exec->supervisor, &diag);
-
-    free(argv);
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(cli, supervisor_open(&options, &exec->supervisor, &diag), &diag);
 }
 
 static enum tally_err open_observer(struct exec *exec)
@@ -451,13 +437,14 @@ static enum tally_err run_exec(struct cli *cli)
     struct exec exec = {.cli = cli, .follow.check.cli = cli};
 
     cli->output->out = cli->output->err; /* standard output belongs to the command */
-    resolve_paths(cli, &exec.paths);
+    resolve_paths(cli, &exec.artifact, &exec.base);
     enum tally_err err = check_exec_options(cli);
     if (err == TALLY_OK) err = open_supervisor(&exec);
     if (err != TALLY_OK) return err;
     err = open_observer(&exec);
     if (err == TALLY_OK) err = follow_open(cli, &exec.follow);
-    if (err == TALLY_OK) err = confirm_paths(cli, &exec.paths);
+    if (err == TALLY_OK) err = confirm_path(cli, &exec.artifact);
+    if (err == TALLY_OK) err = confirm_path(cli, &exec.base);
     if (err == TALLY_OK) err = supervise(&exec);
     supervisor_close(&exec.supervisor);
     const bool closed = observer_close(exec.observer);

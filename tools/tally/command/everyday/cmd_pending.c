@@ -142,14 +142,6 @@ static void print_licences(struct output *output, const json_t *dossier)
     }
 }
 
-static void print_facts(struct output *output, const json_t *facts, bool has_table)
-{
-    dossier_print_origin(output, facts);
-    print_licences(output, facts);
-    dossier_print_results(output, facts, has_table);
-    dossier_print_history(output, facts);
-}
-
 /* `changes` begins with the summary, which diff_print() prints itself. */
 static void print_active(struct output *output, const json_t *row)
 {
@@ -315,6 +307,7 @@ static void print_opinions(struct output *output, const json_t *row)
 
 static void print_page(struct output *output, const json_t *row)
 {
+    const json_t *facts = json_object_get(row, "facts");
     bool lacks_more = false;
 
     print_asked(output, row);
@@ -324,8 +317,10 @@ static void print_page(struct output *output, const json_t *row)
     if (!out_true_in(json_object_get(row, "last_approval"), "unchanged"))
         print_active(output, row);
     print_card(output, row);
-    print_facts(output, json_object_get(row, "facts"),
-                json_array_size(json_object_get(row, "metrics")) > 0);
+    dossier_print_origin(output, facts);
+    print_licences(output, facts);
+    dossier_print_results(output, facts, json_array_size(json_object_get(row, "metrics")) > 0);
+    dossier_print_history(output, facts);
     print_metrics(output, row);
     print_opinions(output, row);
     print_discussion(output, row, false);
@@ -506,7 +501,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_pending = {
     .name = "pending",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "list the approval requests and tasks that are waiting for you",
     .description =

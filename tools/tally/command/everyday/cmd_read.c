@@ -74,19 +74,6 @@ static void record_reader_close(struct record_reader *reader)
 
 /* ---- printing a record --------------------------------------------------------------- */
 
-static enum tally_err print_json(struct record_reader *reader, struct bytes record, bool pretty)
-{
-    struct cli *cli = reader->cli;
-    struct tally_diag diag = {""};
-    struct bytes json = {0};
-    const enum tally_err err =
-        record_json_encode(record, pretty, rule_name, reader->arena, &json, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    (void)fprintf(cli->output->out, "%.*s\n", (int)json.size, (const char *)json.data);
-    return TALLY_OK;
-}
-
 static void print_passkeys(struct cli *cli, const struct record *record)
 {
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
@@ -134,8 +121,15 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
 static enum tally_err print_record(struct record_reader *reader, struct bytes record,
                                    bool pretty)
 {
-    return cli_flag(reader->cli, "json") ? print_json(reader, record, pretty)
-                                         : print_line(reader, record);
+    struct tally_diag diag = {""};
+    struct bytes json = {0};
+
+    if (!cli_flag(reader->cli, "json")) return print_line(reader, record);
+    const enum tally_err err =
+        record_json_encode(record, pretty, rule_name, reader->arena, &json, &diag);
+    if (err != TALLY_OK) return cli_fail(reader->cli, err, &diag);
+    (void)fprintf(reader->cli->output->out, "%.*s\n", (int)json.size, (const char *)json.data);
+    return TALLY_OK;
 }
 
 enum {
@@ -255,7 +249,6 @@ static const struct cli_exit log_exits[] = {
 };
 const struct cli_command command_get = {
     .name = "get",
-    .arguments = "",
     CLI_OPTIONS(get_options),
     .summary = "show one record, or the current state of a subject",
     .description = "The output is an unverified response from a node. To verify a record, use "
@@ -521,7 +514,6 @@ static const struct cli_option log_options[] = {
 };
 const struct cli_command command_log = {
     .name = "log",
-    .arguments = "",
     CLI_OPTIONS(log_options),
     .summary = "list records in order",
     .description =

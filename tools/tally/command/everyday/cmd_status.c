@@ -207,7 +207,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_status = {
     .name = "status",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "list the serving artifacts and whether each may run",
     .description =

@@ -249,7 +249,6 @@ static enum tally_err run_man(struct cli *cli)
 
 const struct cli_command command_man = {
     .name = "man",
-    .arguments = "",
     .summary = "print the manual page tally(1)",
     .description = "Prints the manual page in roff format. The page is generated from the same "
                    "tables as the command-line parser.",
@@ -267,7 +266,6 @@ static enum tally_err run_version(struct cli *cli)
 static const struct cli_option version_options[] = {CLI_JSON};
 const struct cli_command command_version = {
     .name = "version",
-    .arguments = "",
     CLI_OPTIONS(version_options),
     .summary = "print the version of this program",
     .description = "Prints the version of the tally program and the commit from which it was "

@@ -78,7 +78,6 @@ static const struct cli_option options[] = {
 };
 const struct cli_command command_delegation_list = {
     .name = "delegation list",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "list the delegations to services and robots",
     .description =

@@ -218,7 +218,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_keygen = {
     .name = "keygen",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "generate a signing key for a person or a service",
     .description = "Writes the secret key to FILE with mode 0600, and the public key to "
@@ -436,13 +435,13 @@ static json_t *json_of(const struct public_file *file, const struct tally_hash *
     char code[PUBLIC_FILE_CODE_SIZE];
     const bool is_passkey = file->credential_size > 0;
 
-    return json_pack(
-        "{s:s, s:s, s:o, s:s, s:o*, s:o*, s:o*}", "name", file->name, "type",
-        pubkey_type_name(pubkey_type(key)), "key_id", out_json_hex(id->bytes, sizeof id->bytes),
-        "code", public_file_code(file, code), "origin",
-        origin.size > 0 ? json_stringn((const char *)origin.data, origin.size) : NULL,
-        "ledger_id", is_passkey ? out_json_hash(file->ledger_id.bytes) : NULL,
-        "backup_eligible", is_passkey ? json_boolean(file->synced) : NULL);
+    return json_pack("{s:s, s:s, s:o, s:s, s:o*, s:o*, s:o*}", "name", file->name, "type",
+                     pubkey_type_name(pubkey_type(key)), "key_id", out_json_hash(id->bytes),
+                     "code", public_file_code(file, code), "origin",
+                     origin.size > 0 ? json_stringn((const char *)origin.data, origin.size)
+                                     : NULL,
+                     "ledger_id", is_passkey ? out_json_hash(file->ledger_id.bytes) : NULL,
+                     "backup_eligible", is_passkey ? json_boolean(file->synced) : NULL);
 }
 
 static enum tally_err run_show(struct cli *cli)

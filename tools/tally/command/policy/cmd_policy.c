@@ -265,15 +265,22 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
     return TALLY_OK;
 }
 
-static enum tally_err run_test(struct cli *cli)
+static enum tally_err with_cases(struct cli *cli,
+                                 enum tally_err (*work)(struct cli *,
+                                                        const struct policy_load *))
 {
     struct policy_load load;
 
     enum tally_err err = policy_load_open(cli->output, cli->arguments[0], &load);
     if (err == TALLY_OK) err = policy_load_cases(cli->output, cli->arguments[1], false, &load);
-    if (err == TALLY_OK) err = test_cases(cli, &load);
+    if (err == TALLY_OK) err = work(cli, &load);
     policy_load_close(&load);
     return err;
+}
+
+static enum tally_err run_test(struct cli *cli)
+{
+    return with_cases(cli, test_cases);
 }
 
 static const struct cli_option test_options[] = {
@@ -357,17 +364,6 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
     return err;
 }
 
-static enum tally_err run_cases(struct cli *cli)
-{
-    struct policy_load load;
-
-    enum tally_err err = policy_load_open(cli->output, cli->arguments[0], &load);
-    if (err == TALLY_OK) err = policy_load_cases(cli->output, cli->arguments[1], false, &load);
-    if (err == TALLY_OK) err = explain_cases(cli, &load);
-    policy_load_close(&load);
-    return err;
-}
-
 /* ---- explain: the command ---------------------------------------------------------------- */
 
 static enum tally_err show_effects(struct output *output, const struct tally_effects *effects,
@@ -388,7 +384,7 @@ static enum tally_err run_explain(struct cli *cli)
     const char *draft = cli_text(cli, "dry-run");
     const bool of_ledger = cli_flag(cli, "index") || draft != NULL;
 
-    if (!of_ledger && cli->arguments_count == 2) return run_cases(cli);
+    if (!of_ledger && cli->arguments_count == 2) return with_cases(cli, explain_cases);
     if (!of_ledger || cli->arguments_count > 0 || (cli_flag(cli, "index") && draft != NULL))
         return cli_invalid(
             cli, "give exactly one of: POLICY and CASES, --index=N, or --dry-run=EVENT.json");

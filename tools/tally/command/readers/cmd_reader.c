@@ -252,7 +252,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_reader_restrict = {
     .name = "reader restrict",
-    .arguments = "",
     CLI_OPTIONS(restrict_options),
     .summary = "record in the ledger which authorities' readers may read it",
     .description =
@@ -273,7 +272,6 @@ const struct cli_command command_reader_restrict = {
 static const struct cli_option open_options[] = {CHANGE_OPTIONS};
 const struct cli_command command_reader_open = {
     .name = "reader open",
-    .arguments = "",
     CLI_OPTIONS(open_options),
     .summary = "end the ledger's restriction of reading",
     .description =
@@ -470,7 +468,7 @@ static enum tally_err revoke_in_folder(struct cli *cli, struct reader_folder *fo
             cli->arguments[0]);
     const enum tally_err err = changed ? reader_folder_publish(folder, &diag) : TALLY_OK;
 
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static bool ledger_revokes_selected(const struct cli *cli, const struct reader_folder *folder,
@@ -575,7 +573,6 @@ static const struct cli_exit init_exits[] = {
 };
 const struct cli_command command_reader_init = {
     .name = "reader init",
-    .arguments = "",
     CLI_OPTIONS(plain_options),
     .summary = "create a certificate authority for the readers of a ledger",
     .description =
@@ -660,7 +657,6 @@ static const struct cli_exit list_exits[] = {
     {TALLY_E_NOT_FOUND, "the authority does not exist"}};
 const struct cli_command command_reader_list = {
     .name = "reader list",
-    .arguments = "",
     CLI_OPTIONS(plain_options),
     .summary = "list the reader certificates that an authority has issued",
     .description =

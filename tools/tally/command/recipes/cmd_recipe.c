@@ -51,9 +51,9 @@ static json_t *recipe_json(const struct listing *listing, const struct validity_
     }
     return json_pack(
         "{s:s, s:s, s:o, s:s, s:o, s:o, s:o?, s:o?}", "recipe", event->subject, "state",
-        recipe_state_name(validity->state), "proposal",
-        out_json_hex(event->hash.bytes, sizeof event->hash.bytes), "proposed_by", event->actor,
-        "terms", event_json_payload(event, listing->arena), "approvals", approvals, "approved",
+        recipe_state_name(validity->state), "proposal", out_json_hash(event->hash.bytes),
+        "proposed_by", event->actor, "terms", event_json_payload(event, listing->arena),
+        "approvals", approvals, "approved",
         is_known(validity) ? json_boolean(validity->accepted && validity->missing == 0) : NULL,
         "approvals_missing", validity->accepted ? out_json_number(validity->missing) : NULL);
 }
@@ -239,7 +239,6 @@ static const struct cli_exit exits[] = {{TALLY_E_NOT_FOUND, "the recipe was neve
 
 const struct cli_command command_recipe_show = {
     .name = "recipe show",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "show the terms of a recipe, and who approved it",
     .description =
@@ -252,7 +251,6 @@ const struct cli_command command_recipe_show = {
 
 const struct cli_command command_recipe_list = {
     .name = "recipe list",
-    .arguments = "",
     .options = options + 1,
     .options_count = COUNT(options) - 1,
     .summary = "list the recipes, including withdrawn and expired ones",

@@ -74,19 +74,6 @@ static void print_text(struct cli *cli, const struct tally_manifest *manifest,
         cli_line(cli, "behaviour", "%s", OUT_HEX(weights->behaviour.bytes));
 }
 
-/* Read the files and their tensors in one pass. */
-static enum tally_err read_model(struct cli *cli, struct tally_manifest *ret_manifest,
-                                 struct weight_digests *ret_weights, struct tally_diag *diag)
-{
-    const struct command_context *context = &cli->context;
-    const enum tally_err err =
-        weights_read_folder(cli->arguments[0], context->progress, context->context,
-                            ret_manifest, ret_weights, diag);
-
-    if (context->progress != NULL) context->progress(context->context, 0, 0);
-    return err;
-}
-
 static enum tally_err count_leftovers(const char *directory, struct tally_manifest *manifest,
                                       struct weight_digests *weights, struct tally_diag *diag)
 {
@@ -105,8 +92,12 @@ static enum tally_err run(struct cli *cli)
     struct tally_manifest manifest = {0};
     struct weight_digests weights = {0};
     struct tally_diag diag = {""};
-    enum tally_err err = read_model(cli, &manifest, &weights, &diag);
+    const struct command_context *context = &cli->context;
+    /* Read the files and their tensors in one pass. */
+    enum tally_err err = weights_read_folder(cli->arguments[0], context->progress,
+                                             context->context, &manifest, &weights, &diag);
 
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
     if (err == TALLY_OK && cli_flag(cli, "with-leftovers"))
         err = count_leftovers(cli->arguments[0], &manifest, &weights, &diag);
     /* The feature level is not known, and strict gates of release d97317c refuse these. */

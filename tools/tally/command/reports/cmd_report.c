@@ -34,10 +34,10 @@ static enum tally_err read_time(struct cli *cli, const char *name, bool *ret_has
                                 uint64_t *ret_time_ms)
 {
     struct tally_diag diag;
-    const enum tally_err err =
-        report_time_read("--", name, cli_text(cli, name), ret_has, ret_time_ms, &diag);
 
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(
+        cli, report_time_read("--", name, cli_text(cli, name), ret_has, ret_time_ms, &diag),
+        &diag);
 }
 
 static enum tally_err read_moment(struct cli *cli, struct report *report)
@@ -47,7 +47,7 @@ static enum tally_err read_moment(struct cli *cli, struct report *report)
         "--", cli_text(cli, "at"), cli_text(cli, "on"), &report->has_to, &report->to_ms, &diag);
 
     report->of_moment = true;
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static enum tally_err read_interval(struct cli *cli, struct report *report)
@@ -435,7 +435,6 @@ static const struct cli_exit exits[] = {
 #define REPORT(variable, word, table, line, text, example)                                     \
     const struct cli_command variable = {                                                      \
         .name = "report " word,                                                                \
-        .arguments = "",                                                                       \
         CLI_OPTIONS(table),                                                                    \
         .summary = (line),                                                                     \
         .description = text PASS,                                                              \

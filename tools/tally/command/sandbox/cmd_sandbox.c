@@ -550,7 +550,6 @@ static const struct cli_exit start_exits[] = {
 };
 const struct cli_command command_sandbox_start = {
     .name = "sandbox start",
-    .arguments = "",
     CLI_OPTIONS(start_options),
     .summary = "start a throw-away local ledger for trying Tally",
     .description =
@@ -613,7 +612,6 @@ static const struct cli_exit stop_exits[] = {
 };
 const struct cli_command command_sandbox_stop = {
     .name = "sandbox stop",
-    .arguments = "",
     CLI_OPTIONS(stop_options),
     .summary = "stop a sandbox and remove its directory",
     .description =

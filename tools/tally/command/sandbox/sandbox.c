@@ -49,10 +49,10 @@ enum tally_err sandbox_write(const struct sandbox *sandbox, const char *name, st
 {
     struct tally_diag diag = {""};
     char path[PATH_MAX];
-    const enum tally_err err =
-        file_write_unsynced(sandbox_path(sandbox, name, path), data, 0644, &diag);
 
-    return err == TALLY_OK ? err : cli_fail(sandbox->cli, err, &diag);
+    return cli_status(sandbox->cli,
+                      file_write_unsynced(sandbox_path(sandbox, name, path), data, 0644, &diag),
+                      &diag);
 }
 
 static enum tally_err write_number(const struct sandbox *sandbox, const char *name,

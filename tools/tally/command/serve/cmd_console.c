@@ -56,7 +56,7 @@ static enum tally_err run(struct cli *cli)
         if (receipt_file_protect(cli->output, file, true) != TALLY_OK) return TALLY_E_CONFLICT;
         const enum tally_err err = page_save_verifier(file, &diag);
 
-        return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+        return cli_status(cli, err, &diag);
     }
     settings.console = true;
     settings.api.documents = cli_text(cli, "documents");
@@ -109,7 +109,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_console = {
     .name = "console",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "serve a web console for the ledger",
     .description =

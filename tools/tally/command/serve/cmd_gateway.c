@@ -192,7 +192,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_gateway = {
     .name = "gateway",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "serve the ledger as a JSON API over HTTP",
     .description =
@@ -232,7 +231,7 @@ static enum tally_err revoke_token(struct cli *cli)
     return TALLY_OK;
 }
 
-static enum tally_err create_token(struct cli *cli)
+static enum tally_err run_token(struct cli *cli)
 {
     const char *name = cli_text(cli, "name"), *level = cli_text(cli, "access");
     const enum access access = level == NULL ? ACCESS_NONE : access_named(level);
@@ -240,6 +239,7 @@ static enum tally_err create_token(struct cli *cli)
     char token[TOKEN_SIZE], scope[SCOPE_SIZE] = "";
     uint64_t expires_ms = 0;
 
+    if (cli_flag(cli, "revoke")) return revoke_token(cli);
     if (access == ACCESS_NONE)
         return cli_invalid(
             cli,
@@ -262,11 +262,6 @@ static enum tally_err create_token(struct cli *cli)
         (void)fprintf(cli->output->out, "%s\n", token);
     secret_wipe(token, sizeof token);
     return err;
-}
-
-static enum tally_err run_token(struct cli *cli)
-{
-    return cli_flag(cli, "revoke") ? revoke_token(cli) : create_token(cli);
 }
 
 static const struct cli_option token_options[] = {
@@ -293,7 +288,6 @@ static const struct cli_exit token_exits[] = {
 };
 const struct cli_command command_gateway_token = {
     .name = "gateway token",
-    .arguments = "",
     CLI_OPTIONS(token_options),
     .summary = "create or revoke a bearer token for the gateway",
     .description = "Prints a new token, and adds its hash to the token file. The token is not "

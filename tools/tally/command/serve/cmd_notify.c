@@ -92,7 +92,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_notify = {
     .name = "notify",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "send messages about requests, findings and deadlines to webhooks and commands",
     .description =

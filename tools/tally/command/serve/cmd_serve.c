@@ -78,7 +78,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_serve = {
     .name = "serve",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "serve the console, the HTTP API, documents, tiles and notifications",
     .description =

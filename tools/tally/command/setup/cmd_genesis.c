@@ -6,6 +6,7 @@
 #include "base/text/out_values.h"
 #include "cli/cli.h"
 #include "cluster/publication.h"
+#include "command/options.h"
 #include "command/setup/requirement.h"
 #include "config/config.h"
 #include "crypto/keys/keyfile.h"
@@ -13,7 +14,6 @@
 #include "formats/record/genesis.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"
-#include "submit/submit.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -142,7 +142,6 @@ static const struct cli_exit new_exits[] = {
 };
 const struct cli_command command_genesis_new = {
     .name = "genesis new",
-    .arguments = "",
     CLI_OPTIONS(new_options),
     .summary = "create an unsigned genesis with the members, root keys and initial principals",
     .description = "The genesis is the first record of a ledger. This command builds it from a "
@@ -172,12 +171,13 @@ static enum tally_err add_signature(struct cli *cli, struct bytes *ret_file,
     struct tally_diag diag = {""};
     struct user_key key;
 
-    enum tally_err err = signers_load_own(cli_text(cli, "key"), &key, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    enum tally_err err = options_load_key(cli, &key);
+
+    if (err != TALLY_OK) return err;
     err = genesis_sign(genesis, &key.signer, cli->arena, ret_file, &diag);
     keyfile_user_wipe(&key);
     if (err == TALLY_OK) err = genesis_decode(*ret_file, cli->arena, genesis, &diag);
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static enum tally_err run_sign(struct cli *cli)

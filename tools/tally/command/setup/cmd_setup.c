@@ -323,9 +323,8 @@ static enum tally_err plan_server(struct setup *setup)
         return TALLY_OK;
     if (server->url == NULL)
         return cli_invalid(setup->cli, "--tls-cert and --tls-key require --server");
-    const enum tally_err err = server_files_check(server, &diag);
 
-    return err == TALLY_OK ? err : cli_fail(setup->cli, err, &diag);
+    return cli_status(setup->cli, server_files_check(server, &diag), &diag);
 }
 
 static enum tally_err name_server(struct setup *setup, struct tally_diag *diag)
@@ -464,7 +463,7 @@ static enum tally_err build_genesis(struct setup *setup)
     if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
     config_close(config);
     if (err == TALLY_E_MALFORMED) return TALLY_E_INVALID;
-    return err == TALLY_OK ? err : cli_fail(setup->cli, err, &diag);
+    return cli_status(setup->cli, err, &diag);
 }
 
 /* ---- signing, sealing and writing ------------------------------------------------------ */

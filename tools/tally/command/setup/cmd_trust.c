@@ -9,10 +9,8 @@
 #include "client/documents/documents_client.h"
 #include "command/options.h"
 #include "command/setup/requirement.h"
-#include "crypto/sign.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
-#include "formats/receipt/trust_file.h"
 #include "log/audit/audit.h"
 #include "log/audit/new_trust.h"
 #include "output/out.h"
@@ -181,7 +179,7 @@ static enum tally_err write_file(struct cli *cli, struct bytes text)
                                    ? file_write(cli_text(cli, "trust"), text, 0644, &diag)
                                    : file_create(out, text, 0644, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 static const char *result_path(const struct cli *cli)
@@ -354,7 +352,6 @@ static const struct cli_exit update_exits[] = {
 };
 const struct cli_command command_trust_update = {
     .name = "trust update",
-    .arguments = "",
     CLI_OPTIONS(update_options),
     .summary = "update a trust file to the current members, node keys and root keys",
     .description =
@@ -392,7 +389,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_trust = {
     .name = "trust",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "create a new trust file from a log (for the ledger's operator)",
     .description =
@@ -425,8 +421,7 @@ static enum tally_err open_file(struct cli *cli, struct bytes *ret_text,
     enum tally_err err = options_read_trust(cli, ret_text);
 
     if (err != TALLY_OK) return err;
-    err = trust_chain_open(*ret_text, ret_chain, &diag);
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, trust_chain_open(*ret_text, ret_chain, &diag), &diag);
 }
 
 /* Replaces *text, whose parsed form is `trust`, with the edited text. */
@@ -441,7 +436,7 @@ static enum tally_err edit_text(struct cli *cli, const struct trust *trust,
     const enum tally_err err = trust_edit(*text, trust, edit, &writer, &diag);
 
     *text = bytes_of(space, writer.at);
-    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    return cli_status(cli, err, &diag);
 }
 
 /* ---- trust require ----------------------------------------------------------------------- */
@@ -488,7 +483,6 @@ static const struct cli_exit require_exits[] = {
 };
 const struct cli_command command_trust_require = {
     .name = "trust require",
-    .arguments = "",
     CLI_OPTIONS(require_options),
     .summary = "make a trust file require verified answers",
     .description =
@@ -778,7 +772,6 @@ static const struct cli_exit witness_exits[] = {
 };
 const struct cli_command command_trust_witness = {
     .name = "trust witness",
-    .arguments = "",
     CLI_OPTIONS(witness_options),
     .summary = "add, remove or list the outside witnesses of a trust file",
     .description =

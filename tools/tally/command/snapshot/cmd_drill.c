@@ -166,7 +166,7 @@ static enum tally_err recover(struct drill *drill)
     err = sign(drill, &diag);
     if (err == TALLY_OK) err = recovery_build_end(&drill->build, &drill->pending, &diag);
     if (err == TALLY_OK) err = write_trust(drill, &diag);
-    return err == TALLY_OK ? err : cli_fail(drill->cli, err, &diag);
+    return cli_status(drill->cli, err, &diag);
 }
 
 /* The command verifies its receipt against the drill's trust file. */
