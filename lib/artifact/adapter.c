@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/pickle.h"
 #include "artifact/location.h"
 #include "base/bytes.h"

@@ -17,6 +17,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/onnx.h"
 #include "artifact/formats/pickle.h"

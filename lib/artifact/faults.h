@@ -6,7 +6,6 @@
 #ifndef ARTIFACT_FAULTS_H
 #define ARTIFACT_FAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/manifest.h>
@@ -36,15 +35,5 @@ TALLY_NODISCARD enum tally_err faults_find(const char *directory,
                                            const struct tally_manifest *manifest,
                                            struct arena *arena, struct faults *ret_faults,
                                            struct tally_diag *diag);
-
-/* Recognises weights and shard indexes by their file names. Thread-safe: no
- * shared state. */
-
-/* Does `path` end with `end`, ignoring case? */
-bool faults_ends(const char *path, const char *end);
-/* Does the name indicate a weights file? */
-bool faults_are_weights(const char *path);
-/* Does the name indicate a shard index? */
-bool faults_is_index(const char *path);
 
 #endif

@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/manifest.h"
 #include "base/count.h"
 #include "base/text/text.h"

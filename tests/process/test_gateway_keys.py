@@ -17,7 +17,7 @@ PRINTERS = {
     "Pending": "review/*print*.c review/document_view.c **/cmd_pending.c",
     "Diff": "diff/*print*.c **/cmd_diff.c",
     "Status": "**/cmd_status.c",
-    "Effects": "status/serving_list.c",
+    "Effects": "status/effects.c",
     "Inventory": "report/inventory/*print*.c",
 }
 # The console's own queries have no schema, so their keys must be strings in the files that build them.

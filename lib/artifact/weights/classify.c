@@ -6,7 +6,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/pickle.h"
 #include "artifact/formats/zip.h"
 #include "artifact/location.h"

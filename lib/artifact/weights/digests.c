@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/kind.h"
 #include "artifact/weights.h"
 #include "base/alloc.h"

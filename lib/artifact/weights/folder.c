@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/onnx.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"

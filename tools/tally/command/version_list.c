@@ -8,7 +8,7 @@
  * she confirms those digests. The rows are examined again before she signs, and one whose
  * digest has changed is left out. Each vote names its request, so a change after that makes the
  * ledger deny it. */
-#include "command/workflow_command.h"
+#include "command/version_list.h"
 
 #include <ctype.h>
 #include <jansson.h>
@@ -32,9 +32,10 @@
 #include "formats/event/event_leaks.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
+#include "review/concerns.h"
 #include "review/review.h"
 #include "status/denial.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 enum { ROWS_MAX = 1000, FILE_SIZE_MAX = 16 * 1024 * 1024, PROOF_WAIT_MS = 10 * 1000 };
 

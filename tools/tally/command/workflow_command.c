@@ -18,6 +18,7 @@
 #include "client/build/register/register.h"
 #include "client/build/workflow.h"
 #include "command/options.h"
+#include "command/version_list.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"

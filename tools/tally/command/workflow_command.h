@@ -67,15 +67,4 @@ const char *workflow_command_for(enum event_type type);
 /* Print the table as Markdown. */
 void workflow_table(FILE *out, const struct policy *policy);
 
-/* ---- lists ------------------------------------------------------------------------------- */
-
-/* Runs 'tally request', 'approve' or 'promote' for the versions of --list. */
-
-/* Writes the options that lists add to a command, and returns their number. That is 0 if the
- * command takes no list, and at most 3. */
-size_t version_list_options(enum event_type type, struct cli_option *to);
-/* Runs the command of `workflow`, whose command line has --list. Errors are reported. */
-TALLY_NODISCARD enum tally_err version_list_run(struct cli *cli,
-                                                const struct workflow *workflow);
-
 #endif

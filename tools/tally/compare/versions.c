@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/weights/classify.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"

@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "base/fail.h"
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"

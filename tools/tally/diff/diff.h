@@ -78,8 +78,6 @@
 #ifndef DIFF_DIFF_H
 #define DIFF_DIFF_H
 
-#include <stdbool.h>
-#include <stdio.h>
 #include <tally/client.h>
 #include <tally/err.h>
 
@@ -111,39 +109,5 @@ TALLY_NODISCARD enum tally_err diff_choose_store(struct tally_client *client,
                                                  const char *place, struct documents *space,
                                                  const struct documents **ret_store,
                                                  struct tally_diag *diag);
-
-/* Writes a diff as text for a terminal.
- *
- * Every character that a terminal would hide or act on is written as a marker such as <U+202E>.
- * Each line of a file follows a "|", and long lines are wrapped here, so that a file cannot
- * imitate the program's own lines. One thread. */
-
-struct output;
-
-enum diff_form {
-    DIFF_REVIEW, /* cut long parts, and name the command that shows them */
-    DIFF_WHOLE,
-    DIFF_LINES, /* the same, but show JSON files by line */
-};
-
-/* Returns a few texts that state how the weights, the identifier and the files differ. They
- * contain nothing from a document. json_decref() the list. */
-struct json_t *diff_summary(const struct json_t *diff);
-/* Returns the one of them that compares what prompts run on, or NULL. */
-struct json_t *diff_source_summary(const struct json_t *diff);
-/* Returns the `view` of a FILE, or else its `content`. */
-const struct json_t *diff_shown_content(const struct json_t *file);
-/* Prints the summary, the tensors, and each file that differs. */
-void diff_print(FILE *out, const struct json_t *diff, enum diff_form form);
-/* Prints the members `inputs` and `training`. */
-void diff_print_origins(struct output *output, const struct json_t *diff);
-/* Describes an item of `inputs`, as in "no longer trained on dataset/d"; NULL if it is kept. */
-struct json_t *diff_input_change(const struct json_t *input);
-/* Does diff_print_origins() print this description? `diff` may be NULL. */
-bool diff_prints_change(const struct json_t *diff, const struct json_t *change);
-
-enum { DIFF_LINE_SIZE = 1024 };
-/* Returns, in `to`, how an INPUT is inherited as a suffix, which is empty for a direct one. */
-const char *diff_inherited_text(const struct json_t *input, char to[DIFF_LINE_SIZE]);
 
 #endif

@@ -4,7 +4,7 @@
  * the line itself. In a review each part has a budget of rows. A file that exceeds it loses its
  * unchanged lines first, and then its unchanged words. A part that is cut says so, and names
  * the command that shows it. */
-#include "diff/diff.h"
+#include "diff/diff_print.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -17,6 +17,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
+#include "diff/diff_work.h"
 #include "output/out.h"
 
 enum {

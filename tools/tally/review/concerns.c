@@ -1,10 +1,12 @@
+#include "review/concerns.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/out_values.h"
 #include "client/build/result_file.h"
-#include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "formats/event/event.h"
 #include "log/cluster.h"
 #include "review/review.h"

@@ -20,6 +20,7 @@
 #include "client/read/catalog.h"
 #include "client/read/history.h"
 #include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_json.h"

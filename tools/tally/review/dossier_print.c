@@ -1,9 +1,10 @@
+#include "review/dossier_print.h"
 
 #include <jansson.h>
 #include <string.h>
 
 #include "base/text/text.h"
-#include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"

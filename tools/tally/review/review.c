@@ -17,6 +17,7 @@
 #include "client/documents/documents.h"
 #include "client/read/cluster.h"
 #include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"

@@ -9,6 +9,7 @@
 #include <tally/eligibility.h>
 
 #include "base/os/clock.h"
+#include "client/read/delegations.h"
 #include "client/read/history.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event_types.h"

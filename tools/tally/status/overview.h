@@ -7,7 +7,6 @@
 
 #include <tally/eligibility.h>
 
-#include "client/read/delegations.h"
 #include "output/output.h"
 
 struct json_t;

@@ -1,9 +1,8 @@
 /* serving_list - Fetches and prints the list of serving artifacts, for 'tally status' and
- * 'tally cluster upgrade', and the changes that an event makes to it. */
+ * 'tally cluster upgrade'. */
 #ifndef STATUS_SERVING_LIST_H
 #define STATUS_SERVING_LIST_H
 
-#include <tally/effects.h>
 #include <tally/eligibility.h>
 
 #include "output/output.h"
@@ -21,21 +20,12 @@ TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_
 
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */
 struct json_t *serving_answer_json(const struct tally_answer *answer);
+/* Returns where and how an item with at least one answer is serving; NULL if memory runs
+ * out. */
+struct json_t *serving_place_json(const struct tally_serving *item);
 /* Returns an item and its answer as one JSON object; NULL if memory runs out. */
 struct json_t *serving_json(const struct tally_serving *item);
 /* Prints one line with where and how an item from serving_json() is serving. */
 void serving_print(struct output *output, const char *label, const struct json_t *item);
-
-/* Presents the effects of an event (tally/effects.h) as JSON and as text. */
-
-/* Returns the object that docs/reference/effects.md describes; NULL if memory runs out.
- * `effects` is NULL if they are unknown. */
-struct json_t *effects_json(const struct tally_effects *effects);
-/* Is it certain that such an object has no effects? */
-bool effects_none(const struct json_t *effects);
-/* Prints such an object, with a line that says so if there are no effects. */
-void effects_print(struct output *output, const struct json_t *effects);
-/* Prints an object of serving_answer_json(), and its warnings, below an item. */
-void effects_print_answer(struct output *output, const char *when, const struct json_t *answer);
 
 #endif

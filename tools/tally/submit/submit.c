@@ -28,9 +28,10 @@
 #include "governance/rule_table/rules.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "review/review.h"
+#include "review/concerns.h"
 #include "status/denial.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
+#include "submit/submit_receipt.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 

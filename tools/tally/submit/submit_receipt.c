@@ -4,6 +4,7 @@
  * receipt, the documents of an erasure and the wait for outside witnesses. A rerun can
  * therefore finish any of those steps. No file is replaced that may be a key, a trust file or
  * the receipt of another record. */
+#include "submit/submit_receipt.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -29,7 +30,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "status/denial.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
 #include "submit/submit.h"
 
 /* ---- files that must not be replaced ---- */

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults.h"
 #include "artifact/file_list.h"
+#include "artifact/file_names.h"
 #include "artifact/weights.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults.h"
 #include "artifact/file_list.h"
+#include "artifact/file_names.h"
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
 #include "base/fail.h"

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/pickle.h"
 #include "base/count.h"
 #include "base/text/out_values.h"

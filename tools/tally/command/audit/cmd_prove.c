@@ -12,7 +12,7 @@
 #include "log/confirm.h"
 #include "log/export_dir.h"
 #include "output/out.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 enum { ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 

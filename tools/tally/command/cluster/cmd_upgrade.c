@@ -10,9 +10,10 @@
 #include "governance/eligibility/verdict.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "status/effects.h"
 #include "status/serving_list.h"
 #include "submit/members.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 enum { ONE_MS = 3000 };
 

@@ -9,7 +9,7 @@
 #include "governance/policy/policy_text.h"
 #include "output/out.h"
 #include "report/report.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
 #include "submit/pending.h"
 #include "submit/recovery_build.h"
 #include "submit/submit.h"

@@ -22,7 +22,7 @@
 #include "command/everyday/question.h"
 #include "log/cluster.h"
 #include "status/answer.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 /* ---- the file of --save-roots and --roots ---------------------------------------------- */
 
@@ -50,7 +50,7 @@ static bool put_lines(FILE *file, const struct tally_question *asked, bool compl
 
 /* Writes the roots of `asked`. Only a `complete` file has the weight digests, and can be read.
  * It writes in place, because a container's termination message is a mount point. Errors:
- * TALLY_E_CONFLICT if the file must be kept (submit.h), and TALLY_E_IO. */
+ * TALLY_E_CONFLICT if the file must be kept (submit_receipt.h), and TALLY_E_IO. */
 static enum tally_err roots_file_write(struct cli *cli, const char *path,
                                        const struct tally_question *asked, bool complete)
 {

@@ -6,6 +6,7 @@
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"

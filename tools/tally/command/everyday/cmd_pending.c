@@ -10,12 +10,13 @@
 #include "client/documents/documents_client.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
-#include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/concerns.h"
 #include "review/document_view.h"
-#include "review/dossier.h"
+#include "review/dossier_print.h"
 #include "review/review.h"
 
 enum { TEXT_LINES_MAX = 40 };

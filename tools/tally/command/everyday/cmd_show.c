@@ -13,6 +13,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
+#include "review/dossier_print.h"
 #include "status/answer.h"
 
 struct show {

@@ -1,10 +1,9 @@
 /* `tally keygen` and `tally key passphrase`: create a user's key file, and change its
- * encryption. `tally key invite` and `show` are the steps before a passkey is enrolled. */
+ * encryption. */
 #include <errno.h>
 #include <jansson.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,17 +11,13 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/out_values.h"
-#include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/workflow.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/passphrase.h"
-#include "crypto/keys/public_file.h"
 #include "crypto/keys/ssh_agent.h"
 #include "crypto/secret.h"
 #include "output/out.h"
-#include "wire/http/url.h"
 
 enum { SSH_FILE_SIZE_MAX = 16 * 1024 };
 
@@ -335,155 +330,4 @@ const struct cli_command command_key_passphrase = {
     .examples = "tally key passphrase alice",
     CLI_EXITS(passphrase_exits),
     .run = run_passphrase,
-};
-
-/* ---- key invite ---------------------------------------------------------------------- */
-
-/* Browsers treat a host as an IP address if its last label is a number. */
-static bool is_ip_address(const char *host)
-{
-    const char *dot = strrchr(host, '.'), *last = dot == NULL ? host : dot + 1;
-
-    return strchr(host, ':') != NULL || text_begins(last, "0x") ||
-           (last[0] != '\0' && strspn(last, "0123456789") == strlen(last));
-}
-
-/* Returns why passkeys cannot work at this address, or NULL if they can. */
-static const char *obstacle(const struct http_url *url)
-{
-    char origin[HTTP_AUTHORITY_SIZE + sizeof "https://"];
-
-    if (is_ip_address(url->host))
-        return http_host_is_loopback(url->host)
-                   ? "browsers refuse them at an IP address; use the host name localhost"
-                   : "browsers refuse them at an IP address; use the console's host name";
-    if (!url->tls && strcmp(url->host, "localhost") != 0)
-        return "browsers allow them only over HTTPS; start the console with --tls-cert, or "
-               "put it behind an HTTPS proxy";
-    (void)snprintf(origin, sizeof origin, "%s://%s", url->tls ? "https" : "http",
-                   url->authority);
-    if (!webauthn_origin_valid(text_bytes(origin)))
-        return "the ledger accepts only https://HOST[:PORT] and http://localhost:PORT, with at "
-               "most 128 characters and an ASCII host name";
-    return NULL;
-}
-
-static enum tally_err run_invite(struct cli *cli)
-{
-    const char *text = cli->arguments[0];
-    const char *principal = workflow_bare_name(SUBJECT_PRINCIPAL, cli_text(cli, "principal"));
-    char link[HTTP_AUTHORITY_SIZE + HTTP_URL_SIZE + LIMIT_NAME_SIZE + 32];
-    struct http_url url;
-
-    if (!keyfile_name_valid(principal))
-        return cli_invalid(
-            cli,
-            "--principal=%.80s is not a valid id; use at most %d of the characters "
-            "a-z 0-9 . _ -",
-            principal, LIMIT_NAME_SIZE);
-    /* An access link has a query. It is a secret, so the messages do not repeat the URL. */
-    if (!(strchr(text, '?') != NULL ? http_url_parse : http_url_parse_base)(text, &url))
-        return cli_invalid(
-            cli, "the console's URL is not valid; use the address that 'tally console' "
-                 "prints, such as https://console.example:7700/");
-    const char *reason = obstacle(&url);
-    if (reason != NULL)
-        return cli_invalid(cli, "passkeys cannot work at %.140s: %s", url.authority, reason);
-    (void)snprintf(link, sizeof link, "%s://%s%s#/enrol/%s", url.tls ? "https" : "http",
-                   url.authority, url.target, principal);
-    if (cli_flag(cli, "json"))
-        return cli_json(cli, "{s:s, s:s}", "principal", principal, "link", link);
-    (void)fprintf(cli->output->out, "%s\n", link);
-    cli_note(cli,
-             "send this link to the person. When you receive %s.pub, compare its code with "
-             "theirs ('tally key show'), and then run 'tally key enrol'",
-             principal);
-    return TALLY_OK;
-}
-
-static const struct cli_option invite_options[] = {
-    OPTION_TEXT("principal", "NAME", "id of the principal who will sign with the passkey",
-                .required = true),
-    CLI_JSON,
-};
-static const struct cli_exit invite_exits[] = {
-    {TALLY_E_INVALID, "the id or the URL is invalid, or passkeys cannot work at that address"},
-};
-const struct cli_command command_key_invite = {
-    .name = "key invite",
-    .arguments = "URL",
-    CLI_OPTIONS(invite_options),
-    .summary = "print a link at which a person creates a passkey",
-    .description =
-        "URL is the address at which the person opens the console. A passkey works only at the "
-        "address where it was created, which must be https://HOST[:PORT] or "
-        "http://localhost:PORT. If the console requires access links, pass the person's link "
-        "from 'tally console link' as URL.\n\n"
-        "The invitation grants nothing, and the command contacts neither the console nor a "
-        "node. The page saves the file NAME.pub. The passkey can sign only after an "
-        "administrator has enrolled that file with 'tally key enrol'.",
-    .examples = "tally key invite --principal=p7f3 https://console.acme.example:7700/",
-    CLI_EXITS(invite_exits),
-    .run = run_invite,
-};
-
-/* ---- key show ------------------------------------------------------------------------ */
-
-static json_t *json_of(const struct public_file *file, const struct tally_hash *id)
-{
-    const struct bytes key = pubkey_bytes(&file->key), origin = pubkey_origin(key);
-    char code[PUBLIC_FILE_CODE_SIZE];
-    const bool is_passkey = file->credential_size > 0;
-
-    return json_pack("{s:s, s:s, s:o, s:s, s:o*, s:o*, s:o*}", "name", file->name, "type",
-                     pubkey_type_name(pubkey_type(key)), "key_id", out_json_hash(id->bytes),
-                     "code", public_file_code(file, code), "origin",
-                     origin.size > 0 ? json_stringn((const char *)origin.data, origin.size)
-                                     : NULL,
-                     "ledger_id", is_passkey ? out_json_hash(file->ledger_id.bytes) : NULL,
-                     "backup_eligible", is_passkey ? json_boolean(file->synced) : NULL);
-}
-
-static enum tally_err run_show(struct cli *cli)
-{
-    char code[PUBLIC_FILE_CODE_SIZE];
-    struct tally_diag diag = {""};
-    struct public_file file;
-    struct tally_hash id;
-
-    enum tally_err err = public_file_load(cli->arguments[0], &file, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    const struct bytes key = pubkey_bytes(&file.key), origin = pubkey_origin(key);
-    pubkey_id(key, &id);
-    if (cli_flag(cli, "json")) return out_json(cli->output, json_of(&file, &id));
-    cli_line(cli, "name", "%s", file.name);
-    cli_line(cli, "type", "%s", pubkey_type_name(pubkey_type(key)));
-    cli_line(cli, "key id", "%s", OUT_HEX(id.bytes));
-    cli_line(cli, "code", "%s", public_file_code(&file, code));
-    if (origin.size > 0)
-        cli_line(cli, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
-    if (file.credential_size == 0) return TALLY_OK;
-    cli_line(cli, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
-    cli_line(cli, "trial", "valid; the device verified its user, and the passkey %s",
-             file.synced ? "may be synced to other devices" : "is bound to that device");
-    return TALLY_OK;
-}
-
-static const struct cli_option show_options[] = {CLI_JSON};
-static const struct cli_exit show_exits[] = {
-    {TALLY_E_MALFORMED, "the file is not a public key file, or is damaged"},
-    {TALLY_E_NOT_FOUND, "the file does not exist"},
-};
-const struct cli_command command_key_show = {
-    .name = "key show",
-    .arguments = "FILE",
-    CLI_OPTIONS(show_options),
-    .summary = "print the type and id of the key in a public key file",
-    .description =
-        "The code is the start of the key id, in groups that are easy to read aloud. Before "
-        "you enrol a key, ask its owner for the code by a channel other than the one that "
-        "brought the file. For a passkey, also check that the origin is your console's.",
-    .examples = "tally key show p7f3.pub",
-    CLI_EXITS(show_exits),
-    .run = run_show,
 };

@@ -13,7 +13,7 @@
 #include "explain/policy_why.h"
 #include "governance/policy/policy_monitor.h"
 #include "output/out.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
 
 /* ---- compile ------------------------------------------------------------------------- */
 

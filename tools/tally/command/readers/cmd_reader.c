@@ -32,7 +32,7 @@
 #include "formats/event/level.h"
 #include "output/out.h"
 #include "submit/members.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 /* ---- recording in the ledger: restrict, open ------------------------------------------- */
 

@@ -22,7 +22,7 @@
 #include "output/out.h"
 #include "report/moment.h"
 #include "report/report.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 /* ---- options ---- */
 

@@ -7,7 +7,7 @@
 #include "server/console/pages.h"
 #include "server/console/readers.h"
 #include "server/serve/server.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 #include "wire/http/url.h"
 
 /* Returns whether anyone who can reach the console from another machine can read it. */

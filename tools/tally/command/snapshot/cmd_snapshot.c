@@ -17,7 +17,7 @@
 #include "log/audit/reconcile.h"
 #include "output/out.h"
 #include "server/serve/config.h"
-#include "submit/submit.h"
+#include "submit/submit_receipt.h"
 
 struct save {
     struct export_steps export;

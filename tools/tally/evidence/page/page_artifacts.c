@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/faults.h"
+#include "artifact/file_names.h"
 #include "base/text/text.h"
 #include "compare/versions.h"
 #include "crypto/hash.h"

@@ -23,7 +23,7 @@
 #include "server/api/member_words.h"
 #include "server/api/uploads.h"
 #include "server/api/writer.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
 
 static void take_message(void *context, enum tally_err err, const char *text)
 {

@@ -27,7 +27,7 @@
 #include "server/api/uploads.h"
 #include "server/api/write_draft.h"
 #include "status/denial.h"
-#include "status/serving_list.h"
+#include "status/effects.h"
 
 /* ---- errands --------------------------------------------------------------------------- */
 

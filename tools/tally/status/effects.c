@@ -1,0 +1,106 @@
+#include "status/effects.h"
+
+#include <jansson.h>
+
+#include "base/text/out_values.h"
+#include "output/out.h"
+#include "status/answer.h"
+#include "status/serving_list.h"
+
+static json_t *answer_or_null(const struct tally_answer *answer)
+{
+    return answer == NULL ? json_null() : serving_answer_json(answer);
+}
+
+static json_t *effect_json(const struct tally_effect *effect)
+{
+    const uint64_t from_ms = effect->from_ms;
+    json_t *object = json_pack("{s:s}", "effect", tally_effect_kind_name(effect->kind));
+
+    if (json_object_update_new(object, serving_place_json(&effect->item)) == 0 &&
+        json_object_update_new(
+            object, json_pack("{s:o, s:o, s:o, s:o}", "from",
+                              from_ms == 0 ? json_null() : out_json_time(from_ms), "from_ms",
+                              from_ms == 0 ? json_null() : out_json_number(from_ms), "before",
+                              answer_or_null(effect->item.answer), "after",
+                              answer_or_null(effect->item.next_answer))) == 0)
+        return object;
+    json_decref(object);
+    return NULL;
+}
+
+json_t *effects_json(const struct tally_effects *effects)
+{
+    if (effects == NULL)
+        return json_pack("{s:b, s:b, s:n, s:n, s:n}", "known", 0, "complete", 0, "total",
+                         "refused", "items");
+    json_t *items = json_array();
+
+    for (size_t i = 0; i < effects->items_count; i++) {
+        if (json_array_append_new(items, effect_json(&effects->items[i])) == 0) continue;
+        json_decref(items);
+        return NULL;
+    }
+    return json_pack("{s:b, s:b, s:o, s:o, s:o}", "known", 1, "complete", effects->complete,
+                     "total", out_json_number(effects->total), "refused",
+                     out_json_number(effects->refused), "items", items);
+}
+
+/* ---- text ---- */
+
+static unsigned long long number_in(const json_t *object, const char *name)
+{
+    return (unsigned long long)out_number_in(object, name);
+}
+
+bool effects_none(const json_t *effects)
+{
+    return out_true_in(effects, "complete") && number_in(effects, "total") == 0;
+}
+
+void effects_print_answer(struct output *output, const char *when, const json_t *answer)
+{
+    const char *until = out_text_or_null(answer, "valid_until");
+
+    if (!json_is_object(answer)) return;
+    out_line(output, "", "%s %s%s%s: %s", when, out_true_in(answer, "may_run") ? "yes" : "no",
+             until == NULL ? "" : " until ", until == NULL ? "" : until,
+             out_text_in(answer, "why"));
+    JSON_EACH (json_object_get(answer, "warnings"), warning)
+        answer_print_warning(output, "", "        but ", out_text_in(warning, "type"),
+                             out_text_in(warning, "text"));
+}
+
+static void print_effect(struct output *output, const json_t *effect)
+{
+    const char *from = out_text_or_null(effect, "from");
+    const json_t *after = json_object_get(effect, "after");
+
+    serving_print(output, out_text_in(effect, "effect"), effect);
+    if (!json_is_object(after)) return;
+    if (from != NULL) out_line(output, "", "when the policy takes effect, at %s", from);
+    effects_print_answer(output, "before:", json_object_get(effect, "before"));
+    effects_print_answer(output, "after: ", after);
+}
+
+void effects_print(struct output *output, const json_t *effects)
+{
+    const json_t *items = json_object_get(effects, "items");
+    const unsigned long long total = number_in(effects, "total");
+
+    if (!out_true_in(effects, "known")) {
+        out_line(output, "effects",
+                 "unknown, because the node did not report them; compare 'tally status' "
+                 "before and after the event");
+        return;
+    }
+    if (effects_none(effects)) out_line(output, "effects", "none on what is serving");
+    JSON_EACH (items, effect) print_effect(output, effect);
+    if (total > json_array_size(items))
+        out_line(output, "effects", "%llu more are not listed; %llu of all %llu are a new no",
+                 total - json_array_size(items), number_in(effects, "refused"), total);
+    if (!out_true_in(effects, "complete"))
+        out_line(output, "effects",
+                 "not all are known, because the node had no time to examine everything that "
+                 "is serving; compare 'tally status' before and after the event");
+}
