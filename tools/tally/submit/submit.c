@@ -946,6 +946,7 @@ enum tally_err signers_draft(struct submit *submit, enum event_type type, struct
                                        : signers_open(submit, type, event);
 
     if (err == TALLY_OK) err = submit_draft(submit, event);
+    wipe_signers(submit);
     json_decref(event);
     return err;
 }

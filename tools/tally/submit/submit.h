@@ -56,7 +56,7 @@ struct signer {
     const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
     bool signs_now;      /* the secret key is available */
     struct pubkey_wrapped public_key;
-    struct user_key key; /* secret */
+    struct user_key key; /* secret; the caller of signers_load() must wipe it */
 };
 
 struct submit {
@@ -154,8 +154,8 @@ TALLY_NODISCARD enum tally_err preview_status(struct output *output,
 /* ---- further signers --------------------------------------------------------------------- */
 
 /* Handles an event's additional signers, which the --with option names. Load them before
- * submit_draft() or submit_file(), which sign with the secret keys and then wipe them.
- * Errors are reported through output_fail. It is not thread-safe. */
+ * submit_draft() or submit_file(), which sign with the secret keys and then wipe them. After an
+ * error, submit_close() wipes those that remain. */
 
 /* Loads the key of --key like keyfile_user_load(). If the file cannot be read, `diag`, which
  * must not be NULL, also says where its path came from. */
