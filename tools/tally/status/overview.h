@@ -22,4 +22,7 @@ TALLY_NODISCARD enum tally_err overview_read(struct output *output, struct tally
                                              struct tally_serving_query query, const char *me,
                                              struct json_t **ret_overview);
 
+/* Prints `delegations_at_risk` as warnings on standard error. NULL is accepted. */
+void delegations_print_notices(struct output *output, const struct json_t *notices);
+
 #endif

@@ -8,9 +8,11 @@
 #include "submit/submit.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
@@ -18,7 +20,9 @@
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
+#include "formats/event/event.h"
 #include "formats/event/event_leaks.h"
 #include "formats/note/trust.h"
 #include "governance/rule_table/rules.h"
@@ -27,7 +31,6 @@
 #include "review/concerns.h"
 #include "status/denial.h"
 #include "status/effects.h"
-#include "submit/signers.h"
 #include "submit/submit_receipt.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
@@ -47,7 +50,7 @@ static json_t *notes_of(const struct tally_ask_result *result)
     json_t *notes = result->remarks_count == 0 ? NULL : json_array();
 
     for (size_t i = 0; i < result->remarks_count; i++)
-        (void)json_array_append_new(notes, json_string(result->remarks[i]));
+        out_push(notes, json_string(result->remarks[i]));
     return notes;
 }
 
@@ -518,8 +521,15 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
                            : err;
 }
 
+static void wipe_signers(struct submit *submit)
+{
+    while (submit->signers_count > 0)
+        keyfile_user_wipe(&submit->signers[--submit->signers_count].key);
+}
+
 void submit_close(struct submit *submit)
 {
+    wipe_signers(submit);
     lend_key(submit, NULL);
     keyfile_user_wipe(&submit->key);
     json_decref(submit->notes);
@@ -631,7 +641,7 @@ static enum tally_err store_documents(struct submit *submit)
     return workflow_store_staged(run, event_is_stop(&submit->pending.event));
 }
 
-/* Runs the precondition check, stores the documents, and signs with the key of --key. The
+/* Runs the precondition check, stores the documents, and signs with each secret key. The
  * documents of a denied event could not be erased through the ledger, so they are held back if
  * a denial is expected. An event with several signers may be sent later, and may then pass. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
@@ -641,12 +651,12 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
         err = store_documents(submit);
     if (err != TALLY_OK) return err;
-    return sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
-}
-
-enum tally_err submit_sign(struct submit *submit, const struct tally_signer *key)
-{
-    return sign_pending(submit, key, false);
+    err = sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
+    for (uint32_t i = 0; i < submit->signers_count && err == TALLY_OK; i++)
+        if (submit->signers[i].signs_now)
+            err = sign_pending(submit, &submit->signers[i].key.signer, false);
+    wipe_signers(submit);
+    return err;
 }
 
 enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
@@ -726,10 +736,8 @@ struct json_t *submit_json_missing(const struct pending *pending)
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:s}", "key_id",
-                            out_json_hex(missing[i].key_id.bytes, TALLY_HASH_BYTES), "meaning",
-                            event_meaning_name(missing[i].meaning)));
+        out_push(list, json_pack("{s:o, s:s}", "key_id", out_json_hash(missing[i].key_id.bytes),
+                                 "meaning", event_meaning_name(missing[i].meaning)));
     return list;
 }
 
@@ -774,10 +782,9 @@ static enum tally_err tell_missing(struct submit *submit)
     return out_json(output,
                     json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*, s:O*}", "sent", 0, "pending",
                               submit->out == NULL ? NULL : submit->pending_path, "event_hash",
-                              out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES),
-                              "missing", submit_json_missing(&submit->pending), "effects",
-                              submit->effects, "notes", submit->notes, "warnings",
-                              submit->warnings));
+                              out_json_hash(submit->pending.event.hash.bytes), "missing",
+                              submit_json_missing(&submit->pending), "effects", submit->effects,
+                              "notes", submit->notes, "warnings", submit->warnings));
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */
@@ -829,4 +836,124 @@ enum tally_err submit_send(struct submit *submit)
     if (err == TALLY_OK) err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
     return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);
+}
+
+/* ---- further signers --------------------------------------------------------------------- */
+
+enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
+                                struct tally_diag *diag)
+{
+    const char *variable = getenv("TALLY_KEY");
+    const enum tally_err err = keyfile_user_load(path, ret_key, diag);
+
+    if (err != TALLY_E_NOT_FOUND && err != TALLY_E_IO) return err;
+    const struct tally_diag cause = *diag;
+
+    return fail(diag, err, "cannot read the secret key: %s; correct --key%s", cause.text,
+                variable != NULL && strstr(variable, path) != NULL ? " or TALLY_KEY" : "");
+}
+
+enum tally_err signers_load(struct output *output, const char *option, char *text,
+                            struct signer *signer)
+{
+    char *colon = strrchr(text, ':');
+    const uint8_t meaning = colon == NULL ? 0 : event_meaning_named(colon + 1);
+    struct tally_diag diag = {""}, other = {""};
+    struct public_file file;
+
+    if (meaning != 0) {
+        signer->meaning = event_meaning_name(meaning);
+        *colon = '\0';
+    }
+    enum tally_err err = public_file_load(text, &file, &diag);
+    if (err == TALLY_OK) {
+        pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
+        return TALLY_OK;
+    }
+    if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
+    if (err != TALLY_OK)
+        return output_failf(output, err, "--%s: %s", option,
+                            err == TALLY_E_INVALID ? other.text : diag.text);
+    pubkey_wrap(pubkey_unwrap(signer->key.signer.public_key), &signer->public_key);
+    signer->signs_now = true;
+    return TALLY_OK;
+}
+
+static enum tally_err open_all(struct submit *submit)
+{
+    const char *with = submit->options.with;
+    enum tally_err err = TALLY_OK;
+    char text[DISK_PATH_MAX];
+
+    submit->signers = arena_zalloc(submit->arena, LIMIT_EVENT_SIGNERS, sizeof(struct signer));
+    if (submit->signers == NULL) return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
+    while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
+        if (submit->signers_count + 1 == LIMIT_EVENT_SIGNERS)
+            return output_failf(
+                submit->output, TALLY_E_INVALID,
+                "--with lists too many keys; an event can have at most %d additional signers",
+                LIMIT_EVENT_SIGNERS - 1);
+        err = signers_load(submit->output, "with", text,
+                           &submit->signers[submit->signers_count++]);
+    }
+    return err;
+}
+
+/* Lists the signers in the event: the key of --key first, then those of --with. */
+static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event)
+{
+    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
+        {.public_key = submit->key.signer.public_key}};
+
+    if (!submit->has_key)
+        return output_failf(submit->output, TALLY_E_INVALID,
+                            "--with requires --key, the key of the event's actor");
+    for (uint32_t i = 0; i < submit->signers_count; i++) {
+        list[i + 1].public_key = submit->signers[i].public_key.bytes;
+        list[i + 1].meaning = submit->signers[i].meaning;
+    }
+    const enum tally_err err = draft_signers(event, type, list, submit->signers_count + 1);
+    return err == TALLY_OK ? err : output_fail(submit->output, err, NULL);
+}
+
+enum tally_err signers_open(struct submit *submit, enum event_type type, struct json_t *event)
+{
+    const enum tally_err err = open_all(submit);
+
+    if (err != TALLY_OK) return err;
+    if (submit->options.as_root && json_object_set_new(event, "actor", json_string("")) != 0)
+        return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
+    if (submit->signers_count == 0) return TALLY_OK; /* submit_draft() lists the key of --key */
+    return list_signers(submit, type, event);
+}
+
+enum tally_err signers_open_listed(struct submit *submit)
+{
+    const enum tally_err err = open_all(submit);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < submit->signers_count; i++)
+        if (!submit->signers[i].signs_now || submit->signers[i].meaning != NULL)
+            return output_failf(
+                submit->output, TALLY_E_INVALID,
+                "the event already lists its required_signers, so --with accepts only their "
+                "secret key files, without :MEANING; to add a signer, change that list");
+    return err;
+}
+
+enum tally_err signers_draft(struct submit *submit, enum event_type type, struct json_t *event)
+{
+    enum tally_err err = event == NULL ? output_fail(submit->output, TALLY_E_NO_MEMORY, NULL)
+                                       : signers_open(submit, type, event);
+
+    if (err == TALLY_OK) err = submit_draft(submit, event);
+    wipe_signers(submit);
+    json_decref(event);
+    return err;
+}
+
+enum tally_err signers_append(struct submit *submit, enum event_type type, struct json_t *event)
+{
+    const enum tally_err err = signers_draft(submit, type, event);
+
+    return err == TALLY_OK ? submit_send(submit) : err;
 }

@@ -16,12 +16,15 @@
 #define SUBMIT_SUBMIT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <tally/client.h>
 #include <tally/err.h>
 
 #include "base/arena.h"
+#include "base/bytes.h"
 #include "base/os/disk.h"
 #include "crypto/keys/keyfile.h"
+#include "crypto/pubkey.h"
 #include "formats/event/event.h"
 #include "log/cluster.h"
 #include "output/output.h"
@@ -35,7 +38,7 @@ struct workflow_run;
 struct submit_options {
     struct cluster_options cluster;
     const char *key_file;       /* the actor's secret key */
-    const char *with;           /* further signers, as "FILE[:MEANING],..." (signers.h) */
+    const char *with;           /* further signers, as "FILE[:MEANING],..." */
     bool as_root;               /* the signers are root keys, and the event has no actor */
     const char *trust_file;     /* against which the receipt is verified */
     const char *ack;            /* "proof", which is the default, or "committed" */
@@ -46,6 +49,14 @@ struct submit_options {
     bool no_wait;               /* for a membership change to take effect (members.h) */
     uint32_t change_timeout_ms; /* the limit of that wait */
     const struct command_context *workflow; /* names the document store, for an erasure */
+};
+
+/* One signer from --with. */
+struct signer {
+    const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
+    bool signs_now;      /* the secret key is available */
+    struct pubkey_wrapped public_key;
+    struct user_key key; /* secret; the caller of signers_load() must wipe it */
 };
 
 struct submit {
@@ -82,6 +93,8 @@ struct submit {
     uint64_t index;           /* of the record, after submit_send() succeeds */
     bool unwitnessed;         /* the receipt in `out` lacks the outside cosignatures */
     uint32_t deleted;         /* the documents that an erasure deleted from the store */
+    struct signer *signers;   /* of --with, in the arena, until they have signed */
+    uint32_t signers_count;
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };
@@ -102,9 +115,6 @@ TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t *draft);
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
-/* Adds a signature by another secret key. */
-TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit,
-                                           const struct tally_signer *key);
 /* Sends the event and writes the receipt. If signatures are missing, it still gets the receipt
  * of an event that another signer has submitted.
  * TALLY_E_DENIED: the event was recorded as denied. */
@@ -140,5 +150,38 @@ TALLY_NODISCARD enum tally_err preview_print(struct output *output,
  * It reports a denial with its remedies. */
 TALLY_NODISCARD enum tally_err preview_status(struct output *output,
                                               const struct preview *preview);
+
+/* ---- further signers --------------------------------------------------------------------- */
+
+/* Handles an event's additional signers, which the --with option names. Load them before
+ * submit_draft() or submit_file(), which sign with the secret keys and then wipe them. After an
+ * error, submit_close() wipes those that remain. */
+
+/* Loads the key of --key like keyfile_user_load(). If the file cannot be read, `diag`, which
+ * must not be NULL, also says where its path came from. */
+TALLY_NODISCARD enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
+                                                struct tally_diag *diag);
+/* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A
+ * public key lists a signer; a secret key also signs. Errors: those of loading key files. */
+TALLY_NODISCARD enum tally_err signers_load(struct output *output, const char *option,
+                                            char *text, struct signer *signer);
+
+/* Loads the keys of --with and lists all signers in the event. The actor signs with the meaning
+ * of the event type; the others sign with `approve` unless --with gives another meaning. With
+ * --as-root the event has no actor, and everyone signs with the meaning of the type. Errors:
+ * those of loading key files, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err signers_open(struct submit *submit, enum event_type type,
+                                            struct json_t *event);
+/* Like signers_open(), for an event that already lists its signers. --with may then name only
+ * their secret keys. */
+TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit);
+
+/* Calls signers_open() and submit_draft(). It releases `event`. Errors: those of
+ * these steps, and TALLY_E_NO_MEMORY if `event` is NULL. */
+TALLY_NODISCARD enum tally_err signers_draft(struct submit *submit, enum event_type type,
+                                             struct json_t *event);
+/* Calls signers_draft(), then sends the event. */
+TALLY_NODISCARD enum tally_err signers_append(struct submit *submit, enum event_type type,
+                                              struct json_t *event);
 
 #endif

@@ -27,7 +27,7 @@
 #include "formats/record/batch.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "submit/signers.h"
+#include "submit/submit.h"
 
 struct bench_load {
     struct cli *cli;
@@ -581,7 +581,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_bench = {
     .name = "bench",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "measure a cluster's throughput, latency and disk writes",
     .description =

@@ -14,7 +14,6 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "submit/members.h"
-#include "submit/signers.h"
 #include "submit/submit_receipt.h"
 #include "wire/wire.h"
 

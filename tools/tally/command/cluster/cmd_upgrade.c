@@ -13,7 +13,6 @@
 #include "status/effects.h"
 #include "status/serving_list.h"
 #include "submit/members.h"
-#include "submit/signers.h"
 #include "submit/submit_receipt.h"
 
 enum { ONE_MS = 3000 };
@@ -349,7 +348,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "upgrade the ledger to the next feature level",
     .description =

@@ -13,7 +13,6 @@
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "status/answer.h"
-#include "status/delegations.h"
 #include "status/overview.h"
 #include "status/serving_list.h"
 
@@ -208,7 +207,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_status = {
     .name = "status",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "list the serving artifacts and whether each may run",
     .description =

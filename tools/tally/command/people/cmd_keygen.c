@@ -213,7 +213,6 @@ static const struct cli_exit exits[] = {
 };
 const struct cli_command command_keygen = {
     .name = "keygen",
-    .arguments = "",
     CLI_OPTIONS(options),
     .summary = "generate a signing key for a person or a service",
     .description = "Writes the secret key to FILE with mode 0600, and the public key to "
