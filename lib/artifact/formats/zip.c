@@ -11,6 +11,7 @@ enum {
     END_SIZE = 64 * 1024 + 22,         /* the last record, with the longest comment */
     DIRECTORY_MAX = 256 * 1024 * 1024, /* a larger one counts as missing */
     ENTRY_SIZE = 46,                   /* before its name */
+    FIELD_ZIP64 = 1,
     METHOD_STORED = 0,
     METHOD_DEFLATE = 8,
     METHOD_ZSTANDARD = 93,
@@ -69,6 +70,23 @@ void zip_close(struct zip *zip)
     *zip = (struct zip){.damaged = zip->damaged};
 }
 
+/* Returns the header's offset from the ZIP64 field among `extra`, or UINT32_MAX. The field
+ * lists only the numbers that did not fit into the entry, and the sizes come first. */
+static uint64_t large_offset(struct bytes extra, const struct zip_entry *entry)
+{
+    const size_t skipped =
+        (entry->size == UINT32_MAX ? 8U : 0) + (entry->packed_size == UINT32_MAX ? 8U : 0);
+
+    for (size_t at = 0; at + 4 + skipped + 8 <= extra.size;) {
+        const size_t size = (size_t)bytes_little(extra.data + at + 2, 2);
+
+        if (bytes_little(extra.data + at, 2) == FIELD_ZIP64 && size >= skipped + 8)
+            return bytes_little(extra.data + at + 4 + skipped, 8);
+        at += 4 + size;
+    }
+    return UINT32_MAX;
+}
+
 bool zip_next(struct zip *zip, struct zip_entry *ret_entry)
 {
     const uint8_t *entry = zip->directory + zip->at;
@@ -78,7 +96,8 @@ bool zip_next(struct zip *zip, struct zip_entry *ret_entry)
     zip->damaged = left < ENTRY_SIZE || memcmp(entry, "PK\1\2", 4) != 0;
     if (zip->damaged) return false;
     const size_t name = (size_t)bytes_little(entry + 28, 2);
-    const size_t rest = (size_t)(bytes_little(entry + 30, 2) + bytes_little(entry + 32, 2));
+    const size_t extra = (size_t)bytes_little(entry + 30, 2);
+    const size_t rest = extra + (size_t)bytes_little(entry + 32, 2);
 
     zip->damaged = name + rest > left - ENTRY_SIZE;
     if (zip->damaged) return false;
@@ -89,6 +108,9 @@ bool zip_next(struct zip *zip, struct zip_entry *ret_entry)
                                     .checksum = (uint32_t)bytes_little(entry + 16, 4),
                                     .method = (uint32_t)bytes_little(entry + 10, 2),
                                     .header_at = bytes_little(entry + 42, 4)};
+    if (ret_entry->header_at == UINT32_MAX)
+        ret_entry->header_at =
+            large_offset(bytes_of(entry + ENTRY_SIZE + name, extra), ret_entry);
     zip->at += ENTRY_SIZE + name + rest;
     return true;
 }

@@ -21,7 +21,7 @@ struct zip_entry {
     uint64_t packed_size; /* compressed; UINT32_MAX means at least that */
     uint32_t checksum;    /* CRC-32 of the content */
     uint32_t method;      /* 0: stored; 8: DEFLATE; 93: Zstandard */
-    uint64_t header_at;   /* offset of the local header; UINT32_MAX means at least that */
+    uint64_t header_at;   /* offset of the local header; UINT32_MAX if it is unknown */
 };
 
 /* Read the central directory at the end of the file. Returns false if it is missing, as in a

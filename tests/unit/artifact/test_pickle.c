@@ -60,6 +60,14 @@ static void write_bytes(const char *name, const void *data, size_t size)
     "PK\1\2\24\0\24\0\0\0\0\0\0\0\0\0\0\0\0\0\x1e\0\0\0\x1e\0\0\0"                             \
     "\5\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0a.npy"                                                \
     "PK\5\6\0\0\0\0\1\0\1\0\x33\0\0\0\x41\0\0\0\0\0"
+/* The same with its sizes and offset in a ZIP64 field, as Python writes them beyond 2 GiB. */
+#define NPZ_LARGE(type)                                                                        \
+    "PK\3\4\24\0\0\0\0\0\0\0\0\0\0\0\0\0\x1e\0\0\0\x1e\0\0\0\5\0\0\0a.npy"                     \
+    "\x93NUMPY\1\0\x14\0{'descr': '" type "', }  "                                             \
+    "PK\1\2\55\0\55\0\0\0\0\0\0\0\0\0\0\0\0\0\xff\xff\xff\xff\xff\xff\xff\xff"                 \
+    "\5\0\x1c\0\0\0\0\0\0\0\0\0\0\0\377\377\377\377a.npy"                                      \
+    "\1\0\x18\0\x1e\0\0\0\0\0\0\0\x1e\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"                           \
+    "PK\5\6\0\0\0\0\1\0\1\0\x4f\0\0\0\x41\0\0\0\0\0"
 /* As numpy.savez_compressed writes it: of numbers, and of objects. */
 #define NPZ_PACKED                                                                             \
     "\120\113\003\004\024\000\000\000\010\000\000\000\041\000\276\166"                         \
@@ -161,6 +169,8 @@ static const struct {
     ROW("a.npy", "\x93NUMPY\2\0v\0\0\0{'descr': [('Order', '<f4')], }", PICKLE_NONE),
     ROW("a.npz", NPZ("<f4"), PICKLE_NONE),
     ROW("a.npz", NPZ("|O8"), PICKLE_ZIP),
+    ROW("a.npz", NPZ_LARGE("<f4"), PICKLE_NONE),
+    ROW("a.npz", NPZ_LARGE("|O8"), PICKLE_ZIP),
     ROW("a.npz", NPZ_PACKED, PICKLE_NONE),
     ROW("a.npz", NPZ_PACKED_OBJECTS, PICKLE_ZIP),
     ROW("a.zip", ZIP_FILE ZIP_ENTRY("\n", "a/data.npy") ZIP_END, PICKLE_NONE),
