@@ -309,7 +309,10 @@ def second_node(machines):
     machines.type("n1", at_n2)
     done = machines.ask("n1", "env -u TALLY_CLUSTER tally reader revoke serving --key=alice")
     check(done.returncode == 1 and "--cluster" in done.stderr, f"a revocation that no node has: {done}")
-    machines.type("n1", "tally reader revoke serving --key=alice")
+    done = machines.ask("n1", "tally reader revoke serving --key=alice --with=bob.pub")
+    check("signatures are missing" in done.stderr, f"a revocation that stays pending: {done}")
+    done = machines.ask("n1", "tally reader revoke serving --key=alice")
+    check(done.returncode == 0 and "another receipt" in done.stderr, f"a pending event blocks a stop: {done}")
     machines.type("n1", "tally reader revoke serving")  # the ledger already has it
     until(lambda: gate.refusal("status"), "n2 refuses an open connection")
     refused(machines, f"{CHECK} --cert=serving.pem --cache=cache --max-age=1h", "is revoked")

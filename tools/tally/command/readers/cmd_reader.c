@@ -49,10 +49,10 @@ struct recording {
 
 /* The receipt is named after `name`. Call end_recording() even after an error. */
 static enum tally_err begin_recording(struct cli *cli, const char *name, enum event_type type,
-                                      struct recording *recording)
+                                      uint32_t skip, struct recording *recording)
 {
     recording->now.status = NULL;
-    options_name_receipt(cli, name, type, 0, recording->receipt);
+    options_name_receipt(cli, name, type, skip, recording->receipt);
     enum tally_err err = options_open_submit(cli, &recording->submit);
 
     recording->submit.quiet = true;
@@ -86,20 +86,25 @@ static enum tally_err record_revocation(struct cli *cli, struct bytes serials,
 {
     char reason[128]; /* tells an auditor whose certificates these are */
     struct recording recording;
-    enum tally_err err =
-        begin_recording(cli, cli->arguments[0], EVENT_READER_REVOKED, &recording);
 
     (void)snprintf(reason, sizeof reason, "reader-%s", cli->arguments[0]);
     *ret_index = 0;
-    if (err == TALLY_OK &&
-        (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0) {
-        err = append_event(
-            &recording, EVENT_READER_REVOKED, event_segment_valid(reason) ? reason : NULL,
-            "reader_revoked",
-            json_pack("{s:o}", "serials", out_json_hex(serials.data, serials.size)));
-        if (err == TALLY_OK) *ret_index = recording.submit.index;
+    for (uint32_t skip = 0;; skip++) {
+        enum tally_err err =
+            begin_recording(cli, cli->arguments[0], EVENT_READER_REVOKED, skip, &recording);
+
+        recording.submit.may_pass_over = recording.submit.out == recording.receipt;
+        if (err == TALLY_OK &&
+            (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0) {
+            err = append_event(
+                &recording, EVENT_READER_REVOKED, event_segment_valid(reason) ? reason : NULL,
+                "reader_revoked",
+                json_pack("{s:o}", "serials", out_json_hex(serials.data, serials.size)));
+            if (err == TALLY_OK) *ret_index = recording.submit.index;
+        }
+        err = end_recording(&recording, err);
+        if (!recording.submit.passed_over) return err;
     }
-    return end_recording(&recording, err);
 }
 
 /* What `tally reader restrict` is about to record. */
@@ -172,7 +177,7 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
                                      const char *text)
 {
     struct recording recording;
-    enum tally_err err = begin_recording(cli, reading, EVENT_READING_CHANGED, &recording);
+    enum tally_err err = begin_recording(cli, reading, EVENT_READING_CHANGED, 0, &recording);
 
     json_t *result = json_object();
 
