@@ -81,6 +81,10 @@ def test_the_folder_of_the_harness() -> None:
     check("'sum_short'; the nearest in the file is 'sums_short'" in text, text)
     write_policy(sums % "acc_nrom")
     check("'acc_norm,none'" in judged(16, "--suite=sums", report="out")[1], "a metric with a filter")
+    for least, status, outcome in (6, 0, "met"), (7, 16, "no_baseline"):  # the file states 6 samples
+        write_policy(f"kind: quality, suite: sums, min_samples: {least}, metrics: [{{name: acc, max_drop: 0}}]")
+        rows = judged(status, "--suite=sums", "--baseline=out", report="out")[0]["thresholds"]
+        check(rows[0]["outcome"] == outcome, rows)
 
 
 def test_selection_and_bad_input() -> None:

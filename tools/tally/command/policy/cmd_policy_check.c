@@ -187,8 +187,12 @@ static void add_threshold(struct judge *judge, const struct policy_rule *rule,
                           const struct threshold *threshold)
 {
     const struct metrics *metrics = &judge->result.metrics;
-    const struct metrics *baseline =
-        cli_text(judge->cli, "baseline") == NULL ? NULL : &judge->baseline.metrics;
+    struct metrics usable = judge->baseline.metrics;
+
+    /* The ledger skips a baseline that states too few samples, but not one that states none. */
+    if (usable.samples != 0 && usable.samples < thresholds_min_samples(&need->thresholds))
+        usable.count = 0;
+    const struct metrics *baseline = cli_text(judge->cli, "baseline") == NULL ? NULL : &usable;
     const bool relative = threshold_is_relative(threshold->kind);
     char value[METRIC_NUMBER_SIZE], before[METRIC_NUMBER_SIZE], limit[METRIC_NUMBER_SIZE];
     char text[THRESHOLD_TEXT_SIZE], why[THRESHOLD_TEXT_SIZE];
