@@ -4,7 +4,8 @@
  * field, so a new field needs no code here. workflow_make() has two phases. The `take` steps
  * read the options and files, on every attempt. The `find` steps ask a node for the rest, and a
  * retry copies their results from the earlier event, so that it is identical and is not
- * recorded twice. Nothing is signed, sent or stored here. */
+ * recorded twice, unless the options may contradict them. Nothing is signed, sent or stored
+ * here. */
 #include "client/build/workflow.h"
 
 #include <ctype.h>
@@ -698,10 +699,13 @@ static enum tally_err find_again(struct workflow_run *run)
     for (size_t i = 0; i < run->fields->fields_count; i++) {
         const char *field = run->fields->fields[i].name;
         json_t *value = json_object_get(payload, field);
+        char option[WORKFLOW_OPTION_SIZE];
 
+        /* An option with the value "none" is given, but sets no field. */
         if (value != NULL && !workflow_has(run, field) &&
             (workflow_word_in(run->row->found, field) ||
-             workflow_word_in(run->row->filled, field)))
+             (workflow_word_in(run->row->filled, field) &&
+              context_text(run->context, workflow_option(field, option)) == NULL)))
             status |= json_object_set(run->payload, field, value);
     }
     for (size_t i = 0; i < COUNT(around); i++) {
@@ -768,9 +772,11 @@ static enum tally_err check_cause(struct workflow_run *run)
 static enum tally_err find_all(struct workflow_run *run)
 {
     const struct workflow *row = run->row;
-    enum tally_err err = TALLY_OK;
+    bool differs = true;
+    enum tally_err err = run->earlier == NULL ? TALLY_OK : find_may_differ(run, &differs);
 
-    if (run->earlier != NULL) return find_again(run);
+    if (err != TALLY_OK) return err;
+    if (!differs) return find_again(run);
     if (row->answers_field != NULL && !workflow_has(run, row->answers_field))
         err = find_answered(run);
     if (err == TALLY_OK && row->find != NULL) err = row->find(run);

@@ -385,6 +385,67 @@ START_TEST(many_inputs_hide_no_tier)
 }
 END_TEST
 
+/* ---- a pending event is resumed only by options that agree with it ---- */
+
+static const struct {
+    const char *who, *command, *first, *other;
+} retries[] = {
+    {"eve", "evaluate retract m/2 --cause=mistake", "--suite=a", "--suite=b"},
+    {"eve", "evaluate m/2 --result=passed " TEST, "--tested-on=d", ""},
+    {"eve", "evaluate m/2 --result=passed " TEST, "", "--tested-on=d"},
+    {"ann", "run start --run=m/r --base=b --method=lora --hyper-parameters=report",
+     "--trained-on=d", ""},
+    {"ann", "run fail --run=m/r --cause=diverged", "--flop=1", "--flop=2"},
+    {"val", "reject m/2 --cause=quality", "--environment=staging", "--environment=production"},
+    {"val", "ask m/2 --comment=why", "--environment=staging", "--environment=production"},
+    {"ann", "withdraw m/2", "--environment=staging", "--environment=production"},
+    {"ann", "withdraw m/2 --environment=production", "", "--approval"},
+    {"ria", "dataset quarantine --dataset=d --cause=quality", "--incident=a", "--incident=b"},
+    {"ops", "deploy retire --endpoint=e --version=m/1", "", "--emergency=a"},
+    {"ops", "deploy retire --endpoint=e", "--version=m/1", "--version=copy/1"},
+    {"admin", "override --subject=dataset/d --file=report", "--for=m/1", "--for=m/2"},
+    {"admin", "policy publish --policy=own", "--file=a.yaml", "--file=b.yaml"},
+    {"admin", "principal update --principal=ann", "--unit=acme/unit/u", "--unit=none"},
+};
+
+START_TEST(a_retry_does_not_contradict_its_options)
+{
+    team_adapter("retried", 2, "");
+    team_register("m/2", "retried", "");
+    team_approve("m/2");
+    team_register("copy/1", "a", "--trained-on=d");
+    team_approve("copy/1");
+    team_do("ops", "deploy start copy/1 --endpoint=e");
+    team_do("ops", "deploy activate --endpoint=e --root=a --add");
+    for (char c = 'a'; c <= 'b'; c++) {
+        team_do("eve",
+                "evaluate m/2 --result=passed --category=safety --tests=report --suite=%c", c);
+        team_do("ops",
+                "incident open --incident=%c --severity=high --kind=discrimination "
+                "--about=endpoint/e",
+                c);
+    }
+    team_do("ops", "breakglass open --incident=a --environment=production --actions=quarantine "
+                   "--expires=1h --uses-max=1 --review-due=1d");
+    team_do("ann", REQUEST "m/2");
+    team_do("ann", "request m/2 --environment=staging");
+    team_do("ria", "dataset quarantine --dataset=d --cause=safety");
+    cli_run_write_text("a.yaml",
+                       "name: own\nroles: [admin]\nrules: [{id: 1100, permit: all}]\n");
+    cli_run_write_text("b.yaml",
+                       "name: own\nroles: [admin]\nrules: [{id: 1101, permit: all}]\n");
+    for (int attempt = 0; attempt < 3; attempt++) {
+        const int status =
+            cli_run("%s %s --key=%s --with=rob.pub --cluster=u --out=r --record-denial",
+                    retries[_i].command, attempt == 1 ? retries[_i].other : retries[_i].first,
+                    retries[_i].who);
+
+        ck_assert_msg(status == (attempt == 1 ? TALLY_E_CONFLICT : TALLY_E_SIGNERS),
+                      "attempt %d: status %d: %s", attempt, status, cli_run_err);
+    }
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli findings");
@@ -413,6 +474,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
     tcase_add_test(all, the_longest_lineage_is_followed);
     tcase_add_loop_test(all, many_inputs_hide_no_tier, 0, 2);
+    tcase_add_loop_test(all, a_retry_does_not_contradict_its_options, 0,
+                        sizeof retries / sizeof retries[0]);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -210,4 +210,16 @@ enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
 enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
                                const struct tally_hash *const *hashes, uint32_t count);
 
+/* ---- retries ----------------------------------------------------------------------------- */
+
+/* Read the policy again on a retry, which skips find_policy(). */
+TALLY_NODISCARD enum tally_err take_policy(struct workflow_run *run);
+/* Does the option name a version that is live, but not as the deployment of run->before?
+ * `field` is the payload's field for its root. Errors, reported: those of the client. */
+TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, const char *field,
+                                               const char *option, bool *ret_other);
+/* Can the options contradict what run->earlier looked up? An omitted option that selects an
+ * event contradicts nothing. Errors, reported: those of the client. */
+TALLY_NODISCARD enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs);
+
 #endif

@@ -17,6 +17,7 @@
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -413,6 +414,27 @@ static enum tally_err choose_live(struct workflow_run *run, const char *field,
     return context_failf(run->context, TALLY_E_INVALID,
                          "%u versions are live at %s: choose one with --%s=MODEL/VERSION",
                          count, run->subject, option);
+}
+
+enum tally_err find_other_live(struct workflow_run *run, const char *field, const char *option,
+                               bool *ret_other)
+{
+    const char *named = context_text(run->context, option);
+    const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+
+    *ret_other = false;
+    if (named == NULL) return TALLY_OK;
+    const enum tally_err err = read_serving(run);
+
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < run->serving->items_count; i++) {
+        if (!fits(run, field, named, &run->serving->items[i])) continue;
+        *ret_other = !out_is(earlier, "deployment", run->serving->items[i].name);
+        break; /* as choose_live() does */
+    }
+    run->cluster.calls->free_result(run->serving);
+    run->serving = NULL;
+    return TALLY_OK;
 }
 
 static enum tally_err fail_not_live(struct workflow_run *run)

@@ -266,22 +266,6 @@ static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
     return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
 }
 
-/* Discards an earlier attempt for another version, whose references must not be reused. */
-static enum tally_err forget_other_version(struct workflow_run *run)
-{
-    const json_t *earlier = json_object_get(run->earlier, "refs");
-    json_t *refs = json_array();
-    const enum tally_err err = refer_to_version(run, refs);
-    const bool same = out_has(earlier, json_array_get(refs, 0));
-
-    json_decref(refs);
-    if (!same) {
-        json_decref(run->earlier);
-        run->earlier = NULL;
-    }
-    return err;
-}
-
 enum tally_err take_override(struct workflow_run *run)
 {
     const bool entirely = context_flag(run->context, "entirely");
@@ -295,7 +279,6 @@ enum tally_err take_override(struct workflow_run *run)
             "to everything: give only one of them");
     if (entirely || for_version)
         err = find_require_level(run, LEVEL_ELIGIBILITY, entirely ? "--entirely" : "--for");
-    if (err == TALLY_OK && for_version && run->earlier != NULL) err = forget_other_version(run);
     if (err != TALLY_OK) return err;
     return workflow_set(run, "field",
                         json_string(entirely      ? EVENT_OVERRIDE_ENTIRELY

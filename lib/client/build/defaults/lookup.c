@@ -4,12 +4,14 @@
  * event, so a wrong response cannot make it allow more. A command never guesses: if several
  * events match, it lists them as values of an option and fails. */
 #include "client/build/defaults/defaults.h"
+#include "formats/event/json/event_describe.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 
@@ -254,4 +256,119 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
                         "%u events match; select one with one of the options listed above",
                         choice->count);
     return TALLY_E_INVALID;
+}
+
+/* ---- retries ----------------------------------------------------------------------------- */
+
+/* Does the option's value describe the event that an earlier attempt refers to? */
+static bool selects(const char *option, const char *text, const struct history_event *item)
+{
+    const struct event *event = &item->event;
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+
+    if (workflow_word_in("event question", option)) return find_is_named(item, text);
+    if (strcmp(option, "suite") == 0)
+        return event->type == EVENT_EVALUATION_RECORDED &&
+               strcmp(text, event->judged.suite) == 0;
+    if (strcmp(option, "emergency") == 0 && event->type != EVENT_BREAKGLASS_OPENED)
+        return false;
+    return workflow_subject(&(struct command_context){0}, option,
+                            event_subject_kind(event->subject, NULL), text,
+                            subject) == TALLY_OK &&
+           strcmp(subject, event->subject) == 0;
+}
+
+static enum tally_err refs_differ(struct workflow_run *run, bool *ret_differs)
+{
+    const bool corrects = run->row->find == find_retracted || run->row->find == find_objection;
+    const struct event_ref *cause = event_ref(run->before, REL_CAUSED_BY),
+                           *corrected = event_ref(run->before, REL_CORRECTS);
+    const struct {
+        const char *option;
+        const struct event_ref *ref;
+        bool applies;
+    } selectors[] = {
+        {"suite", corrected, corrects},
+        {"event", corrected, corrects},
+        {"for", event_ref(run->before, REL_APPROVES), corrects},
+        {"question", cause, run->row->find == find_question},
+        {"change", cause, run->row->find == find_request},
+        {"emergency", cause, true},
+        {"incident", cause, cause != NULL && context_text(run->context, "emergency") == NULL},
+    };
+    enum tally_err err = TALLY_OK;
+
+    *ret_differs = false;
+    for (size_t i = 0; i < COUNT(selectors) && err == TALLY_OK && !*ret_differs; i++) {
+        const char *text = context_text(run->context, selectors[i].option);
+        const struct event_ref *ref = selectors[i].ref;
+        struct history_event item;
+
+        if (!selectors[i].applies || text == NULL) continue;
+        if (ref != NULL) err = find_event(run, &ref->event_hash, &item);
+        if (err == TALLY_OK)
+            *ret_differs = ref == NULL || !selects(selectors[i].option, text, &item);
+    }
+    return err;
+}
+
+/* Compares --environment and --approval with the request, vote or approval in `field`. */
+static enum tally_err approval_differs(struct workflow_run *run, const char *field,
+                                       bool *ret_differs)
+{
+    const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+    const char *environment = workflow_environment(run->context);
+    const bool withdraws = run->row->find == find_withdrawn;
+    struct history_event item;
+    struct tally_hash hash;
+
+    *ret_differs = false;
+    if ((withdraws ? workflow_has(run, field) : environment == NULL) ||
+        !out_hash_in(earlier, field, &hash))
+        return TALLY_OK;
+    const enum tally_err err = find_event(run, &hash, &item);
+
+    if (err != TALLY_OK) return err;
+    *ret_differs = (environment != NULL && strcmp(environment, item.event.environment) != 0) ||
+                   (withdraws && context_flag(run->context, "approval") !=
+                                     (item.event.type == EVENT_STAGE_TRANSITIONED));
+    return TALLY_OK;
+}
+
+enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs)
+{
+    const bool has_refs = json_array_size(json_object_get(run->earlier, "refs")) > 0;
+    enum tally_err err = TALLY_OK;
+
+    *ret_differs = false;
+    switch (run->row->type) {
+    /* These lookups read only options, files and registrations, so a retry can repeat them. */
+    case EVENT_RUN_STARTED:
+    case EVENT_RUN_COMPLETED:
+    case EVENT_RUN_FAILED:
+    case EVENT_RECIPE_PROPOSED:
+    case EVENT_AUDIT_EXPORTED:
+        *ret_differs = true;
+        break;
+    case EVENT_EVALUATION_RECORDED:
+        *ret_differs = has_refs || context_text(run->context, "tested-on") != NULL;
+        break;
+    case EVENT_APPROVAL_COMMENTED: /* only an answer has a reference */
+        *ret_differs = has_refs != (run->row->find == find_question);
+        if (!*ret_differs) err = approval_differs(run, "request", ret_differs);
+        break;
+    case EVENT_APPROVAL_REJECTED:
+        return approval_differs(run, "request", ret_differs);
+    case EVENT_APPROVAL_WITHDRAWN:
+        return approval_differs(run, "withdrawn", ret_differs);
+    case EVENT_DEPLOYMENT_RETIRED:
+        err = find_other_live(run, "manifest_root", "version", ret_differs);
+        break;
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        err = find_other_live(run, "from_root", "from", ret_differs);
+        break;
+    default:
+        break;
+    }
+    return err != TALLY_OK || *ret_differs ? err : refs_differ(run, ret_differs);
 }

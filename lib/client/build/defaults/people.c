@@ -318,6 +318,13 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
 }
 
+enum tally_err take_policy(struct workflow_run *run)
+{
+    struct tally_hash digest;
+
+    return run->earlier == NULL ? TALLY_OK : set_compiled(run, &digest);
+}
+
 /* Handles a repeated publication of the newest policy. Nothing needs recording if that version
  * is already in force, rather than only scheduled. */
 static enum tally_err note_if_in_force(struct workflow_run *run, uint64_t version)
