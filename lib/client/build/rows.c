@@ -207,7 +207,6 @@ static const struct workflow rows[] = {
      .more = OPTIONS(
          TEXT_OPTION("file", "POLICY",
                      "the policy file (YAML); default: the built-in policy with this name")),
-     .take = take_policy,
      .find = find_policy,
      .summary = "publish a policy, which takes effect after a delay",
      .text = "--policy must be the name in the policy file. Validate the file first with "

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "formats/event/level.h"
+#include "log/cluster.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -403,12 +404,16 @@ static const struct {
     {"ria", "dataset quarantine --dataset=d --cause=quality", "--incident=a", "--incident=b"},
     {"ops", "deploy retire --endpoint=e --version=m/1", "", "--emergency=a"},
     {"ops", "deploy retire --endpoint=e", "--version=m/1", "--version=copy/1"},
+    {"ops", "deploy rollback --endpoint=e --to=m/2 --cause=health", "--from=m/1",
+     "--from=copy/1"},
+    {"ops", "deploy rollback --endpoint=e --from=m/1 --to=m/2 --cause=health", "",
+     "--emergency=a"},
     {"admin", "override --subject=dataset/d --file=report", "--for=m/1", "--for=m/2"},
     {"admin", "policy publish --policy=own", "--file=a.yaml", "--file=b.yaml"},
     {"admin", "principal update --principal=ann", "--unit=acme/unit/u", "--unit=none"},
 };
 
-START_TEST(a_retry_does_not_contradict_its_options)
+static void prepare_retries(void)
 {
     team_adapter("retried", 2, "");
     team_register("m/2", "retried", "");
@@ -434,6 +439,11 @@ START_TEST(a_retry_does_not_contradict_its_options)
                        "name: own\nroles: [admin]\nrules: [{id: 1100, permit: all}]\n");
     cli_run_write_text("b.yaml",
                        "name: own\nroles: [admin]\nrules: [{id: 1101, permit: all}]\n");
+}
+
+START_TEST(a_retry_does_not_contradict_its_options)
+{
+    prepare_retries();
     for (int attempt = 0; attempt < 3; attempt++) {
         const int status =
             cli_run("%s %s --key=%s --with=rob.pub --cluster=u --out=r --record-denial",
@@ -442,6 +452,98 @@ START_TEST(a_retry_does_not_contradict_its_options)
 
         ck_assert_msg(status == (attempt == 1 ? TALLY_E_CONFLICT : TALLY_E_SIGNERS),
                       "attempt %d: status %d: %s", attempt, status, cli_run_err);
+    }
+}
+END_TEST
+
+static void lose_answer(const char *line)
+{
+    ledger_cluster.lose_answer = true;
+    ck_assert_msg(cli_run("%s --cluster=u", line) == TALLY_E_TIMEOUT, "%s", cli_run_err);
+}
+
+static void resumes(const char *line, const char *more)
+{
+    ck_assert_msg(cli_run("%s %s --cluster=u", line, more) == 0, "%s", cli_run_err);
+    ck_assert_msg(strstr(cli_run_out, "already recorded") != NULL, "%s", cli_run_out);
+}
+
+static enum tally_err no_event(struct tally_client *client, const uint8_t hash[32],
+                               const struct tally_get_result **result, struct tally_diag *diag)
+{
+    (void)client, (void)hash, (void)result, (void)diag;
+    return TALLY_E_TIMEOUT;
+}
+
+static enum tally_err no_subject(struct tally_client *client, const char *subject,
+                                 const struct tally_subject_result **result,
+                                 struct tally_diag *diag)
+{
+    (void)client, (void)subject, (void)result, (void)diag;
+    return TALLY_E_TIMEOUT;
+}
+
+START_TEST(a_stop_is_resumed_although_reads_fail)
+{
+    static const char *const stops[] = {
+        "evaluate retract m/2 --cause=mistake --suite=a --key=eve",
+        "evaluate m/2 --result=failed --tested-on=d --key=eve " TEST,
+        "reject m/2 --cause=quality --environment=staging --key=val",
+        "withdraw m/2 --environment=staging --key=ann",
+        "dataset quarantine --dataset=x --cause=quality --incident=a --key=ria"};
+    const struct cluster_calls *real = cluster_calls;
+    struct cluster_calls calls = *real;
+
+    prepare_retries();
+    team_do("ann", "dataset register --dataset=x retried");
+    lose_answer(stops[_i]);
+    calls.event = no_event;
+    calls.subject = no_subject;
+    cluster_calls = &calls;
+    resumes(stops[_i], "");
+    cluster_calls = real;
+}
+END_TEST
+
+START_TEST(a_policy_is_resumed_without_its_file)
+{
+    const char *line = "policy publish --policy=own --file=a.yaml --key=admin --with=everyone";
+
+    prepare_retries();
+    lose_answer(line);
+    ck_assert_int_eq(remove("a.yaml"), 0);
+    if (_i == 1) ck_assert_int_eq(mkfifo("a.yaml", 0600), 0);
+    resumes(line, "");
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "not compared"));
+}
+END_TEST
+
+#define ROLLBACK "deploy rollback --endpoint=e --cause=health "
+#define INCIDENT "incident open --severity=high --kind=discrimination --about=endpoint/e "
+
+START_TEST(a_retry_does_not_roll_back_again)
+{
+    static const char *const first[] = {ROLLBACK "--key=ops --incident=a",
+                                        ROLLBACK "--key=ops --incident=b",
+                                        ROLLBACK "--key=ops --from=m/3"};
+
+    for (unsigned i = 2; i <= 3; i++) {
+        const char *version = i == 2 ? "m/2" : "m/3", *folder = i == 2 ? "two" : "three";
+
+        team_adapter(folder, i, "");
+        team_register(version, folder, "");
+        team_approve(version);
+        team_deploy(version, folder);
+    }
+    team_do("ops", INCIDENT "--incident=a");
+    lose_answer(first[_i]);
+    team_do("ops", INCIDENT "--incident=b");
+    if (_i < 2) {
+        resumes(ROLLBACK "--key=ops", "--incident=b");
+    } else {
+        team_deploy("m/1", "a");
+        ck_assert_int_eq(cli_run(ROLLBACK "--to=m/3 --key=ops --cluster=u --out=back"), 0);
+        ck_assert_int_eq(cli_run("%s --cluster=u", first[_i]), TALLY_E_CONFLICT);
     }
 }
 END_TEST
@@ -476,6 +578,9 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, many_inputs_hide_no_tier, 0, 2);
     tcase_add_loop_test(all, a_retry_does_not_contradict_its_options, 0,
                         sizeof retries / sizeof retries[0]);
+    tcase_add_loop_test(all, a_stop_is_resumed_although_reads_fail, 0, 5);
+    tcase_add_loop_test(all, a_policy_is_resumed_without_its_file, 0, 2);
+    tcase_add_loop_test(all, a_retry_does_not_roll_back_again, 0, 3);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -224,6 +224,17 @@ START_TEST(exported)
                   "%s", recorded());
     cli_as("admin", TALLY_E_NOT_FOUND,
            "export record --ledger=test-ledger --log=bytes --purpose=archive");
+
+    /* A retry resumes its event although the export has grown. */
+    const char *line = "export record --ledger=test-ledger --log=log --purpose=archive "
+                       "--key=admin --cluster=u --out=grown";
+
+    ledger_cluster.lose_answer = true;
+    ck_assert_int_eq(cli_run("%s", line), TALLY_E_TIMEOUT);
+    cli_run_write_text("log/checkpoint", "acme.example/log\n2\n"
+                                         "BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBE=\n\n"
+                                         "\xE2\x80\x94 n1 AAAAAAA=\n");
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
 }
 END_TEST
 

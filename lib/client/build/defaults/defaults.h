@@ -212,14 +212,15 @@ enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
 
 /* ---- retries ----------------------------------------------------------------------------- */
 
-/* Read the policy again on a retry, which skips find_policy(). */
-TALLY_NODISCARD enum tally_err take_policy(struct workflow_run *run);
+/* Set the payload's policy on a retry, which skips find_policy(). Errors are reported. */
+TALLY_NODISCARD enum tally_err find_policy_again(struct workflow_run *run);
 /* Does the option name a version that is live, but not as the deployment of run->before?
- * `field` is the payload's field for its root. Errors, reported: those of the client. */
+ * `field` is the payload's field for its root. Errors, not reported: those of the client. */
 TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, const char *field,
                                                const char *option, bool *ret_other);
 /* Can the options contradict what run->earlier looked up? An omitted option that selects an
- * event contradicts nothing. Errors, reported: those of the client. */
+ * event contradicts nothing. Options that cannot be compared only cause a warning, except in an
+ * override. Errors are reported. */
 TALLY_NODISCARD enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs);
 
 #endif

@@ -421,20 +421,36 @@ enum tally_err find_other_live(struct workflow_run *run, const char *field, cons
 {
     const char *named = context_text(run->context, option);
     const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+    const struct tally_serving_result *serving = NULL;
+    const struct tally_serving *item = NULL;
+    struct history started = {0};
 
     *ret_other = false;
     if (named == NULL) return TALLY_OK;
-    const enum tally_err err = read_serving(run);
+    enum tally_err err =
+        run->cluster.calls->serving(run->cluster.client, &query, &serving, &run->diag);
 
     if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < run->serving->items_count; i++) {
-        if (!fits(run, field, named, &run->serving->items[i])) continue;
-        *ret_other = !out_is(earlier, "deployment", run->serving->items[i].name);
-        break; /* as choose_live() does */
+    for (size_t i = 0; i < serving->items_count && item == NULL; i++)
+        if (fits(run, field, named, &serving->items[i])) item = &serving->items[i];
+    *ret_other = item != NULL && !out_is(earlier, "deployment", item->name);
+    /* The same version can be live again under a new name, which must not repeat a rollback. */
+    if (*ret_other && run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
+        *ret_other = false;
+        err = history_read(run->cluster, run->subject, EVENT_DEPLOYMENT_STARTED, run->arena,
+                           &started, &run->diag);
     }
-    run->cluster.calls->free_result(run->serving);
-    run->serving = NULL;
-    return TALLY_OK;
+    for (uint32_t i = 0; err == TALLY_OK && i < started.count; i++) {
+        const struct event *event = &started.events[i].event;
+
+        if (out_is(earlier, "deployment", event->deployment.deployment) &&
+            workflow_allows(run, field, event->deployment.manifest_root.bytes))
+            *ret_other = strcmp(event->deployment.version, item->version) != 0;
+    }
+    run->cluster.calls->free_result(serving);
+    return err;
 }
 
 static enum tally_err fail_not_live(struct workflow_run *run)

@@ -302,8 +302,8 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
 {
     const char *path = context_text(run->context, "file");
     struct bytes policy = {0};
-    uint32_t level = 0;
-    enum tally_err err = find_level(run, &level);
+    uint32_t level = LEVEL_NEWEST; /* a retry needs no node */
+    enum tally_err err = run->earlier == NULL ? find_level(run, &level) : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     err = run->policy == NULL
@@ -318,11 +318,11 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
 }
 
-enum tally_err take_policy(struct workflow_run *run)
+enum tally_err find_policy_again(struct workflow_run *run)
 {
     struct tally_hash digest;
 
-    return run->earlier == NULL ? TALLY_OK : set_compiled(run, &digest);
+    return set_compiled(run, &digest);
 }
 
 /* Handles a repeated publication of the newest policy. Nothing needs recording if that version
