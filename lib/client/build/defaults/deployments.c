@@ -17,6 +17,7 @@
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -413,6 +414,43 @@ static enum tally_err choose_live(struct workflow_run *run, const char *field,
     return context_failf(run->context, TALLY_E_INVALID,
                          "%u versions are live at %s: choose one with --%s=MODEL/VERSION",
                          count, run->subject, option);
+}
+
+enum tally_err find_other_live(struct workflow_run *run, const char *field, const char *option,
+                               bool *ret_other)
+{
+    const char *named = context_text(run->context, option);
+    const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+    const struct tally_serving_result *serving = NULL;
+    const struct tally_serving *item = NULL;
+    struct history started = {0};
+
+    *ret_other = false;
+    if (named == NULL) return TALLY_OK;
+    enum tally_err err =
+        run->cluster.calls->serving(run->cluster.client, &query, &serving, &run->diag);
+
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < serving->items_count && item == NULL; i++)
+        if (fits(run, field, named, &serving->items[i])) item = &serving->items[i];
+    *ret_other = item != NULL && !out_is(earlier, "deployment", item->name);
+    /* The same version can be live again under a new name, which must not repeat a rollback. */
+    if (*ret_other && run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
+        *ret_other = false;
+        err = history_read(run->cluster, run->subject, EVENT_DEPLOYMENT_STARTED, run->arena,
+                           &started, &run->diag);
+    }
+    for (uint32_t i = 0; err == TALLY_OK && i < started.count; i++) {
+        const struct event *event = &started.events[i].event;
+
+        if (out_is(earlier, "deployment", event->deployment.deployment) &&
+            workflow_allows(run, field, event->deployment.manifest_root.bytes))
+            *ret_other = strcmp(event->deployment.version, item->version) != 0;
+    }
+    run->cluster.calls->free_result(serving);
+    return err;
 }
 
 static enum tally_err fail_not_live(struct workflow_run *run)

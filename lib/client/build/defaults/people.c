@@ -302,8 +302,8 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
 {
     const char *path = context_text(run->context, "file");
     struct bytes policy = {0};
-    uint32_t level = 0;
-    enum tally_err err = find_level(run, &level);
+    uint32_t level = LEVEL_NEWEST; /* a retry needs no node */
+    enum tally_err err = run->earlier == NULL ? find_level(run, &level) : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     err = run->policy == NULL
@@ -316,6 +316,13 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     char *hex = arena_alloc(run->arena, 2 * policy.size + 1);
     if (hex != NULL) bytes_hex(policy.data, policy.size, hex);
     return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
+}
+
+enum tally_err find_policy_again(struct workflow_run *run)
+{
+    struct tally_hash digest;
+
+    return set_compiled(run, &digest);
 }
 
 /* Handles a repeated publication of the newest policy. Nothing needs recording if that version
