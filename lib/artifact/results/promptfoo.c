@@ -16,9 +16,10 @@ struct column {
     uint32_t passed, errors, unchecked;
     bool given;                /* a test supplied its own output */
     struct tally_hash *tests;  /* a digest for each row */
-    struct tally_hash *listed; /* and for each test that the configuration lists for it */
+    struct tally_hash *listed; /* and for the planned tests; at most `rows`, to limit memory */
     uint32_t rows, listed_count;
-    bool stripped; /* its rows lack their variables, so different tests can look alike */
+    uint32_t planned; /* the tests that the configuration lists for it */
+    bool stripped;    /* its rows lack their variables, so different tests can look alike */
 };
 
 struct promptfoo {
@@ -144,8 +145,11 @@ static void plan_test(struct promptfoo *run, struct reader *record, struct eleme
 
         if ((filter_allows(record, providers, column->provider) ||
              filter_allows(record, providers, column->model)) &&
-            filter_allows(record, prompts, column->label))
-            add_digest(run->reader, &column->listed, &column->listed_count, digest);
+            filter_allows(record, prompts, column->label)) {
+            column->planned++;
+            if (column->listed_count < column->rows)
+                add_digest(run->reader, &column->listed, &column->listed_count, digest);
+        }
     }
 }
 
@@ -192,7 +196,7 @@ static const char *why_incomplete(const struct promptfoo *run, const struct colu
     const uint64_t errors = tool_count(tool_member(reader, metrics, "testErrorCount"));
     const uint64_t repeat = tool_count(tool_member(reader, run->options, "repeat"));
     const unsigned long long planned =
-        column->listed_count * (repeat == 0 || repeat > UINT32_MAX ? 1 : repeat);
+        column->planned * (repeat == 0 || repeat > UINT32_MAX ? 1 : repeat);
     const uint32_t ran = count_distinct(column->tests, column->rows);
     const uint32_t listed = count_distinct(column->listed, column->listed_count);
 
