@@ -78,6 +78,9 @@ struct batch_queue {
     struct outgoing_batch *first, *last;
 };
 
+TAILQ_HEAD(accepted_events, queued_event);
+STAILQ_HEAD(awaited_events, awaited);
+
 struct tally_service {
     pid_t pid;
     struct tally_signer *signers;
@@ -91,15 +94,15 @@ struct tally_service {
     pthread_cond_t space;   /* wakes callers that wait for space or an empty queue */
     struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
-    bool held;                           /* see recorder_hold() */
-    TAILQ_HEAD(, queued_event) accepted; /* oldest first */
+    bool held;                       /* see recorder_hold() */
+    struct accepted_events accepted; /* oldest first */
     uint32_t queued_events_count;
     uint64_t recorded;
     uint64_t space_freed;   /* counts how often space was freed in the outbox or the queue */
     enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
     char trouble[TROUBLE_SIZE];
-    STAILQ_HEAD(, awaited) awaited; /* the input queue of the witness thread */
-    uint32_t awaited_count;         /* the events in it */
+    struct awaited_events awaited; /* the input queue of the witness thread */
+    uint32_t awaited_count;        /* the events in it */
     uint32_t witness_wait_ms;
 
     pthread_mutex_t outbox_lock;

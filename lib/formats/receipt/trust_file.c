@@ -66,13 +66,13 @@ enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin
                                  const char *policy, struct tally_diag *diag)
 {
     const struct ledger_member *members = config->members;
+    const uint32_t count = config->members_count;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < (log_key == NULL ? config->members_count : 1) && err == TALLY_OK;
-         i++)
+    for (uint32_t i = 0; i < (log_key == NULL ? count : 1) && err == TALLY_OK; i++)
         err = put_member_key(writer, NULL, origin,
                              log_key == NULL ? members[i].log_key : log_key);
-    for (uint32_t i = 0; i < config->members_count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         char name[LIMIT_KEY_NAME_SIZE + 1];
 
         if (!members[i].voter) continue;
@@ -101,7 +101,7 @@ enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger
                             sign_key_given(config->log_key) ? config->log_key : NULL, config,
                             policy, diag);
     /* The ledger's rules call this function, and they refuse a policy without the newline. */
-    if (err == TALLY_OK && text[writer.at - 1] != '\n')
+    if (err == TALLY_OK && (writer.at == 0 || text[writer.at - 1] != '\n'))
         err = fail(diag, TALLY_E_MALFORMED,
                    "the publication policy does not end with a newline; add one");
     if (err == TALLY_OK) err = trust_parse(text, writer.at, ret_trust, diag);
