@@ -487,7 +487,7 @@ START_TEST(a_stop_is_resumed_although_reads_fail)
 {
     static const char *const stops[] = {
         "evaluate retract m/2 --cause=mistake --suite=a --key=eve",
-        "evaluate m/2 --result=failed --tested-on=d --key=eve " TEST,
+        ("evaluate m/2 --result=failed --tested-on=d --key=eve " TEST),
         "reject m/2 --cause=quality --environment=staging --key=val",
         "withdraw m/2 --environment=staging --key=ann",
         "dataset quarantine --dataset=x --cause=quality --incident=a --key=ria"};
