@@ -108,9 +108,8 @@ struct expiry expiry_notice_read(enum expiry_kind kind, const char *path)
     if (path == NULL || stat(path, &info) != 0 || !S_ISREG(info.st_mode) ||
         file_read(path, LIMIT_TRUST_FILE_SIZE, &data, &size, &diag) != TALLY_OK)
         return expiry;
-    struct bytes text = bytes_of(data, size);
-
-    if (lines_utf8(&text, &diag) == TALLY_OK) expiry = of_trust(text);
+    if (lines_tidy(data, &size, false, &diag) == TALLY_OK)
+        expiry = of_trust(bytes_of(data, size));
     free(data);
     return expiry;
 }

@@ -66,6 +66,12 @@ def other_requirements(cluster: Cluster, plain: pathlib.Path) -> None:
     good("tally", "trust", f"--old={trust}", f"--out={trust}.renewed", "--expires=400d", *log)
     good("tally", "trust", "update", f"--trust={trust}.renewed", *log)
     check("# tally expires" in pathlib.Path(f"{trust}.renewed").read_text(), "the renewed file has no expiry")
+    soon = pathlib.Path(f"{trust}.soon")
+    good("tally", "trust", f"--old={trust}", f"--out={soon}", "--expires=1d", *log)
+    for ending in "\n", "\r\n":
+        soon.write_text(soon.read_text(), newline=ending)
+        said = good("tally", "trust", "update", f"--trust={soon}", *log).text
+        check("expires at" in said, f"no warning for lines that end with {ending!r}:\n{said}")
 
 
 def main() -> None:
