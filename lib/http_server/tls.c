@@ -46,7 +46,8 @@ static bool fill(SSL_CTX *context, const struct http_tls *tls, struct tally_diag
         tally_diag_set(diag, "cannot read a PEM certificate from %.120s", tls->files[0].path);
         return false;
     }
-    if (SSL_CTX_use_PrivateKey_file(context, tls->files[1].path, SSL_FILETYPE_PEM) != 1) {
+    if (SSL_CTX_use_PrivateKey_file(context, tls->files[1].path, SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(context) != 1) { /* a key of another type loads */
         tally_diag_set(diag,
                        "cannot use the key %.80s: it is unreadable, has a passphrase, or does "
                        "not match the certificate",

@@ -264,6 +264,9 @@ def test_tls_and_token(logs):
         check({witness.copy.get(tile).status, witness.get("metrics").status} == {401}, "served without the token")
         witness.copy.token = token.read_text().strip()
         check(witness.copy.get(tile).headers["Cache-Control"].startswith("private"), "a shared cache may store it")
+        good("openssl", "genpkey", "-algorithm", "RSA", "-out", key)  # not the certificate's type
+        done = run("tally", "witness", "run", new(logs, "rsa"), log.option, f"--listen={free_address()}", *options[:3])
+        check(done.status == 1 and "not match the certificate" in done.text, done.text)
 
 
 def test_init(logs):
