@@ -1,6 +1,6 @@
 /* classify - Classifies a file of a model folder by its name and its first bytes.
  *
- * docs/reference/model-folders.md, "Weight digests", lists the names and formats.
+ * docs/reference/model-folders.md, "Weight digests", summarises the rules.
  * classify_outside_behaviour() has a frozen list of its own, which is part of the behaviour
  * digest's definition. Thread-safe: no shared state. */
 #ifndef ARTIFACT_CLASSIFY_H

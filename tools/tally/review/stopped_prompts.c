@@ -1,5 +1,5 @@
 /* Searches the revoked and the quarantined versions for the prompts of a
- * requested version. docs/reference/review.md defines what counts as a prompt.
+ * requested version. docs/reference/review.md describes the warning.
  *
  * The ledger attaches a finding to prompts only together with what they run on, so the same
  * prompts in another package are not stopped. This search compares single files by content,

@@ -1,6 +1,6 @@
 /* model_inventory - Describes each model of a ledger at one moment, as a JSON object.
  *
- * `tally report inventory` and the API share it; docs/reference/reports.md defines the members.
+ * `tally report inventory` and the API share it; docs/reference/openapi.json lists the members.
  * It reads the state of a mirror, and only a few records for each item. The cost of an item
  * therefore depends on the model's versions, and not on the length of the log. One thread. */
 #ifndef INVENTORY_MODEL_INVENTORY_H
