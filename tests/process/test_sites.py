@@ -45,7 +45,16 @@ def survived(machines):
     return set(re.findall(r'^tally_node_site_loss_survived\{site="(.*)",service="(.*)"\} 1$', pages, re.MULTILINE))
 
 
+def connected(machines):
+    """Return whether each running node reaches all others. A prediction uses the view of whichever node responds."""
+    status = json.loads(machines.type("n1", "tally cluster status --timeout=1s --json"))
+    nodes = status["nodes"] + status["other_nodes"]
+    reached = [{member["name"] for member in node.get("members", ()) if member["reachable"]} for node in nodes]
+    return reached.count(set(machines.nodes)) == len(machines.nodes)
+
+
 def settles(machines, wanted):
+    until(lambda: connected(machines), "the nodes are connected")
     until(lambda: losses(machines, "cluster status --timeout=1s") == wanted, f"the status is {wanted}")
     series = {(site, "events") for site, (events, _) in wanted.items() if events == GO}
     series |= {(site, "proofs") for site, (_, proofs) in wanted.items() if proofs == GO}
@@ -84,6 +93,7 @@ def main():
         settles(machines, three)
         expect(machines, "cluster add LINE2 --key=alice", three)
         start(machines, 2, "--member=4")
+        settles(machines, three)
         four = {"berlin": (STOP, STOP), "paris": (GO, GO), "oslo": (GO, GO)}
         expect(machines, "cluster promote n2 --key=alice --dry-run", four)
         expect(machines, "cluster promote n2 --key=alice", four)
