@@ -87,23 +87,54 @@ add_fault(struct search *search, enum tally_err err, const char *path, const cha
 
 /* ---- files by their names -------------------------------------------------------------- */
 
-bool faults_ends(const char *path, const char *end)
+bool file_name_fits(const char *name, const char *pattern, size_t size)
 {
-    const size_t size = strlen(path), end_size = strlen(end);
+    const char *const end = pattern + size;
+    const char *star = NULL, *from = NULL; /* where to backtrack to after a mismatch */
 
-    return size > end_size && strcasecmp(path + size - end_size, end) == 0;
+    while (*name != '\0') {
+        const int want = pattern < end ? *pattern : '\0';
+        const char c = (char)(*name >= 'A' && *name <= 'Z' ? *name + 32 : *name);
+
+        if (want == '*') {
+            star = ++pattern;
+            from = name;
+        } else if (want == '?' || (want >= 'A' && want <= 'Z' ? want + 32 : want) == c) {
+            pattern++;
+            name++;
+        } else if (star != NULL) {
+            pattern = star;
+            name = ++from;
+        } else {
+            return false;
+        }
+    }
+    return pattern + strspn(pattern, "*") >= end;
 }
 
-static bool has_extension(const char *path, const char *extensions)
+bool file_name_matches(const char *name, const char *patterns)
 {
-    const char *dot = strrchr(path, '.');
+    for (size_t size; (size = strcspn(patterns, " ")) > 0; patterns += strspn(patterns, " ")) {
+        if (file_name_fits(name, patterns, size)) return true;
+        patterns += size;
+    }
+    return false;
+}
 
-    return dot != NULL && dot > path && text_word_in(extensions, dot, strlen(dot));
+bool faults_ends(const char *path, const char *ends)
+{
+    const size_t length = strlen(path);
+
+    for (size_t size; (size = strcspn(ends, " ")) > 0; ends += strspn(ends, " ")) {
+        if (length > size && strncasecmp(path + length - size, ends, size) == 0) return true;
+        ends += size;
+    }
+    return false;
 }
 
 bool faults_are_weights(const char *path)
 {
-    return has_extension(path, ".safetensors .bin .gguf .pt .pth .ckpt .h5 .msgpack .onnx");
+    return faults_ends(path, ".safetensors .bin .gguf .pt .pth .ckpt .h5 .msgpack .onnx");
 }
 
 static int compare_start(const void *start, const void *file)
@@ -253,7 +284,7 @@ static bool is_partial(const char *path)
     if (dot == NULL || strlen(path) >= sizeof whole) return false;
     (void)snprintf(whole, sizeof whole, "%.*s", (int)(dot - path), path);
     return faults_are_weights(whole) &&
-           (has_extension(path, ".part .partial .filepart .download .opdownload .tmp .!qB") ||
+           (faults_ends(path, ".part .partial .filepart .download .opdownload .tmp .!qB") ||
             (path[folder_size(path)] == '.' && strlen(dot) == strlen(".x8Fj2k")));
 }
 
@@ -262,7 +293,7 @@ static void look_at_name(struct search *search, const char *path)
 {
     char data[PATH_CAPACITY];
 
-    if (has_extension(path, ".incomplete .crdownload .aria2") || is_partial(path))
+    if (faults_ends(path, ".incomplete .crdownload .aria2") || is_partial(path))
         add_fault(search, TALLY_E_INVALID, path,
                   "this file belongs to an unfinished download; finish the download or remove "
                   "the file");
@@ -718,8 +749,7 @@ static enum tally_err look_at_file(struct search *search,
     char path[PATH_CAPACITY];
 
     if (file->size == 0) {
-        if (faults_are_weights(file->path) || faults_ends(file->path, ".onnx.data") ||
-            faults_ends(file->path, ".onnx_data"))
+        if (faults_are_weights(file->path) || faults_ends(file->path, ".onnx.data .onnx_data"))
             add_fault(search, TALLY_E_INVALID, file->path,
                       "the file is empty; download it again");
         return TALLY_OK;
@@ -803,8 +833,7 @@ static bool has_model_file(const struct tally_manifest *manifest)
         const char *path = manifest->files[i].path;
 
         if (faults_are_weights(path) || kind_is_standard_name(path) ||
-            pickle_by_name(path) != PICKLE_NONE || faults_ends(path, ".skops") ||
-            faults_ends(path, ".npz"))
+            pickle_by_name(path) != PICKLE_NONE || faults_ends(path, ".skops .npz"))
             return true;
     }
     return false;

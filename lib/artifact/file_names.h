@@ -4,9 +4,16 @@
 #define ARTIFACT_FILE_NAMES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
-/* Does `path` end with `end`, ignoring case? */
-bool faults_ends(const char *path, const char *end);
+/* Does `name` fit the pattern of `size` bytes? `*` stands for any text, `?` for one byte, and
+ * A-Z for a-z, whatever the locale. */
+bool file_name_fits(const char *name, const char *pattern, size_t size);
+/* Does it fit one of these space-separated patterns? */
+bool file_name_matches(const char *name, const char *patterns);
+/* Does `path` end with one of the space-separated `ends`, ignoring case? An ending alone does
+ * not count. */
+bool faults_ends(const char *path, const char *ends);
 /* Does the name indicate a weights file? */
 bool faults_are_weights(const char *path);
 /* Does the name indicate a shard index? */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "artifact/adapter.h"
+#include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/location.h"
 #include "artifact/object.h"
@@ -24,12 +25,10 @@ struct finding {
     struct tally_diag *diag;
     struct kind_view *view;
     const char *weights; /* a weights file named like a whole model's */
-    const char *config;  /* a whole model's configuration */
     bool full;           /* the adapter's configuration describes a full fine-tune */
 };
 
 static const char *const words[] = {"", "adapter", "full", "merge", "quantised", "distilled"};
-enum { WORDS = COUNT(words) };
 
 const char *kind_word(enum kind kind)
 {
@@ -38,45 +37,26 @@ const char *kind_word(enum kind kind)
 
 enum kind kind_of_word(const char *word)
 {
-    for (uint32_t i = 1; i < WORDS; i++)
+    for (uint32_t i = 1; i < COUNT(words); i++)
         if (strcmp(word, words[i]) == 0) return (enum kind)i;
     return KIND_UNKNOWN;
 }
 
 /* ---- names --------------------------------------------------------------------------- */
 
-static bool ends_with(const char *path, const char *end)
-{
-    const size_t size = strlen(path), end_size = strlen(end);
-
-    return size >= end_size && strcasecmp(path + size - end_size, end) == 0;
-}
-
-static bool ends_with_one(const char *path, const char *const *ends)
-{
-    while (*ends != NULL && !ends_with(path, *ends)) ends++;
-    return *ends != NULL;
-}
-
 /* Libraries give a whole model's weights these names, and no adapter's. */
 static bool is_whole_name(const char *path)
 {
     /* Keras, TensorFlow, NeMo, Core ML, ONNX and OpenVINO have no adapters. */
-    static const char *const always[] = {
-        ".keras", ".tflite",        ".nemo",      ".mlmodel",
-        ".onnx",  "saved_model.pb", ".llamafile", "openvino_model.bin",
-        NULL};
-    static const char *const begins[] = {
-        "model",        "pytorch_model",           "tf_model",  "flax_model",
-        "consolidated", "diffusion_pytorch_model", "open_clip_"};
-    static const char *const ends[] = {".safetensors", ".bin", ".pth",    ".pt",  ".h5",
-                                       ".msgpack",     ".pkl", ".joblib", ".ubj", NULL};
+    static const char always[] = "*.keras *.tflite *.nemo *.mlmodel *.onnx *saved_model.pb "
+                                 "*.llamafile *openvino_model.bin";
+    static const char begins[] = "model* pytorch_model* tf_model* flax_model* consolidated* "
+                                 "diffusion_pytorch_model* open_clip_*";
+    static const char ends[] = ".safetensors .bin .pth .pt .h5 .msgpack .pkl .joblib .ubj";
     const char *name = text_last_segment(path);
-    bool begin = false;
 
-    for (size_t i = 0; i < COUNT(begins); i++)
-        begin = begin || strncasecmp(name, begins[i], strlen(begins[i])) == 0;
-    return (begin && ends_with_one(name, ends)) || ends_with_one(name, always);
+    return (file_name_matches(name, begins) && faults_ends(name, ends)) ||
+           file_name_matches(name, always);
 }
 
 static bool is_adapter_name(const char *path)
@@ -134,8 +114,8 @@ static enum tally_err look_at_config(struct finding *finding, const char *path)
     if (read && (object_find(&root, "model_type") != NULL ||
                  object_find(&root, "architectures") != NULL ||
                  object_find(&root, "_class_name") != NULL)) {
-        if (finding->config == NULL) {
-            finding->config = view->config = path;
+        if (view->config == NULL) {
+            view->config = path;
             err = adapter_calls(bytes_of(data, size), finding->arena, &view->calls,
                                 &view->calls_count);
         }
@@ -188,8 +168,8 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
 {
     static const char *const configs[] = {"config.json", "model_index.json"};
     struct kind_view view = {.calls_count = 0};
-    struct finding finding = {
-        directory, arena, diag, &view, NULL, NULL, adapter_is_full(&adapter->config)};
+    struct finding finding = {directory, arena, diag,
+                              &view,     NULL,  adapter_is_full(&adapter->config)};
     const bool configured =
         adapter->config.found && strcmp(adapter->config.schema, "unknown") != 0;
     enum tally_err err = TALLY_OK;
@@ -202,12 +182,12 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
         const struct tally_manifest_file *file = &manifest->files[i];
 
         look_at_name(&finding, file->path);
-        if (ends_with(file->path, ".gguf")) look_at_gguf(&finding, file);
+        if (file_name_matches(file->path, "*.gguf")) look_at_gguf(&finding, file);
         if (text_among(text_last_segment(file->path), configs, COUNT(configs)))
             err = look_at_config(&finding, file->path);
     }
     /* An adapter's folder may have the base's configuration, or weights of that name. */
-    if (finding.weights != NULL && (finding.config != NULL || view.adapter == NULL))
+    if (finding.weights != NULL && (view.config != NULL || view.adapter == NULL))
         keep(&view.whole, finding.weights);
     drop_inner(&view);
     /* Ollama lists an adapter together with the model that it adapts. */

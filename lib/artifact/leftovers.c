@@ -76,44 +76,11 @@ static const struct row {
     {"*.tlog-proof.files", TOP},
 };
 
-/* `*` stands for any text, `?` for one byte; A-Z as a-z, whatever the locale. */
-static bool matches(const char *pattern, const char *name)
-{
-    const char *star = NULL, *from = NULL; /* where to backtrack to after a mismatch */
-
-    while (*name != '\0') {
-        const char want = *pattern;
-        const char c = (char)(*name >= 'A' && *name <= 'Z' ? *name + 32 : *name);
-
-        if (want == '*') {
-            star = ++pattern;
-            from = name;
-        } else if (want == '?' || (want >= 'A' && want <= 'Z' ? want + 32 : want) == c) {
-            pattern++;
-            name++;
-        } else if (star != NULL) {
-            pattern = star;
-            name = ++from;
-        } else {
-            return false;
-        }
-    }
-    return pattern[strspn(pattern, "*")] == '\0';
-}
-
 static bool row_applies(const struct row *row, const char *path, bool is_folder, uint64_t size)
 {
-    switch (row->scope) {
-    case FOLDER:
-        return is_folder;
-    case FILES:
-        return !is_folder;
-    case LOCK:
-        return !is_folder && size <= LOCK_SIZE_MAX;
-    case TOP:
-        return !is_folder && strchr(path, '/') == NULL;
-    }
-    return false;
+    if (is_folder != (row->scope == FOLDER)) return false;
+    if (row->scope == LOCK) return size <= LOCK_SIZE_MAX;
+    return row->scope != TOP || strchr(path, '/') == NULL;
 }
 
 /* Return the last segment of a path, or its last two. */
@@ -136,7 +103,9 @@ bool leftover(const char *path, bool is_folder, uint64_t size)
         const struct row *row = &rows[i];
         const char *name = last_names(path, strchr(row->pattern, '/') != NULL);
 
-        if (row_applies(row, path, is_folder, size) && matches(row->pattern, name)) return true;
+        if (row_applies(row, path, is_folder, size) &&
+            file_name_fits(name, row->pattern, strlen(row->pattern)))
+            return true;
     }
     return false;
 }
@@ -165,19 +134,19 @@ bool leftover_always(const char *path)
 
 bool leftover_runs(const char *path)
 {
-    return strcasecmp(last_names(path, false), "__pycache__") == 0;
+    return strcasecmp(text_last_segment(path), "__pycache__") == 0;
 }
 
 /* Does a loader find this file with a pattern such as *.safetensors? */
 static bool leftover_loads(const char *path)
 {
-    return last_names(path, false)[0] != '.' && faults_are_weights(path);
+    return text_last_segment(path)[0] != '.' && faults_are_weights(path);
 }
 
 /* Search below `path`, and leave the path of the first weights file there. */
 static bool find_weights(char path[DISK_PATH_MAX], bool in_git)
 {
-    const char *name = last_names(path, false);
+    const char *name = text_last_segment(path);
     const size_t size = strlen(path), left = DISK_PATH_MAX - size;
     const struct dirent *entry;
     struct stat status;
@@ -185,8 +154,8 @@ static bool find_weights(char path[DISK_PATH_MAX], bool in_git)
 
     if (lstat(path, &status) != 0 || !S_ISDIR(status.st_mode)) return leftover_loads(path);
     /* A branch can have any name, and git-annex stores the targets of the folder's links. */
-    if (in_git && (matches("refs", name) || matches("annex", name))) return false;
-    in_git = in_git || matches(".git", name);
+    if (in_git && file_name_matches(name, "refs annex")) return false;
+    in_git = in_git || file_name_matches(name, ".git");
     DIR *folder = opendir(path);
 
     if (folder == NULL) return errno != EACCES && errno != ENOENT;

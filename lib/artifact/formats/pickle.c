@@ -20,6 +20,7 @@
 #include "base/count.h"
 #include "base/os/file.h"
 #include "base/os/window.h"
+#include "base/text/text.h"
 
 /* ---- the walk -------------------------------------------------------------------------- */
 
@@ -505,26 +506,19 @@ enum {
     PACKED_MAX = 32 * 1024, /* bytes examined, compressed and uncompressed */
 };
 
-static bool ends_with(const char *path, size_t size, const char *end)
+static const char pickle_extensions[] = ".bin .pt .pth .pkl .pickle .joblib .dill .ckpt";
+
+static bool has_extension(const char *path, size_t size, const char *extensions)
 {
-    const size_t end_size = strlen(end);
+    const char *dot = memrchr(path, '.', size);
 
-    return size > end_size && strncasecmp(path + size - end_size, end, end_size) == 0;
-}
-
-static bool name_of_pickle(const char *path, size_t size)
-{
-    static const char *const endings[] = {".bin",    ".pt",     ".pth",  ".pkl",
-                                          ".pickle", ".joblib", ".dill", ".ckpt"};
-
-    for (size_t i = 0; i < COUNT(endings); i++)
-        if (ends_with(path, size, endings[i])) return true;
-    return false;
+    return dot != NULL && dot > path &&
+           text_word_in(extensions, dot, size - (size_t)(dot - path));
 }
 
 enum pickle_kind pickle_by_name(const char *path)
 {
-    return name_of_pickle(path, strlen(path)) ? PICKLE_NAME : PICKLE_NONE;
+    return has_extension(path, strlen(path), pickle_extensions) ? PICKLE_NAME : PICKLE_NONE;
 }
 
 /* ---- NumPy ----------------------------------------------------------------------------- */
@@ -607,7 +601,7 @@ static bool entry_is_object_array(int fd, uint64_t size, const struct zip_entry 
 {
     uint64_t at = 0;
 
-    if (!ends_with(entry->name, entry->name_size, ".npy") || !zip_find(fd, entry, &at))
+    if (!has_extension(entry->name, entry->name_size, ".npy") || !zip_find(fd, entry, &at))
         return false;
     if (entry->method == 0) return object_array(fd, at, entry->size);
     return entry->method != 8 || at > size || packed_object_array(fd, at, size);
@@ -621,7 +615,7 @@ static bool zip_has_pickle(int fd, uint64_t size)
     bool has = !zip_open(fd, size, &zip);
 
     while (!has && zip_next(&zip, &entry))
-        has = name_of_pickle(entry.name, entry.name_size) ||
+        has = has_extension(entry.name, entry.name_size, pickle_extensions) ||
               entry_is_object_array(fd, size, &entry);
     has = has || zip.damaged;
     zip_close(&zip);

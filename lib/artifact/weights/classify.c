@@ -31,23 +31,15 @@ static const char *behind(const char *text, const char *prefix)
     return strncasecmp(text, prefix, size) == 0 ? text + size : NULL;
 }
 
-static bool ends_with_one(const char *path, const char *const *ends, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (faults_ends(path, ends[i])) return true;
-    return false;
-}
-
 static bool has_model_name(const char *path)
 {
-    static const char *const ends[] = {
-        ".skops",  ".npz",  ".npy",       ".keras",     ".hdf5",       ".tflite",  ".ubj",
-        ".xgb",    ".bst",  ".cbm",       ".pmml",      ".nemo",       ".mlmodel", ".llamafile",
-        ".ggml",   ".ort",  ".onnx_data", ".onnx.data", ".pb",         ".pte",     ".pt2",
-        ".engine", ".plan", ".pdparams",  ".pdiparams", ".caffemodel", ".distcp",  ".mar"};
+    static const char ends[] =
+        ".skops .npz .npy .keras .hdf5 .tflite .ubj .xgb .bst .cbm .pmml .nemo .mlmodel "
+        ".llamafile .ggml .ort .onnx_data .onnx.data .pb .pte .pt2 .engine .plan .pdparams "
+        ".pdiparams .caffemodel .distcp .mar";
 
     return faults_are_weights(path) || pickle_by_name(path) != PICKLE_NONE ||
-           ends_with_one(path, ends, COUNT(ends)) ||
+           faults_ends(path, ends) ||
            strstr(text_last_segment(path), ".data-0") != NULL; /* TensorFlow's variables */
 }
 
@@ -57,15 +49,14 @@ bool classify_is_documentation(const char *path)
         "readme",       "license",      "licence",    "copying",    "notice",     "citation",
         "changelog",    "authors",      "use_policy", "model_card", "model-card", "modelcard",
         "dataset_card", "dataset-card", "data_card",  "datacard",   "datasheet"};
-    static const char *const ends[] = {"", ".md", ".txt", ".rst", ".html", ".pdf", ".cff"};
     const char *name = text_last_segment(path);
 
     for (size_t i = 0; i < COUNT(stems); i++) {
         const char *rest = behind(name, stems[i]);
 
         if (rest == NULL) continue;
-        for (size_t j = 0; j < COUNT(ends); j++)
-            if (strcasecmp(rest, ends[j]) == 0) return true;
+        if (rest[0] == '\0' || file_name_matches(rest, ".md .txt .rst .html .pdf .cff"))
+            return true;
         /* README_zh.md and LICENSE-MIT, but not license_plates.txt */
         if (strchr("-_.", rest[0]) != NULL && faults_ends(name, ".md")) return true;
         if (rest[0] == '-' && strchr(rest, '.') == NULL) return true;
@@ -79,8 +70,7 @@ static bool is_checkpoint_folder(const char *folder)
     static const char *const stems[] = {"checkpoint", "ckpt",  "global_step",
                                         "step",       "epoch", "iter"};
 
-    if (behind(folder, "checkpoints/") != NULL || behind(folder, "last-checkpoint/") != NULL)
-        return true;
+    if (file_name_matches(folder, "checkpoints/* last-checkpoint/*")) return true;
     for (size_t i = 0; i < COUNT(stems); i++) {
         const char *rest = behind(folder, stems[i]);
 
@@ -99,31 +89,30 @@ bool classify_is_checkpoint(const char *path)
     return step > 0 && behind(name + step, "_adapters.") != NULL; /* as MLX names them */
 }
 
-static bool has_sibling(const struct tally_manifest *manifest, const char *path,
+/* Is there a file whose path has `end` in place of the last `cut` bytes of `path`? */
+static bool has_sibling(const struct tally_manifest *manifest, const char *path, size_t cut,
                         const char *end)
 {
     char sibling[PATH_CAPACITY];
 
-    (void)snprintf(sibling, sizeof sibling, "%s%s", path, end);
+    (void)snprintf(sibling, sizeof sibling, "%.*s%s", (int)(strlen(path) - cut), path, end);
     return manifest_find(manifest, sibling) != NULL;
 }
 
 bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *path)
 {
-    static const char *const words[] = {
-        "optimizer",     "optim_states",   "scheduler",      "scaler",        "rng_state",
-        "random_states", "training_args",  "trainer_state",  "tokenizer",     "vocab",
-        "label_encoder", "labelencoder",   "labels",         "classes",       "vectorizer",
-        "preprocessor",  "saved_model.pb", "keras_metadata", "fingerprint.pb"};
+    static const char words[] =
+        "optimizer* optim_states* scheduler* scaler* rng_state* random_states* training_args* "
+        "trainer_state* tokenizer* vocab* label_encoder* labelencoder* labels* classes* "
+        "vectorizer* preprocessor* saved_model.pb* keras_metadata* fingerprint.pb*";
     const char *name = text_last_segment(path);
 
     for (const char *word = name; *word != '\0'; word++) {
         if (word > name && strchr("-_.", word[-1]) == NULL) continue;
-        for (size_t i = 0; i < COUNT(words); i++)
-            if (behind(word, words[i]) != NULL) return true;
+        if (file_name_matches(word, words)) return true;
     }
     return faults_ends(path, ".onnx") &&
-           (has_sibling(manifest, path, "_data") || has_sibling(manifest, path, ".data"));
+           (has_sibling(manifest, path, 0, "_data") || has_sibling(manifest, path, 0, ".data"));
 }
 
 bool classify_is_graph(const struct tally_manifest *manifest, const char *path)
@@ -138,14 +127,11 @@ bool classify_is_graph(const struct tally_manifest *manifest, const char *path)
         {".pte", ".ptd"},              /* ExecuTorch */
         {".metadata", "__0_0.distcp"}, /* a distributed checkpoint of PyTorch */
     };
-    char data[PATH_CAPACITY];
 
-    for (size_t i = 0; i < COUNT(ends); i++) {
-        if (!text_ends(path, ends[i][0])) continue;
-        (void)snprintf(data, sizeof data, "%.*s%s", (int)(strlen(path) - strlen(ends[i][0])),
-                       path, ends[i][1]);
-        if (manifest_find(manifest, data) != NULL) return true;
-    }
+    for (size_t i = 0; i < COUNT(ends); i++)
+        if (text_ends(path, ends[i][0]) &&
+            has_sibling(manifest, path, strlen(ends[i][0]), ends[i][1]))
+            return true;
     return false;
 }
 

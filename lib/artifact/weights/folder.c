@@ -73,8 +73,7 @@ static void behaviour_add_file(struct behaviour *behaviour,
     part->label = text_bytes(file->path);
     part->omitted = class == CLASS_OTHER && classify_outside_behaviour(file->path);
     /* Under another name, a loader may read the bytes that the tensor digests leave out. */
-    if (tensors != NULL && tensors->count > 0 &&
-        (faults_ends(file->path, ".safetensors") || faults_ends(file->path, ".gguf")))
+    if (tensors != NULL && tensors->count > 0 && faults_ends(file->path, ".safetensors .gguf"))
         part->tensors = tensors;
 }
 

@@ -21,6 +21,7 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
+#include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
 #include "base/alloc.h"
@@ -362,13 +363,9 @@ static bool settings_in_gguf(const char *key)
 /* Programs add notes to safetensors metadata whenever they save, so few pairs count. */
 static bool settings_in_safetensors(const struct safetensors_pair *pair)
 {
-    static const char *const words[] = {"alpha", "config",   "prediction", "prompt",
-                                        "quant", "template", "tokenizer"};
-
-    for (const char *at = pair->key; *at != '\0'; at++)
-        for (size_t i = 0; i < COUNT(words); i++)
-            if (strncasecmp(at, words[i], strlen(words[i])) == 0) return true;
-    return pair->value[strspn(pair->value, " \t\r\n")] == '{';
+    return file_name_matches(pair->key, "*alpha* *config* *prediction* *prompt* *quant* "
+                                        "*template* *tokenizer*") ||
+           pair->value[strspn(pair->value, " \t\r\n")] == '{';
 }
 
 /* ---- the table of files ---------------------------------------------------------------- */

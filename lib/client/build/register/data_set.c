@@ -65,9 +65,7 @@ static bool is_metadata(const char *path)
     if (name[0] == '.' || text_word_in(names, name, strlen(name))) return true;
     if (dot == NULL) return false;
     if (is_label_list(name, dot)) return true;
-    if (text_word_in(".avsc .proto .xsd ", dot, strlen(dot)) ||
-        faults_ends(name, ".schema.json"))
-        return true;
+    if (faults_ends(name, ".avsc .proto .xsd .schema.json")) return true;
     return text_word_in(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
            text_word_in(stems, name, (size_t)(dot - name));
 }
