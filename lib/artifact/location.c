@@ -35,8 +35,6 @@ bool location_is_given(const char *location)
     return ollama_is_named(location) || disk_exists(location);
 }
 
-/* ---- one file ---- */
-
 static int blob_path(const char *location, const char *name, char *to, size_t capacity)
 {
     struct ollama_model model;
@@ -84,99 +82,4 @@ int location_open(int root, const char *location, const char *name)
     if (fd >= 0 || errno != ENOTDIR) return fd;
     (void)location_path(location, name, path, sizeof path);
     return open(path, flags);
-}
-
-/* ---- the manifest ---- */
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(((const struct ollama_file *)a)->name, ((const struct ollama_file *)b)->name);
-}
-
-static enum tally_err check_gguf(const char *location, struct tally_diag *diag)
-{
-    const char *name = text_last_segment(location), *why = NULL;
-
-    if (!bytes_utf8(name, strlen(name)))
-        why = "the file name is not valid UTF-8; rename the file";
-    /* A loader that is given one part also loads the others, which nothing would cover. */
-    else if (fnmatch("*-[0-9][0-9][0-9][0-9][0-9]-of-[0-9][0-9][0-9][0-9][0-9].gguf", name,
-                     FNM_CASEFOLD) == 0 &&
-             fnmatch("*-00001-of-00001.gguf", name, FNM_CASEFOLD) != 0)
-        why = "this is one part of a split model; pass a folder that contains all parts";
-    if (why == NULL) return TALLY_OK;
-    return fail(diag, TALLY_E_INVALID, "%.150s: %s", location, why);
-}
-
-/* Hashes the files of `model`, or without it the one file. */
-static enum tally_err hash_files(struct manifest_hash *how, const struct ollama_model *model,
-                                 const char *only, struct tally_manifest *manifest,
-                                 struct tally_diag *diag)
-{
-    const size_t count = model != NULL ? model->count : 1;
-    struct tally_manifest_file *files = arena_zalloc(manifest->memory, count, sizeof *files);
-    char path[PATH_MAX];
-    struct stat status;
-
-    if (files == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) {
-        const char *name = model != NULL ? model->files[i].name : only;
-
-        files[i].path = arena_strdup(manifest->memory, name);
-        if (files[i].path == NULL) return TALLY_E_NO_MEMORY;
-        if (location_path(how->directory, name, path, sizeof path) && stat(path, &status) == 0)
-            files[i].size = (uint64_t)status.st_size;
-        how->size += files[i].size;
-    }
-    const enum tally_err err = manifest_hash(how, files, count, diag);
-
-    if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < count; i++) {
-        manifest->size += files[i].size;
-        if (model == NULL || hash_equal(&files[i].digest, &model->files[i].stated)) continue;
-        return fail(diag, TALLY_E_MISMATCH,
-                    "%.60s: the blob of %s, %s, does not have the digest in its name; pull "
-                    "or create the model again",
-                    how->directory, files[i].path, model->files[i].blob);
-    }
-    manifest->files = files;
-    manifest->files_count = count;
-    manifest_root(files, count, &manifest->root);
-    return TALLY_OK;
-}
-
-enum tally_err location_read(struct manifest_hash how, struct tally_manifest *ret_manifest,
-                             struct tally_diag *diag)
-{
-    const bool stored = ollama_is_named(how.directory);
-    struct ollama_model model;
-    enum tally_err err =
-        stored ? ollama_find(how.directory, &model, diag) : check_gguf(how.directory, diag);
-
-    if (err != TALLY_OK) return err;
-    if (stored) qsort(model.files, model.count, sizeof *model.files, compare_names);
-    how.size = 0;
-    how.root = location_open_root(how.directory);
-    return location_hash(how, stored ? &model : NULL, text_last_segment(how.directory),
-                         ret_manifest, diag);
-}
-
-enum tally_err location_hash(struct manifest_hash how, const struct ollama_model *model,
-                             const char *only, struct tally_manifest *ret_manifest,
-                             struct tally_diag *diag)
-{
-    struct arena *arena = NULL;
-
-    if (how.root < 0)
-        return fail(diag, TALLY_E_IO, "%.150s: %s", how.directory, strerror(errno));
-    enum tally_err err = arena_open(0, &arena);
-    struct tally_manifest manifest = {.memory = arena};
-
-    if (err == TALLY_OK) err = hash_files(&how, model, only, &manifest, diag);
-    (void)close(how.root);
-    if (err == TALLY_OK)
-        *ret_manifest = manifest;
-    else
-        arena_close(arena);
-    return err;
 }

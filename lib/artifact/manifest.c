@@ -23,6 +23,7 @@
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest_hash.h"
+#include "artifact/ollama.h"
 #include "base/alloc.h"
 #include "base/arena.h"
 #include "base/assert.h"
@@ -114,6 +115,7 @@ struct walk {
     bool whole;                         /* include leftovers */
     const struct tally_manifest *copy;  /* what the folder is a copy of, or NULL */
     const struct tally_manifest *known; /* files that were read before, or NULL */
+    const char *only;                   /* the one file of the folder that is read, or NULL */
     struct arena *arena;
     const char **directories, **ignored; /* relative paths, in the arena */
     struct tally_manifest_file *files;   /* without digests */
@@ -130,6 +132,16 @@ static enum tally_err refuse_entry(const struct walk *walk, enum tally_err err,
 static enum tally_err refuse_errno(const struct walk *walk, const char *path)
 {
     return refuse_entry(walk, TALLY_E_IO, path, strerror(errno));
+}
+
+static enum tally_err add_file(struct walk *walk, const char *path, uint64_t size)
+{
+    if (path == NULL ||
+        !ARRAY_RESERVE(walk->files, walk->files_capacity, walk->files_count + 1))
+        return TALLY_E_NO_MEMORY;
+    walk->files[walk->files_count++] = (struct tally_manifest_file){.path = path, .size = size};
+    walk->how.size += size;
+    return TALLY_OK;
 }
 
 static enum tally_err add_entry(struct walk *walk, int directory, const char *above,
@@ -177,12 +189,7 @@ static enum tally_err add_entry(struct walk *walk, int directory, const char *ab
         return refuse_entry(walk, TALLY_E_INVALID, path,
                             "the folder contains more than ten million files");
     }
-    if (!ARRAY_RESERVE(walk->files, walk->files_capacity, walk->files_count + 1))
-        return TALLY_E_NO_MEMORY;
-    walk->files[walk->files_count++] =
-        (struct tally_manifest_file){.path = path, .size = (uint64_t)target.st_size};
-    walk->how.size += (uint64_t)target.st_size;
-    return TALLY_OK;
+    return add_file(walk, path, (uint64_t)target.st_size);
 }
 
 static enum tally_err read_directory(struct walk *walk, const char *path)
@@ -256,11 +263,9 @@ static void file_leaf(const struct tally_manifest_file *file, struct tally_hash 
 {
     uint8_t data[14 + 4 + MANIFEST_PATH_MAX + 8 + 32];
     struct bytes_writer writer = bytes_writer(data, sizeof data);
-    const size_t path_size = strlen(file->path);
 
     bytes_put(&writer, "tally/file/v1", 14);
-    bytes_put_u32(&writer, (uint32_t)path_size);
-    bytes_put(&writer, file->path, path_size);
+    bytes_put_sized(&writer, text_bytes(file->path), 4);
     bytes_put_u64(&writer, file->size);
     bytes_put(&writer, file->digest.bytes, 32);
     ASSERT(!writer.bad);
@@ -280,39 +285,28 @@ void manifest_root(const struct tally_manifest_file *files, size_t count,
     merkle_frontier_root(&frontier, ret_root);
 }
 
-/* Reuse the sizes and digests of files in `known`, and copy the other files to `rest`. Returns
- * the number of files in `rest`. */
-static size_t reuse_known(const struct tally_manifest *known, struct tally_manifest_file *files,
-                          size_t count, struct tally_manifest_file *rest)
-{
-    size_t rest_count = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        const struct tally_manifest_file *file =
-            known == NULL ? NULL : manifest_find(known, files[i].path);
-
-        if (file == NULL) {
-            rest[rest_count++] = files[i];
-        } else {
-            files[i].size = file->size;
-            files[i].digest = file->digest;
-        }
-    }
-    return rest_count;
-}
-
-/* Hash the files, and the tree over them. */
+/* Hash the files that are not in walk->known, and the tree over all files. */
 static enum tally_err hash_files(const struct walk *walk, struct tally_manifest *manifest)
 {
     const size_t count = walk->files_count;
     struct tally_manifest_file *files = arena_zalloc(walk->arena, count, sizeof *files);
     struct tally_manifest_file *rest = walk->files;
-    size_t rest_count;
+    size_t rest_count = 0;
     enum tally_err err = TALLY_OK;
 
     if (files == NULL) return TALLY_E_NO_MEMORY;
     memcpy(files, walk->files, count * sizeof *files);
-    rest_count = reuse_known(walk->known, files, count, rest);
+    for (size_t i = 0; i < count; i++) {
+        const struct tally_manifest_file *known =
+            walk->known == NULL ? NULL : manifest_find(walk->known, files[i].path);
+
+        if (known == NULL) {
+            rest[rest_count++] = files[i];
+        } else {
+            files[i].size = known->size;
+            files[i].digest = known->digest;
+        }
+    }
     if (rest_count > 0) err = manifest_hash(&walk->how, rest, rest_count, walk->diag);
     if (err != TALLY_OK) return err;
     for (size_t i = 0, next = 0; i < count; i++) {
@@ -325,8 +319,16 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
     return TALLY_OK;
 }
 
-static enum tally_err read_all(struct walk *walk, struct tally_manifest *manifest)
+static enum tally_err read_folder(struct walk *walk, struct tally_manifest *manifest)
 {
+    walk->how.root = open(walk->how.directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (walk->how.root < 0) {
+        tally_diag_set(walk->diag, "%.150s: %s", walk->how.directory,
+                       errno == ENOTDIR
+                           ? "this is a file, not a folder; pass the folder that contains it"
+                           : strerror(errno));
+        return errno == ENOENT || errno == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
+    }
     walk->ignored = arena_list(walk->arena, 0, sizeof *walk->ignored);
     enum tally_err err = walk->ignored == NULL ? TALLY_E_NO_MEMORY : read_directory(walk, "");
 
@@ -351,34 +353,97 @@ static enum tally_err read_all(struct walk *walk, struct tally_manifest *manifes
     return hash_files(walk, manifest);
 }
 
-/* The caller sets the options in `walk`, and this function fills in the rest. */
-static enum tally_err read_folder(struct walk *walk, struct tally_manifest *ret_manifest)
-{
-    if (walk->copy == NULL && location_is_virtual(walk->how.directory))
-        return location_read(walk->how, ret_manifest, walk->diag);
-    struct tally_manifest manifest = {0};
-    const int root = open(walk->how.directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    enum tally_err err;
+/* ---- locations that are not walked ----------------------------------------------------- */
 
-    if (root < 0) {
-        tally_diag_set(walk->diag, "%.150s: %s", walk->how.directory,
-                       errno == ENOTDIR
-                           ? "this is a file, not a folder; pass the folder that contains it"
-                           : strerror(errno));
-        return errno == ENOENT || errno == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
+/* The size only orders the work, so a missing file is reported when it is hashed. */
+static enum tally_err add_named(struct walk *walk, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat status;
+
+    if (walk->how.root < 0)
+        return fail(walk->diag, TALLY_E_IO, "%.150s: %s", walk->how.directory, strerror(errno));
+    const bool exists =
+        location_path(walk->how.directory, name, path, sizeof path) && stat(path, &status) == 0;
+
+    return add_file(walk, arena_strdup(walk->arena, name),
+                    exists ? (uint64_t)status.st_size : 0);
+}
+
+static enum tally_err read_one(struct walk *walk, const char *name,
+                               struct tally_manifest *manifest)
+{
+    walk->how.root =
+        open(walk->how.directory, O_PATH | O_CLOEXEC | (walk->only != NULL ? O_DIRECTORY : 0));
+    const enum tally_err err = add_named(walk, name);
+
+    return err == TALLY_OK ? hash_files(walk, manifest) : err;
+}
+
+static enum tally_err read_gguf(struct walk *walk, struct tally_manifest *manifest)
+{
+    const char *name = text_last_segment(walk->how.directory), *why = NULL;
+
+    if (!bytes_utf8(name, strlen(name)))
+        why = "the file name is not valid UTF-8; rename the file";
+    /* A loader that is given one part also loads the others, which nothing would cover. */
+    else if (fnmatch("*-[0-9][0-9][0-9][0-9][0-9]-of-[0-9][0-9][0-9][0-9][0-9].gguf", name,
+                     FNM_CASEFOLD) == 0 &&
+             fnmatch("*-00001-of-00001.gguf", name, FNM_CASEFOLD) != 0)
+        why = "this is one part of a split model; pass a folder that contains all parts";
+    if (why == NULL) return read_one(walk, name, manifest);
+    return fail(walk->diag, TALLY_E_INVALID, "%.150s: %s", walk->how.directory, why);
+}
+
+static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *manifest)
+{
+    struct ollama_model model;
+    enum tally_err err = ollama_find(walk->how.directory, &model, walk->diag);
+
+    if (err == TALLY_OK) walk->how.root = location_open_root(walk->how.directory);
+    for (size_t i = 0; err == TALLY_OK && i < model.count; i++)
+        err = add_named(walk, model.files[i].name);
+    if (err != TALLY_OK) return err;
+    ASSERT(walk->files != NULL); /* a model has weights */
+    qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
+    err = hash_files(walk, manifest);
+    for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
+        const struct ollama_file *file = ollama_file_named(&model, manifest->files[i].path);
+
+        if (!hash_equal(&manifest->files[i].digest, &file->stated))
+            err = fail(walk->diag, TALLY_E_MISMATCH,
+                       "%.60s: the blob of %s, %s, does not have the digest in its name; pull "
+                       "or create the model again",
+                       walk->how.directory, file->name, file->blob);
     }
-    walk->how.root = root;
-    err = arena_open(0, &walk->arena);
-    if (err == TALLY_OK) err = read_all(walk, &manifest);
-    close(root);
+    return err;
+}
+
+/* ---- any location ---------------------------------------------------------------------- */
+
+/* The caller sets the options in `walk`, and this function fills in the rest. */
+static enum tally_err read_location(struct walk *walk, struct tally_manifest *ret_manifest)
+{
+    enum tally_err err = arena_open(0, &walk->arena);
+    struct tally_manifest manifest = {.memory = walk->arena};
+
+    if (err != TALLY_OK) return err;
+    walk->how.root = -1;
+    if (walk->only != NULL)
+        err = read_one(walk, walk->only, &manifest);
+    else if (walk->copy != NULL || !location_is_virtual(walk->how.directory))
+        err = read_folder(walk, &manifest);
+    else if (ollama_is_named(walk->how.directory))
+        err = read_ollama(walk, &manifest);
+    else
+        err = read_gguf(walk, &manifest);
+    if (walk->how.root >= 0) (void)close(walk->how.root);
     free(walk->files);
-    if (err != TALLY_OK) {
+    if (err == TALLY_OK)
+        *ret_manifest = manifest;
+    else
         arena_close(walk->arena);
-        return err;
-    }
-    manifest.memory = walk->arena;
-    *ret_manifest = manifest;
-    return TALLY_OK;
+    return err;
 }
 
 enum tally_err manifest_read(const char *directory, unsigned threads,
@@ -392,7 +457,7 @@ enum tally_err manifest_read(const char *directory, unsigned threads,
                         .whole = true,
                         .diag = diag};
 
-    return read_folder(&walk, ret_manifest);
+    return read_location(&walk, ret_manifest);
 }
 
 enum tally_err manifest_read_whole(const char *directory, const struct tally_manifest *known,
@@ -401,7 +466,7 @@ enum tally_err manifest_read_whole(const char *directory, const struct tally_man
     struct walk walk = {
         .how.directory = directory, .whole = true, .known = known, .diag = diag};
 
-    return read_folder(&walk, ret_manifest);
+    return read_location(&walk, ret_manifest);
 }
 
 enum tally_err manifest_read_copy(const char *directory, const struct tally_manifest *original,
@@ -410,7 +475,7 @@ enum tally_err manifest_read_copy(const char *directory, const struct tally_mani
     struct walk walk = {
         .how.directory = directory, .whole = true, .copy = original, .diag = diag};
 
-    return read_folder(&walk, ret_manifest);
+    return read_location(&walk, ret_manifest);
 }
 
 enum tally_err tally_manifest_read(const char *directory, tally_manifest_progress *progress,
@@ -430,7 +495,7 @@ enum tally_err manifest_read_with(const char *directory, const struct manifest_r
                                 .context = context},
                         .diag = diag};
 
-    return read_folder(&walk, ret_manifest);
+    return read_location(&walk, ret_manifest);
 }
 
 enum tally_err tally_manifest_read_model(const char *directory,
@@ -552,9 +617,10 @@ enum tally_err tally_manifest_read_file(const char *path, tally_manifest_progres
     if (!manifest_is_file(path, directory) || !bytes_utf8(name, strlen(name)))
         return fail(diag, TALLY_E_INVALID,
                     "%.150s: this is not a regular file with a name in UTF-8", path);
-    const struct manifest_hash how = {.root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC),
-                                      .directory = directory,
-                                      .progress = progress,
-                                      .context = context};
-    return location_hash(how, NULL, name, ret_manifest, diag);
+    struct walk walk = {
+        .how = {.directory = directory, .progress = progress, .context = context},
+        .only = name,
+        .diag = diag};
+
+    return read_location(&walk, ret_manifest);
 }

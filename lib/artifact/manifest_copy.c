@@ -83,7 +83,7 @@ static bool each_marker(const struct copy_target *target, bool (*visit)(int, con
 }
 
 /* Creates and opens the directory, and waits for other copies into it. *ret_unfinished is set
- * if it contains a marker. Call close_target() even after a failure. */
+ * if it contains a marker. Close both descriptors even after a failure. */
 static bool open_target(const char *path, struct copy_target *ret_target, bool *ret_unfinished)
 {
     *ret_target = (struct copy_target){.path = path, .fd = -1, .marker_fd = -1};
@@ -92,12 +92,6 @@ static bool open_target(const char *path, struct copy_target *ret_target, bool *
     if (ret_target->fd < 0) return false;
     lock(ret_target->fd);
     return each_marker(ret_target, wait_for, ret_unfinished);
-}
-
-static void close_target(struct copy_target *target)
-{
-    own_file_close(target->marker_fd);
-    own_file_close(target->fd);
 }
 
 /* Creates this process's marker and removes all others. *ret_taken_over is set if it removed
@@ -180,6 +174,11 @@ static enum tally_err refuse_path(struct copying *copying, enum tally_err err,
     return fail(copying->diag, err, "%.100s/%.80s: %s", directory, path, why);
 }
 
+static enum tally_err refuse_target(struct copying *copying, const char *path)
+{
+    return refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+}
+
 static void add_done(struct copying *copying, uint64_t size)
 {
     copying->done += size;
@@ -195,15 +194,14 @@ static enum tally_err copy_bytes(struct copying *copying, int from, int to, cons
 
     hash_begin(&state);
     for (;;) {
-        const ssize_t size = read(from, copying->part, PART_SIZE);
+        const ssize_t size = file_read_on(from, copying->part, PART_SIZE);
 
-        if (size < 0 && errno == EINTR) continue;
         if (size < 0)
             return refuse_path(copying, TALLY_E_IO, copying->from_name, path, strerror(errno));
         if (size == 0) break;
         hash_update(&state, copying->part, (size_t)size);
         if (!file_write_on(to, bytes_of(copying->part, (size_t)size)))
-            return refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+            return refuse_target(copying, path);
         add_done(copying, (uint64_t)size);
     }
     hash_finish(&state, ret_digest);
@@ -224,8 +222,7 @@ static bool make_directories(int to, const char *path)
 
 static enum tally_err copy_file(struct copying *copying, const struct tally_manifest_file *file)
 {
-    if (!make_directories(copying->to, file->path))
-        return refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+    if (!make_directories(copying->to, file->path)) return refuse_target(copying, file->path);
     if (stage_link(copying->stage, file, copying->to)) {
         add_done(copying, file->size);
         return TALLY_OK;
@@ -242,21 +239,14 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
     }
     const int to = openat(copying->to, file->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                           stage_mode(status.st_mode));
-    if (to < 0)
-        err = refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+    if (to < 0) err = refuse_target(copying, file->path);
     if (err == TALLY_OK) err = copy_bytes(copying, from, to, file->path, &digest);
-    if (to >= 0 && close(to) != 0 && err == TALLY_OK)
-        err = refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+    if (to >= 0 && close(to) != 0 && err == TALLY_OK) err = refuse_target(copying, file->path);
     (void)close(from);
     if (err == TALLY_OK && !hash_equal(&digest, &file->digest))
         err = refuse_path(copying, TALLY_E_MISMATCH, copying->from_name, file->path,
                           "the file changed after it was checked");
     return err;
-}
-
-static enum tally_err refuse_target(struct copying *copying)
-{
-    return refuse_path(copying, TALLY_E_IO, copying->to_name, "", strerror(errno));
 }
 
 static enum tally_err refuse_taken_over(struct copying *copying)
@@ -295,8 +285,7 @@ static enum tally_err copy_empty_folders(struct copying *copying)
         }
         if (!empty) continue;
         (void)snprintf(path, sizeof path, "%s/", name);
-        if (!make_directories(copying->to, path))
-            err = refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+        if (!make_directories(copying->to, path)) err = refuse_target(copying, path);
     }
     if (tree != NULL) (void)fts_close(tree);
     return err;
@@ -347,41 +336,35 @@ static enum tally_err compare_target(struct copying *copying,
                 copying->to_name, err == TALLY_OK ? "" : ": ", why.text);
 }
 
-static enum tally_err copy_files(struct copying *copying, const struct tally_manifest *manifest)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
-        err = owns_target(&copying->target) ? copy_file(copying, &manifest->files[i])
-                                            : refuse_taken_over(copying);
-    return err;
-}
-
 static enum tally_err claim_and_copy(struct copying *copying,
                                      const struct tally_manifest *manifest)
 {
     struct copy_target *target = &copying->target;
     bool taken_over = false;
 
-    if (!claim_target(target, &taken_over)) return refuse_target(copying);
+    if (!claim_target(target, &taken_over)) return refuse_target(copying, "");
     /* Without locks, another process may have completed a copy since the first look. */
     enum tally_err err = compare_target(copying, manifest);
     if (err == TALLY_E_CONFLICT && taken_over) {
         if (!empty_target(target))
-            return owns_target(target) ? refuse_target(copying) : refuse_taken_over(copying);
+            return owns_target(target) ? refuse_target(copying, "")
+                                       : refuse_taken_over(copying);
         err = compare_target(copying, manifest);
     }
     const bool writes = err == TALLY_E_NOT_FOUND;
-    if (writes) err = copy_files(copying, manifest);
+    if (writes) err = TALLY_OK;
+    for (size_t i = 0; writes && i < manifest->files_count && err == TALLY_OK; i++)
+        err = owns_target(target) ? copy_file(copying, &manifest->files[i])
+                                  : refuse_taken_over(copying);
     if (err == TALLY_OK) err = copy_empty_folders(copying);
     /* Sync the files before removing the marker. Otherwise a power failure could leave an
      * incomplete copy that is not marked as one. */
     if (err == TALLY_OK && syncfs(copying->to) != 0 && !file_unsupported(errno))
-        err = refuse_target(copying);
+        err = refuse_target(copying, "");
     /* Files that cannot be removed stay marked as unfinished. */
     if (err != TALLY_OK && writes && !empty_target(target) && owns_target(target)) return err;
     if (release_target(target)) return err;
-    return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying);
+    return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying, "");
 }
 
 /* Is `location`, which need not exist yet, the file `top` or below it? */
@@ -475,7 +458,8 @@ enum tally_err tally_stage_copy(struct tally_stage *stage,
         err = TALLY_E_NO_MEMORY;
     } else {
         err = copy_all(&copying, manifest);
-        close_target(&copying.target);
+        own_file_close(copying.target.marker_fd);
+        own_file_close(copying.target.fd);
     }
     (void)close(copying.from);
     free(copying.part);

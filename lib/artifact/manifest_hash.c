@@ -15,6 +15,7 @@
 #include "artifact/location.h"
 #include "artifact/stage.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 
 /* ---- claims ------------------------------------------------------------------------------ */
@@ -120,7 +121,7 @@ struct hashing {
     uint64_t done; /* bytes */
     size_t failed; /* the first file that failed; `count`: none */
     enum tally_err err;
-    struct tally_diag diag; /* of that file */
+    struct tally_diag *diag; /* of that file */
 };
 
 static int compare_jobs(const void *a, const void *b)
@@ -217,20 +218,15 @@ static int hash_content(struct hashing *hashing, int fd, const struct stat *stat
     return 0;
 }
 
-/* Returns the reason for a failure, or NULL on success. */
-static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
-                                  struct tally_manifest_file *file, struct claim_check *check,
-                                  enum tally_err *ret_err)
+static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
+                                     struct tally_manifest_file *file,
+                                     struct claim_check *check, struct tally_diag *why)
 {
     struct stat before, after;
     pthread_t thread;
 
-    *ret_err = TALLY_E_IO;
-    if (fstat(fd, &before) != 0) return strerror(errno);
-    if (!S_ISREG(before.st_mode)) {
-        *ret_err = TALLY_E_INVALID;
-        return "not a regular file";
-    }
+    if (fstat(fd, &before) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
+    if (!S_ISREG(before.st_mode)) return fail(why, TALLY_E_INVALID, "not a regular file");
     const uint64_t size = (uint64_t)before.st_size;
     struct second second = {hashing->reader, file->path, fd, size, TALLY_OK};
     const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
@@ -241,16 +237,14 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buff
         pthread_join(thread, NULL);
     else
         (void)read_second(&second);
-    if (error != 0) return strerror(error);
-    if (fstat(fd, &after) != 0) return strerror(errno);
-    if (!same_file(&before, &after) || file->size != size) {
-        *ret_err = TALLY_E_MISMATCH;
-        return "the file changed while it was being read; try again";
-    }
-    if (second.err == TALLY_OK) return NULL;
-    *ret_err = second.err;
-    return second.err == TALLY_E_IO ? "cannot read the file"
-                                    : "not enough memory to read the file";
+    if (error != 0) return fail(why, TALLY_E_IO, "%s", strerror(error));
+    if (fstat(fd, &after) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
+    if (!same_file(&before, &after) || file->size != size)
+        return fail(why, TALLY_E_MISMATCH,
+                    "the file changed while it was being read; try again");
+    if (second.err == TALLY_OK) return TALLY_OK;
+    return fail(why, second.err, "%s read the file",
+                second.err == TALLY_E_IO ? "cannot" : "not enough memory to");
 }
 
 /* Keep the failure of the first file in the list, so that the error does not depend on thread
@@ -262,7 +256,7 @@ static void note_failure(struct hashing *hashing, size_t index, enum tally_err e
     if (index < hashing->failed) {
         hashing->failed = index;
         hashing->err = err;
-        tally_diag_set(&hashing->diag, "%s/%s: %s", hashing->how->directory,
+        tally_diag_set(hashing->diag, "%s/%s: %s", hashing->how->directory,
                        hashing->files[index].path, why);
     }
     pthread_mutex_unlock(&hashing->lock);
@@ -273,7 +267,7 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
     struct tally_manifest_file *file = &hashing->files[index];
     const int fd = location_open(hashing->how->root, hashing->how->directory, file->path);
     enum tally_err err = TALLY_E_NO_MEMORY;
-    const char *why = "not enough memory to compare the file's digests";
+    struct tally_diag why = {"not enough memory to compare the file's digests"};
     const struct manifest_reader *reader = hashing->how->reader;
     struct claim_check check;
 
@@ -282,9 +276,9 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
         return;
     }
     if (claim_begin(reader == NULL ? NULL : reader->claims, file->path, &check))
-        why = hash_open_file(hashing, fd, buffer, file, &check, &err);
-    claim_end(&check, why == NULL);
-    if (why != NULL) note_failure(hashing, index, err, why);
+        err = hash_open_file(hashing, fd, buffer, file, &check, &why);
+    claim_end(&check, err == TALLY_OK);
+    if (err != TALLY_OK) note_failure(hashing, index, err, why.text);
     close(fd);
 }
 
@@ -341,25 +335,25 @@ static void report_progress(struct hashing *hashing)
     pthread_mutex_unlock(&hashing->lock);
 }
 
+/* The calling thread does the work if `count` is 1, or if no thread can be started. */
 static void work_on_threads(struct hashing *hashing, unsigned count)
 {
     pthread_t threads[MANIFEST_THREADS_MAX];
     unsigned started = 0;
 
     ASSERT(count <= MANIFEST_THREADS_MAX);
-    hashing->threaded = true;
-    hashing->running = count;
-    while (started < count && pthread_create(&threads[started], NULL, work, hashing) == 0)
+    pthread_mutex_lock(&hashing->lock); /* the threads wait until they are counted */
+    while (count > 1 && started < count &&
+           pthread_create(&threads[started], NULL, work, hashing) == 0)
         started++;
-    pthread_mutex_lock(&hashing->lock);
-    hashing->running -= count - started;
+    hashing->threaded = started > 0;
+    hashing->running = started > 0 ? started : 1;
     pthread_mutex_unlock(&hashing->lock);
-    if (started > 0) report_progress(hashing);
+    if (started > 0)
+        report_progress(hashing);
+    else
+        (void)work(hashing);
     for (unsigned i = 0; i < started; i++) pthread_join(threads[i], NULL);
-    if (started > 0) return;
-    hashing->threaded = false; /* no thread started; use the calling thread */
-    hashing->running = 1;
-    (void)work(hashing);
 }
 
 static unsigned processors(void)
@@ -384,10 +378,9 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
                              size_t count, struct tally_diag *diag)
 {
     struct hashing hashing = {
-        .how = how, .files = files, .count = count, .failed = count, .running = 1};
+        .how = how, .files = files, .count = count, .failed = count, .diag = diag};
     const struct manifest_reader *reader = how->reader;
     struct job *order = malloc(count * sizeof *order);
-    const unsigned threads = threads_for(how, count);
 
     ASSERT(count > 0);
     if (order == NULL) return TALLY_E_NO_MEMORY;
@@ -399,14 +392,9 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
     if (reader != NULL && reader->read != NULL) hashing.reader = reader;
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);
-    if (threads > 1)
-        work_on_threads(&hashing, threads);
-    else
-        (void)work(&hashing);
+    work_on_threads(&hashing, threads_for(how, count));
     pthread_cond_destroy(&hashing.changed);
     pthread_mutex_destroy(&hashing.lock);
     free(order);
-    if (hashing.failed == count) return TALLY_OK;
-    tally_diag_set(diag, "%s", hashing.diag.text);
     return hashing.err;
 }
