@@ -35,12 +35,9 @@ enum { LETTERS_MAX = 256 };
 
 enum adapter_base adapter_base_kind(const char *name)
 {
-    size_t slashes = 0;
-
     if (name[0] == '\0') return ADAPTER_BASE_NONE;
-    for (const char *c = name; *c != '\0'; c++) slashes += *c == '/' ? 1 : 0;
     if (name[0] == '/' || name[0] == '.' || name[0] == '~' || strchr(name, '\\') != NULL ||
-        name[1] == ':' || slashes > 1 || name[strlen(name) - 1] == '/')
+        name[1] == ':' || file_name_matches(name, "*/*/* */"))
         return ADAPTER_BASE_PATH; /* a hub's name has one slash at most */
     return ADAPTER_BASE_NAME;
 }
@@ -141,7 +138,8 @@ static bool same_folder(const char *a, const char *b)
 }
 
 /* Clear the rank or the method in the configuration if the safetensors files in its folder
- * contradict it, and set `config.contradiction`. */
+ * contradict it, and set `config.contradiction`. A configuration can be left over from other
+ * training, and a record must not repeat such a claim. */
 static void reconcile_with_tensors(struct adapter *adapter)
 {
     struct adapter_view *config = &adapter->config;
@@ -208,14 +206,9 @@ static bool is_plain(const struct member *member, const char *text)
 /* Collect the members that have no field of their own in the view. */
 static enum tally_err take_settings(const struct object *object, struct adapter_view *view)
 {
-    struct adapter_setting *settings = arena_zalloc(
-        object->arena, (size_t)view->settings_count + object->count, sizeof *settings);
+    enum tally_err err = TALLY_OK;
 
-    if (settings == NULL) return TALLY_E_NO_MEMORY;
-    if (view->settings_count > 0)
-        memcpy(settings, view->settings, view->settings_count * sizeof *settings);
-    view->settings = settings;
-    for (uint32_t i = 0; i < object->count; i++) {
+    for (uint32_t i = 0; i < object->count && err == TALLY_OK; i++) {
         const struct member *member = &object->members[i];
         const char *text = member->kind == JSON_KIND_TRUE ? "yes" : "no";
 
@@ -225,10 +218,11 @@ static enum tally_err take_settings(const struct object *object, struct adapter_
         else if (member->kind != JSON_KIND_TRUE && member->kind != JSON_KIND_FALSE)
             text = compact(member->text, object->arena);
         if (text == NULL) return TALLY_E_NO_MEMORY;
-        settings[view->settings_count++] =
-            (struct adapter_setting){member->name, text, is_plain(member, text)};
+        err =
+            ARENA_APPEND(object->arena, view->settings, view->settings_count,
+                         (struct adapter_setting){member->name, text, is_plain(member, text)});
     }
-    return TALLY_OK;
+    return err;
 }
 
 /* ---- code that a configuration runs ---------------------------------------------------- */
@@ -328,7 +322,6 @@ static enum tally_err take_peft(const struct object *root, struct adapter_view *
 
 static enum tally_err take_adapterhub(const struct object *root, struct adapter_view *view)
 {
-    struct member *member = object_find(root, "config");
     struct object config = {0};
     enum tally_err err;
 
@@ -336,10 +329,9 @@ static enum tally_err take_adapterhub(const struct object *root, struct adapter_
     view->version = object_text(root, "version");
     view->base_name = object_text(root, "model_name");
     view->method = object_text(root, "config");
-    if (member->kind != JSON_KIND_OBJECT) return take_settings(root, view);
-    err = object_read(member->text, root->arena, &config, NULL);
+    if (!object_has(root, "config", JSON_KIND_OBJECT)) return take_settings(root, view);
+    err = object_child(root, "config", &config);
     if (err != TALLY_OK) return err;
-    member->taken = true;
     view->method = object_text(&config, "architecture");
     /* A null architecture means a bottleneck adapter, the original kind. */
     if (view->method[0] == '\0' && object_find(&config, "reduction_factor") != NULL)
@@ -353,7 +345,6 @@ static enum tally_err take_adapterhub(const struct object *root, struct adapter_
 
 static enum tally_err take_mlx(const struct object *root, struct adapter_view *view)
 {
-    struct member *member = object_find(root, "lora_parameters");
     struct object parameters = {0};
     enum tally_err err = TALLY_OK;
 
@@ -365,11 +356,10 @@ static enum tally_err take_mlx(const struct object *root, struct adapter_view *v
     if (view->dora == OBJECT_UNSAID)
         view->dora = strcmp(view->method, "dora") == 0 ? OBJECT_YES : OBJECT_NO;
     /* MLX-LM writes its default LoRA parameters for a full fine-tune, too. */
-    if (member == NULL || member->kind != JSON_KIND_OBJECT || adapter_is_full(view))
+    if (!object_has(root, "lora_parameters", JSON_KIND_OBJECT) || adapter_is_full(view))
         return take_settings(root, view);
-    err = object_read(member->text, root->arena, &parameters, NULL);
+    err = object_child(root, "lora_parameters", &parameters);
     if (err != TALLY_OK) return err;
-    member->taken = true;
     view->rank = object_whole(&parameters, "rank");
     view->alpha = object_number(&parameters, "alpha");
     view->scale = object_number(&parameters, "scale"); /* alpha / rank, or its own quantity */
@@ -381,19 +371,16 @@ static enum tally_err take_mlx(const struct object *root, struct adapter_view *v
 /* AdapterHub writes prediction heads in the same shape, but they are not adapters. */
 static bool is_adapterhub(const struct object *root)
 {
-    const struct member *member = object_find(root, "config");
     struct object config = {0};
 
-    if (member == NULL) return false;
-    if (member->kind == JSON_KIND_OBJECT &&
-        (object_read(member->text, root->arena, &config, NULL) != TALLY_OK ||
+    if (!object_has(root, "config", JSON_KIND_STRING) &&
+        (object_child(root, "config", &config) != TALLY_OK ||
          object_find(&config, "head_type") != NULL))
         return false;
-    return (member->kind == JSON_KIND_OBJECT || member->kind == JSON_KIND_STRING) &&
-           object_has(root, "model_type", JSON_KIND_STRING) +
-                   object_has(root, "model_class", JSON_KIND_STRING) +
-                   object_has(root, "hidden_size", JSON_KIND_NUMBER) >=
-               2;
+    return object_has(root, "model_type", JSON_KIND_STRING) +
+               object_has(root, "model_class", JSON_KIND_STRING) +
+               object_has(root, "hidden_size", JSON_KIND_NUMBER) >=
+           2;
 }
 
 struct adapter_view adapter_nothing(void)
@@ -587,29 +574,25 @@ static enum tally_err open_file(const struct reading *reading,
 
 /* Store a file's parsed header, or the reason why it is invalid. Running out of memory fails
  * the call. */
-static enum tally_err read_weights(const struct reading *reading, int fd,
-                                   struct adapter_weights *weights)
+static enum tally_err add_weights(const struct reading *reading, int fd, const char *path,
+                                  struct adapter *adapter)
 {
     struct safetensors_view *view = arena_alloc(reading->arena, sizeof *view);
-    const struct tensor_visitor visitor = {.visit = visit_tensor, .context = weights};
+    struct adapter_weights weights = {.path = path};
+    const struct tensor_visitor visitor = {.visit = visit_tensor, .context = &weights};
     struct tally_diag why = {{0}};
 
     if (view == NULL) return TALLY_E_NO_MEMORY;
-    weights->err = safetensors_visit(fd, &visitor, reading->arena, view, &why);
-    weights->fault = "";
-    if (weights->err == TALLY_E_NO_MEMORY) return weights->err;
-    if (weights->err == TALLY_OK) {
-        weights->view = view;
-        return TALLY_OK;
-    }
-    weights->fault = arena_strdup(reading->arena, why.text);
-    return weights->fault == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    weights.err = safetensors_visit(fd, &visitor, reading->arena, view, &why);
+    weights.fault = arena_strdup(reading->arena, why.text);
+    if (weights.err == TALLY_E_NO_MEMORY || weights.fault == NULL) return TALLY_E_NO_MEMORY;
+    if (weights.err == TALLY_OK) weights.view = view;
+    return ARENA_APPEND(reading->arena, adapter->weights, adapter->weights_count, weights);
 }
 
 static enum tally_err inspect_file(const struct reading *reading,
                                    const struct tally_manifest_file *file,
-                                   struct adapter *adapter, struct adapter_pickle *pickles,
-                                   struct adapter_weights *weights)
+                                   struct adapter *adapter)
 {
     enum pickle_kind kind = PICKLE_NONE;
     int fd = -1;
@@ -621,12 +604,11 @@ static enum tally_err inspect_file(const struct reading *reading,
     if (kind == PICKLE_NONE) kind = pickle_by_name(file->path);
     if (kind == PICKLE_NONE && pickle_may_import(fd, file->size)) kind = PICKLE_TEXT;
     if (kind == PICKLE_ZIP && pickle_holds_only_settings(fd, file->size)) kind = PICKLE_NONE;
-    if (kind != PICKLE_NONE)
-        pickles[adapter->pickles_count++] = (struct adapter_pickle){file->path, kind};
-    if (err == TALLY_OK && faults_ends(file->path, ".safetensors")) {
-        weights[adapter->weights_count].path = file->path;
-        err = read_weights(reading, fd, &weights[adapter->weights_count++]);
-    }
+    if (err == TALLY_OK && kind != PICKLE_NONE)
+        err = ARENA_APPEND(reading->arena, adapter->pickles, adapter->pickles_count,
+                           (struct adapter_pickle){file->path, kind});
+    if (err == TALLY_OK && faults_ends(file->path, ".safetensors"))
+        err = add_weights(reading, fd, file->path, adapter);
     close(fd);
     return err;
 }
@@ -637,23 +619,12 @@ enum tally_err adapter_read_files(const char *directory, const struct tally_mani
 {
     const struct reading reading = {directory, manifest, arena, diag};
     struct adapter adapter = {.config = adapter_nothing()};
-    struct adapter_pickle *pickles =
-        arena_zalloc(arena, manifest->files_count, sizeof *pickles);
-    struct adapter_weights *weights;
-    size_t count = 0;
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < manifest->files_count; i++)
-        count += faults_ends(manifest->files[i].path, ".safetensors") ? 1 : 0;
-    weights = arena_zalloc(arena, count, sizeof *weights);
-    if (pickles == NULL || weights == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
-        err = inspect_file(&reading, &manifest->files[i], &adapter, pickles, weights);
-    if (err != TALLY_OK) return err;
-    adapter.pickles = pickles;
-    adapter.weights = weights;
-    *ret_adapter = adapter;
-    return TALLY_OK;
+        err = inspect_file(&reading, &manifest->files[i], &adapter);
+    if (err == TALLY_OK) *ret_adapter = adapter;
+    return err;
 }
 
 enum tally_err adapter_read(const char *directory, const struct tally_manifest *manifest,

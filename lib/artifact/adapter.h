@@ -55,7 +55,7 @@ struct adapter_view {
     const char *exclude_pattern;
     enum object_choice rslora, dora;
     uint32_t settings_count, calls_count;
-    const struct adapter_setting *settings; /* all other entries that are not null */
+    struct adapter_setting *settings; /* all other entries that are not null */
     const struct adapter_call *calls;
 };
 
@@ -77,8 +77,8 @@ struct adapter_weights {
 struct adapter {
     struct adapter_view config;
     uint32_t pickles_count, weights_count;
-    const struct adapter_pickle *pickles; /* in the order of the manifest */
-    const struct adapter_weights *weights;
+    struct adapter_pickle *pickles; /* in the order of the manifest */
+    struct adapter_weights *weights;
 };
 
 /* Inspect `directory`, whose manifest has already been read. The result borrows from the
@@ -122,13 +122,6 @@ bool adapter_base_subject(const char *name, char *to, size_t to_size);
  * compared. A name that is part of the other, as "llama-3-8b" is of "org/Llama-3-8B-4bit", does
  * not count as different. */
 bool adapter_base_differs(const char *subject, const char *name);
-
-/* ---- tensors --------------------------------------------------------------------------- */
-
-/* Compares an adapter's configuration with its tensors.
- *
- * A configuration can be left over from other training, so a record must not repeat a claim
- * that the tensors contradict. Thread-safe: no shared state. */
 
 /* Does the configuration describe a full fine-tune, which MLX-LM saves under the file names of
  * an adapter? */

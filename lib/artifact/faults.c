@@ -423,10 +423,7 @@ static void compare_sizes(struct search *search, const char *index, const struct
     struct object metadata = {0};
     struct object_number total;
 
-    if (!object_has(root, "metadata", JSON_KIND_OBJECT) ||
-        object_read(object_find(root, "metadata")->text, root->arena, &metadata, NULL) !=
-            TALLY_OK)
-        return;
+    if (object_child(root, "metadata", &metadata) != TALLY_OK) return;
     total = object_number(&metadata, "total_size");
     if (total.exponent != 0 || total.value <= 0 || (uint64_t)total.value <= shards->size ||
         faults_ends(shards->last, ".safetensors"))
@@ -445,9 +442,7 @@ static void look_at_shards(struct search *search, const char *index, const struc
     struct object map = {0};
     struct shards shards;
 
-    if (!object_has(root, "weight_map", JSON_KIND_OBJECT) ||
-        object_read(object_find(root, "weight_map")->text, root->arena, &map, NULL) != TALLY_OK)
-        return;
+    if (object_child(root, "weight_map", &map) != TALLY_OK) return;
     shards = read_shards(search, index, &map, false, TALLY_OK);
     if (shards.missing == 0)
         compare_sizes(search, index, root, &shards);
@@ -586,27 +581,12 @@ static const struct {
      "this is a git-annex pointer, not the file itself; run 'git annex get'"},
 };
 
-/* Formats that have the same magic number at both ends. */
-static const struct {
-    const char *mark;
-    size_t size;
-} marks[] = {{"PAR1", 4}, {"ARROW1", 6}};
-
 static const char ungathered[] =
     "which happens when DeepSpeed ZeRO-3 saves a model without gathering its weights; save it "
     "with stage3_gather_16bit_weights_on_model_save, or run the checkpoint's zero_to_fp32.py";
 
-/* Does the file start with a plausible safetensors header size? Text never does, so a text file
- * is not mistaken for a truncated one. */
-static bool begins_as_safetensors(int fd)
-{
-    uint8_t start[8];
-
-    return file_read_at(fd, start, sizeof start, 0) &&
-           bytes_little(start, sizeof start) <= SAFETENSORS_HEADER_MAX;
-}
-
-static enum tally_err look_at_safetensors(struct search *search, int fd, const char *path)
+static enum tally_err look_at_safetensors(struct search *search, int fd, const char *path,
+                                          struct bytes start)
 {
     struct safetensors_view view;
     struct tally_diag why = {""};
@@ -614,7 +594,9 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK) err = safetensors_visit(fd, NULL, arena, &view, &why);
-    if (err == TALLY_E_MALFORMED && !begins_as_safetensors(fd))
+    /* Text never starts with a plausible header size, so it does not count as truncated. */
+    if (err == TALLY_E_MALFORMED &&
+        (start.size < 8 || bytes_little(start.data, 8) > SAFETENSORS_HEADER_MAX))
         add_fault(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
     else if (err == TALLY_E_MALFORMED)
         add_fault(search, err, path, "%s; download or save the file again", why.text);
@@ -673,12 +655,14 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
 static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,
                         const uint8_t *start)
 {
+    static const char *const marks[] = {"PAR1", "ARROW1"}; /* magic numbers at both ends */
     uint8_t end[8];
 
     for (size_t i = 0; i < COUNT(marks); i++) {
-        if (size <= marks[i].size || memcmp(start, marks[i].mark, marks[i].size) != 0) continue;
-        if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
-            memcmp(end, marks[i].mark, marks[i].size) != 0)
+        const size_t length = strlen(marks[i]);
+
+        if (size <= length || memcmp(start, marks[i], length) != 0) continue;
+        if (!file_read_at(fd, end, length, size - length) || memcmp(end, start, length) != 0)
             add_fault(search, TALLY_E_MALFORMED, path,
                       "the file is truncated (its end marker is missing); download it again");
     }
@@ -730,7 +714,7 @@ static enum tally_err look_inside(struct search *search, int fd,
         return TALLY_OK;
     }
     if (faults_ends(file->path, ".safetensors"))
-        return look_at_safetensors(search, fd, file->path);
+        return look_at_safetensors(search, fd, file->path, bytes_of(start, size));
     if (faults_ends(file->path, ".onnx")) return look_at_onnx(search, fd, file);
     look_for_weights(search, file->path, (char *)start);
     if (gguf_magic(start) || faults_ends(file->path, ".gguf"))

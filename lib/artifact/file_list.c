@@ -9,43 +9,34 @@
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
+#include "base/text/out_values.h"
 
 enum { HEX_SIZE = 64, LINE_EXTRA = HEX_SIZE + 1 + 20 + 1 + 1 };
 
 /* ---- writing ------------------------------------------------------------------------- */
 
-/* Write the escaped path and return its size. If `to` is NULL, only compute the size. */
-static size_t put_path(const char *path, char *to)
+struct bytes file_list_of(const struct tally_manifest *manifest, struct arena *arena)
 {
     size_t size = 0;
 
-    for (; *path != '\0'; path++) {
-        const bool escaped = *path == '\n' || *path == '\\';
-
-        if (to != NULL && escaped) to[size] = '\\';
-        size += escaped ? 1 : 0;
-        if (to != NULL) to[size] = (char)(*path == '\n' ? 'n' : *path);
-        size++;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        size += LINE_EXTRA;
+        for (const char *c = manifest->files[i].path; *c != '\0'; c++)
+            size += *c == '\n' || *c == '\\' ? 2 : 1;
     }
-    return size;
-}
+    char *text = size > FILE_LIST_SIZE_MAX ? NULL : arena_alloc(arena, size);
+    size_t at = 0;
 
-struct bytes file_list_of(const struct tally_manifest *manifest, struct arena *arena)
-{
-    size_t size = 0, at = 0;
-    char *text;
-
-    for (size_t i = 0; i < manifest->files_count; i++)
-        size += LINE_EXTRA + put_path(manifest->files[i].path, NULL);
-    text = size > FILE_LIST_SIZE_MAX ? NULL : arena_alloc(arena, size);
     if (text == NULL) return (struct bytes){0};
     for (size_t i = 0; i < manifest->files_count; i++) {
         const struct tally_manifest_file *file = &manifest->files[i];
 
-        bytes_hex(file->digest.bytes, sizeof file->digest.bytes, text + at);
-        at += HEX_SIZE;
-        at += (size_t)snprintf(text + at, size - at, " %llu ", (unsigned long long)file->size);
-        at += put_path(file->path, text + at);
+        at += (size_t)snprintf(text + at, size - at, "%s %llu ", OUT_HEX(file->digest.bytes),
+                               (unsigned long long)file->size);
+        for (const char *c = file->path; *c != '\0'; c++) {
+            if (*c == '\n' || *c == '\\') text[at++] = '\\';
+            text[at++] = (char)(*c == '\n' ? 'n' : *c);
+        }
         text[at++] = '\n';
     }
     return bytes_of(text, at);
@@ -53,7 +44,7 @@ struct bytes file_list_of(const struct tally_manifest *manifest, struct arena *a
 
 /* ---- reading ------------------------------------------------------------------------- */
 
-/* Undo put_path() in place. */
+/* Remove the escapes of a path in place. */
 static bool take_path(char *path)
 {
     char *to = path;

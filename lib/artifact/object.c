@@ -110,6 +110,16 @@ struct member *object_find(const struct object *object, const char *name)
     return NULL;
 }
 
+enum tally_err object_child(const struct object *object, const char *name,
+                            struct object *ret_child)
+{
+    struct member *member = object_find(object, name);
+
+    if (member == NULL || member->kind != JSON_KIND_OBJECT) return TALLY_E_MALFORMED;
+    member->taken = true;
+    return object_read(member->text, object->arena, ret_child, NULL);
+}
+
 bool object_has(const struct object *object, const char *name, enum json_kind kind)
 {
     const struct member *member = object_find(object, name);

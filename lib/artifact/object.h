@@ -31,6 +31,9 @@ struct object {
  * duplicate name, which programs resolve differently), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err object_read(struct bytes json, struct arena *arena,
                                            struct object *ret_object, struct tally_diag *diag);
+/* Parse a member likewise, and mark it as taken. An absent one is TALLY_E_MALFORMED. */
+TALLY_NODISCARD enum tally_err object_child(const struct object *object, const char *name,
+                                            struct object *ret_child);
 /* Returns NULL if the member is absent or null. */
 struct member *object_find(const struct object *object, const char *name);
 bool object_has(const struct object *object, const char *name, enum json_kind kind);

@@ -79,26 +79,20 @@ static bool take_text(struct reading *reading, char *to, size_t to_size)
     return window_pass(&reading->file, size - kept);
 }
 
-/* Skip a value that is not a list. */
-static bool pass_plain(struct reading *reading, uint64_t type)
+/* Skip a value, or a list of values that are not lists themselves. */
+static bool pass_value(struct reading *reading, uint64_t type)
 {
-    if (type >= VALUES || type == VALUE_LIST) return false;
-    return type == VALUE_TEXT ? take_text(reading, NULL, 0)
-                              : window_pass(&reading->file, value_sizes[type]);
-}
+    uint64_t count = 1;
 
-static bool pass_list(struct reading *reading)
-{
-    uint64_t type = 0, count = 0;
-
-    if (!take_number(reading, 4, &type) || !take_number(reading, reading->width, &count) ||
-        type >= VALUES)
+    if (type == VALUE_LIST &&
+        (!take_number(reading, 4, &type) || !take_number(reading, reading->width, &count)))
         return false;
+    if (type >= VALUES) return false;
     if (value_sizes[type] > 0)
         return count <= reading->file.size &&
                window_pass(&reading->file, count * value_sizes[type]);
     for (uint64_t i = 0; i < count; i++)
-        if (!pass_plain(reading, type)) return false;
+        if (type != VALUE_TEXT || !take_text(reading, NULL, 0)) return false;
     return true;
 }
 
@@ -115,7 +109,7 @@ static bool take_value(struct reading *reading, const char *key)
         return take_text(reading, reading->view->architecture, GGUF_TEXT_SIZE);
     if (type < VALUES && value_sizes[type] == 4 && strcmp(key, "general.alignment") == 0)
         return take_number(reading, 4, &reading->alignment) && reading->alignment > 0;
-    return type == VALUE_LIST ? pass_list(reading) : pass_plain(reading, type);
+    return pass_value(reading, type);
 }
 
 static bool take_pair(struct reading *reading)

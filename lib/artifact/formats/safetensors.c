@@ -71,6 +71,8 @@ static enum tally_err refuse_all(const struct parse *parse, const char *why)
 }
 
 static const char not_json[] = "is not valid JSON";
+static const char bad_shape[] = "shape must be a list of non-negative integers";
+static const char bad_offsets[] = "data_offsets must be two non-negative integers";
 
 /* ---- one tensor ---------------------------------------------------------------------- */
 
@@ -96,7 +98,7 @@ static const char *take_shape(struct parse *parse, struct fields *fields)
     fields->parameters = 1;
     while (json_scan_next(&parse->scan, &item) != JSON_KIND_END) {
         if (item.kind == JSON_KIND_BAD) return not_json;
-        if (!number_of(&item, &value)) return "shape must be a list of non-negative integers";
+        if (!number_of(&item, &value)) return bad_shape;
         if (__builtin_mul_overflow(fields->parameters, value, &fields->parameters))
             return "shape has too many elements";
         if (fields->entry.rank < TENSOR_RANK_MAX)
@@ -109,19 +111,14 @@ static const char *take_shape(struct parse *parse, struct fields *fields)
 static const char *take_offsets(struct parse *parse, struct fields *fields)
 {
     struct json_item item;
-    uint64_t values[2] = {0};
     size_t count = 0;
 
-    while (json_scan_next(&parse->scan, &item) != JSON_KIND_END) {
+    for (; json_scan_next(&parse->scan, &item) != JSON_KIND_END; count++) {
         if (item.kind == JSON_KIND_BAD) return not_json;
-        if (count == 2 || !number_of(&item, &values[count]))
-            return "data_offsets must be two non-negative integers";
-        count++;
+        if (count == 2 || !number_of(&item, count == 0 ? &fields->begin : &fields->end))
+            return bad_offsets;
     }
-    if (count != 2) return "data_offsets must be two non-negative integers";
-    fields->begin = values[0];
-    fields->end = values[1];
-    return NULL;
+    return count == 2 ? NULL : bad_offsets;
 }
 
 static const char *take_field(struct parse *parse, const struct json_item *item,
@@ -145,8 +142,7 @@ static const char *take_field(struct parse *parse, const struct json_item *item,
         return NULL;
     }
     if (item->kind != JSON_KIND_ARRAY)
-        return has == &fields->has_shape ? "shape must be a list of non-negative integers"
-                                         : "data_offsets must be two non-negative integers";
+        return has == &fields->has_shape ? bad_shape : bad_offsets;
     return has == &fields->has_shape ? take_shape(parse, fields) : take_offsets(parse, fields);
 }
 

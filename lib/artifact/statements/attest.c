@@ -29,52 +29,32 @@
 
 /* ---- members of large documents ---------------------------------------------------------- */
 
-/* Extracts selected members of a large JSON object into a small tree.
- *
- * A bill of materials can have a hundred megabytes, of which one line identifies its format.
- * Thread-safe: no shared state. */
-
-/* Returns NULL, with the reason in the diag, if the value is not JSON or has a nested duplicate
- * member. */
-static json_t *load(const struct member *member, struct tally_diag *diag)
-{
-    const size_t quote = member->kind == JSON_KIND_STRING ? 1 : 0;
-    json_error_t error;
-    json_t *value =
-        json_loadb((const char *)member->text.data - quote, member->text.size + 2 * quote,
-                   JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
-
-    if (value == NULL) tally_diag_set(diag, "'%s': %.160s", member->name, error.text);
-    return value;
-}
-
-/* Build an object with the members of `json` that the NULL-terminated list `wanted` names. Free
- * it with json_decref(). Errors, with the reason in the diag: TALLY_E_MALFORMED (not an object,
- * or a duplicate member), TALLY_E_NO_MEMORY. */
-static enum tally_err members_read(struct bytes json, const char *const *wanted,
-                                   struct arena *arena, json_t **ret_object,
-                                   struct tally_diag *diag)
+/* Build an object with the members of `json` that the comma-separated list `wanted` names. Free
+ * it with json_decref(), also after an error. Errors, with the reason in the diag:
+ * TALLY_E_MALFORMED (not an object, or a duplicate member, also within one that is wanted),
+ * TALLY_E_NO_MEMORY. */
+static enum tally_err members_read(struct bytes json, const char *wanted, struct arena *arena,
+                                   json_t **ret_object, struct tally_diag *diag)
 {
     struct object object;
-    enum tally_err err = object_read(json, arena, &object, diag);
-    json_t *members = NULL;
+    json_error_t error;
+    char name[32];
+    const enum tally_err err = object_read(json, arena, &object, diag);
 
-    if (err != TALLY_OK) return err;
-    members = json_object();
-    for (; *wanted != NULL && err == TALLY_OK; wanted++) {
-        const struct member *member = object_find(&object, *wanted);
+    *ret_object = json_object();
+    while (err == TALLY_OK && text_part(&wanted, name, sizeof name)) {
+        const struct member *member = object_find(&object, name);
 
         if (member == NULL || member->text.data == NULL) continue; /* null or a boolean */
-        json_t *value = load(member, diag);
+        const size_t quote = member->kind == JSON_KIND_STRING ? 1 : 0;
+        json_t *value =
+            json_loadb((const char *)member->text.data - quote, member->text.size + 2 * quote,
+                       JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+
         if (value == NULL)
-            err = TALLY_E_MALFORMED;
-        else if (json_object_set_new(members, *wanted, value) != 0)
-            err = TALLY_E_NO_MEMORY;
+            return fail(diag, TALLY_E_MALFORMED, "'%s': %.160s", name, error.text);
+        if (json_object_set_new(*ret_object, name, value) != 0) return TALLY_E_NO_MEMORY;
     }
-    if (err == TALLY_OK)
-        *ret_object = members;
-    else
-        json_decref(members);
     return err;
 }
 
@@ -435,9 +415,8 @@ static enum tally_err read_type(struct reader *reader, const json_t *root,
 static enum tally_err read_model(struct reader *reader, struct bytes json,
                                  const json_t *subjects, struct statement *statement)
 {
-    static const char *const wanted[] = {"predicate", NULL};
     json_t *root = NULL;
-    enum tally_err err = members_read(json, wanted, reader->arena, &root, reader->diag);
+    enum tally_err err = members_read(json, "predicate", reader->arena, &root, reader->diag);
     const json_t *predicate = json_object_get(root, "predicate");
 
     if (err == TALLY_OK)
@@ -450,25 +429,27 @@ static enum tally_err read_model(struct reader *reader, struct bytes json,
 
 /* Parse a statement. Errors, with the reason in the diag: TALLY_E_MALFORMED (not a statement,
  * or inconsistent), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
-static enum tally_err statement_read(struct bytes json, struct arena *arena,
-                                     struct statement *ret_statement, struct tally_diag *diag)
+static enum tally_err read_statement(struct bytes json, struct arena *arena,
+                                     struct attest_view *view, struct tally_diag *diag)
 {
-    /* The predicate may be a whole bill of materials, so it is parsed only for a model. */
-    static const char *const wanted[] = {"_type", "predicateType", "subject", NULL};
     struct reader reader = {.arena = arena, .diag = diag};
-    struct statement statement = {.predicate = ""};
+    struct statement *statement = &view->statement;
     json_t *root = NULL;
-    enum tally_err err = members_read(json, wanted, arena, &root, diag);
+    /* The predicate may be a whole bill of materials, so it is parsed only for a model. */
+    enum tally_err err = members_read(json, "_type,predicateType,subject", arena, &root, diag);
     const json_t *subjects = json_object_get(root, "subject");
 
-    if (err == TALLY_OK) err = read_type(&reader, root, &statement);
+    if (err == TALLY_OK) err = read_type(&reader, root, statement);
     if (err == TALLY_OK)
-        err = statement.is_model ? read_model(&reader, json, subjects, &statement)
-                                 : read_subjects(&reader, subjects, NULL);
-    if (err == TALLY_OK) err = make_files(&reader, &statement);
+        err = statement->is_model ? read_model(&reader, json, subjects, statement)
+                                  : read_subjects(&reader, subjects, NULL);
+    if (err == TALLY_OK) err = make_files(&reader, statement);
     json_decref(root);
-    if (err == TALLY_OK) *ret_statement = statement;
-    return err;
+    if (err != TALLY_OK) return err;
+    view->kind = statement->is_model                                      ? ATTEST_OMS
+                 : text_begins(statement->predicate, "https://slsa.dev/") ? ATTEST_SLSA
+                                                                          : ATTEST_IN_TOTO;
+    return TALLY_OK;
 }
 
 /* ---- kinds ----------------------------------------------------------------------------- */
@@ -518,23 +499,8 @@ bool attest_kind_signs(enum attest_kind kind)
  * "...in-toto.provenance+json". */
 static bool is_statement_type(const char *type)
 {
-    static const char begin[] = "application/vnd.in-toto", end[] = "+json";
-    const size_t size = strlen(type), shortest = sizeof begin + sizeof end - 2;
-
-    return size >= shortest && text_begins(type, begin) &&
-           (size == shortest || type[sizeof begin - 1] == '.') && text_ends(type, end);
-}
-
-static enum tally_err read_statement(struct bytes json, struct arena *arena,
-                                     struct attest_view *view, struct tally_diag *diag)
-{
-    const enum tally_err err = statement_read(json, arena, &view->statement, diag);
-
-    if (err != TALLY_OK) return err;
-    view->kind = view->statement.is_model                                      ? ATTEST_OMS
-                 : text_begins(view->statement.predicate, "https://slsa.dev/") ? ATTEST_SLSA
-                                                                               : ATTEST_IN_TOTO;
-    return TALLY_OK;
+    return strcmp(type, "application/vnd.in-toto+json") == 0 ||
+           (text_begins(type, "application/vnd.in-toto.") && text_ends(type, "+json"));
 }
 
 static enum tally_err read_envelope(const json_t *root, struct arena *arena,
@@ -581,16 +547,6 @@ static bool looks_signed(struct bytes text)
     return false;
 }
 
-/* Does another object follow the first one? */
-static bool is_several(struct bytes text)
-{
-    struct json_scan scan = json_scan(text);
-    struct json_item item;
-
-    return json_scan_next(&scan, &item) == JSON_KIND_OBJECT && json_scan_skip(&scan, &item) &&
-           json_scan_next(&scan, &item) == JSON_KIND_BAD && text.data[scan.at] == '{';
-}
-
 static enum tally_err refuse_inner(struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_MALFORMED,
@@ -606,7 +562,8 @@ static enum tally_err read_broken(struct bytes text, struct tally_diag *diag)
 
     if (!looks_signed(text)) return TALLY_OK;
     if (json_scan_next(&scan, &item) == JSON_KIND_ARRAY) return refuse_inner(diag);
-    if (is_several(text))
+    if (item.kind == JSON_KIND_OBJECT && json_scan_skip(&scan, &item) &&
+        json_scan_next(&scan, &item) == JSON_KIND_BAD && text.data[scan.at] == '{')
         tally_diag_set(diag,
                        "the file contains several statements, and each needs its own record; "
                        "split it into one file per statement ('split -l 1 FILE')");
@@ -616,28 +573,23 @@ static enum tally_err read_broken(struct bytes text, struct tally_diag *diag)
 enum tally_err attest_read(struct bytes document, struct arena *arena,
                            struct attest_view *ret_view, struct tally_diag *diag)
 {
-    const char *wanted[16] = {"_type", "bomFormat", "spdxVersion", "@context"};
+    static const char wanted[] = "_type,bomFormat,spdxVersion,@context," DSSE_MEMBERS;
     struct attest_view view = {.statement = {.predicate = ""}};
     json_t *root = NULL;
-    size_t count = 4;
 
     if (document.size > ATTEST_SIZE_MAX)
         return fail(diag, TALLY_E_TOO_LARGE, "the document is larger than 128 MiB");
     hash_sha256(document.data, document.size, &view.digest);
     struct bytes text = document;
     if (lines_utf8(&text, diag) != TALLY_OK && is_wide_json(document)) return TALLY_E_MALFORMED;
-    for (size_t i = 0; dsse_members[i] != NULL; i++) wanted[count++] = dsse_members[i];
-    ASSERT(count < COUNT(wanted));
     enum tally_err err = members_read(text, wanted, arena, &root, diag);
     if (err == TALLY_E_MALFORMED) {
         err = read_broken(text, diag);
-    } else if (err != TALLY_OK) {
-        return err;
-    } else if (dsse_is(root)) {
+    } else if (err == TALLY_OK && dsse_is(root)) {
         err = read_envelope(root, arena, &view, diag);
-    } else if (statement_is(out_text_in(root, "_type"))) {
+    } else if (err == TALLY_OK && statement_is(out_text_in(root, "_type"))) {
         err = read_statement(text, arena, &view, diag);
-    } else {
+    } else if (err == TALLY_OK) {
         view.kind = kind_of_document(root);
         if (view.kind == ATTEST_UNKNOWN && looks_signed(text)) err = refuse_inner(diag);
     }

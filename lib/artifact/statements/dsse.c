@@ -11,20 +11,6 @@
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
 
-/* The members of an envelope, of a Sigstore bundle, and of a cosign bundle before 3.0. */
-const char *const dsse_members[] = {
-    "payload",
-    "payloadType",
-    "signatures",
-    "mediaType",
-    "dsseEnvelope",
-    "verificationMaterial",
-    "messageSignature",
-    "base64Signature",
-    "cert",
-    NULL,
-};
-
 /* ---- reading ------------------------------------------------------------------------- */
 
 static enum tally_err fault(struct tally_diag *diag, const char *what)
@@ -263,10 +249,7 @@ static struct bytes pae_of_0_2(const char *payload_type, struct bytes payload,
             text[size++] = '\\';
             text[size++] = (uint8_t)letters[special - escaped];
         } else if (c < ' ' || c > '~') {
-            text[size++] = '\\';
-            text[size++] = 'x';
-            text[size++] = (uint8_t)"0123456789abcdef"[c >> 4];
-            text[size++] = (uint8_t)"0123456789abcdef"[c & 15];
+            size += (size_t)snprintf((char *)text + size, sizeof "\\x00", "\\x%02x", c);
         } else {
             text[size++] = c;
         }

@@ -46,8 +46,11 @@ struct dsse_result {
     bool time_unproven;
 };
 
-/* The JSON members that the functions below use; NULL-terminated. */
-extern const char *const dsse_members[];
+/* The JSON members that the functions below use: those of an envelope, of a Sigstore bundle,
+ * and of a cosign bundle before 3.0. */
+#define DSSE_MEMBERS                                                                           \
+    "payload,payloadType,signatures,mediaType,dsseEnvelope,verificationMaterial,"              \
+    "messageSignature,base64Signature,cert"
 /* Does this JSON look like an envelope or a bundle? */
 bool dsse_is(const struct json_t *root);
 /* Read an envelope or a bundle into the arena. Errors, with the member in the diag:

@@ -44,7 +44,7 @@ struct behaviour {
     const struct tally_manifest *manifest;
     struct arena *arena;
     struct part *parts; /* in the order of the manifest */
-    size_t *chosen;     /* the positions of the files that may form the next set */
+    uint32_t *chosen;   /* the positions of the files that may form the next set */
     size_t chosen_count;
     bool has_loose_index; /* a file that is named like an index describes no set */
 };
@@ -78,13 +78,6 @@ static void behaviour_add_file(struct behaviour *behaviour,
 }
 
 /* ---- the behaviour digest: sets -------------------------------------------------------- */
-
-static int compare_positions(const void *a, const void *b)
-{
-    const size_t x = *(const size_t *)a, y = *(const size_t *)b;
-
-    return (x > y) - (x < y);
-}
 
 /* Return the position of a tensor file that is in no set yet, or SIZE_MAX. */
 static size_t find_free(const struct behaviour *behaviour, const char *path)
@@ -149,13 +142,11 @@ static bool has_only(const struct object *object, const char *one, const char *o
 /* Returns TALLY_E_MALFORMED if the index states more than its map and sizes. */
 static enum tally_err check_members(const struct object *root)
 {
-    const struct member *member = object_find(root, "metadata");
     struct object metadata = {0};
 
     if (!has_only(root, "metadata", "weight_map")) return TALLY_E_MALFORMED;
-    if (member == NULL) return TALLY_OK;
-    if (member->kind != JSON_KIND_OBJECT) return TALLY_E_MALFORMED;
-    const enum tally_err err = object_read(member->text, root->arena, &metadata, NULL);
+    if (object_find(root, "metadata") == NULL) return TALLY_OK;
+    const enum tally_err err = object_child(root, "metadata", &metadata);
 
     if (err != TALLY_OK) return err;
     return has_only(&metadata, "total_size", "total_parameters") ? TALLY_OK : TALLY_E_MALFORMED;
@@ -185,7 +176,7 @@ static enum tally_err choose_entry(struct behaviour *behaviour, const char *inde
     for (size_t i = behaviour->chosen_count; i-- > 0;)
         if (behaviour->chosen[i] == at) return TALLY_OK;
     if (behaviour->chosen_count == SHARDS_MAX) return TALLY_E_MALFORMED;
-    behaviour->chosen[behaviour->chosen_count++] = at;
+    behaviour->chosen[behaviour->chosen_count++] = (uint32_t)at;
     return TALLY_OK;
 }
 
@@ -207,8 +198,7 @@ static enum tally_err behaviour_add_index(struct behaviour *behaviour,
     for (uint32_t i = 0; i < map->count && err == TALLY_OK; i++)
         err = choose_entry(behaviour, index->path, &map->members[i], map->arena);
     if (err != TALLY_OK) return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
-    qsort(behaviour->chosen, behaviour->chosen_count, sizeof *behaviour->chosen,
-          compare_positions);
+    qsort(behaviour->chosen, behaviour->chosen_count, sizeof *behaviour->chosen, compare_u32);
     (void)snprintf(label, sizeof label, "%.*s", (int)size, index->path);
     /* A loader prefers a file with the name of the set to the index. */
     const bool hidden =
@@ -243,7 +233,7 @@ static bool choose_numbered(struct behaviour *behaviour, const char *path)
         const size_t at = find_free(behaviour, shard);
 
         if (at == SIZE_MAX) return false;
-        behaviour->chosen[behaviour->chosen_count++] = at;
+        behaviour->chosen[behaviour->chosen_count++] = (uint32_t)at;
     }
     return total > 0;
 }
@@ -265,7 +255,7 @@ static enum tally_err join_remaining(struct behaviour *behaviour)
         if (!behaviour->has_loose_index && choose_numbered(behaviour, manifest->files[i].path))
             err = join_chosen(behaviour);
         if (err != TALLY_OK || part->is_set) continue;
-        behaviour->chosen[0] = i;
+        behaviour->chosen[0] = (uint32_t)i;
         behaviour->chosen_count = 1;
         err = join_chosen(behaviour);
     }
@@ -438,27 +428,35 @@ static enum tally_err assign_group(struct folder *folder, struct item *item)
 
 /* ---- weight digests: sets -------------------------------------------------------------- */
 
+/* Return the item that `by` names, relative to itself, unless `by` has named it before. */
+static struct item *named_item(const struct folder *folder,
+                               const struct tally_manifest_file *by, struct bytes name)
+{
+    char path[PATH_CAPACITY];
+
+    (void)snprintf(path, sizeof path, "%.*s%.*s", folder_size(by->path), by->path,
+                   (int)name.size, (const char *)name.data);
+    const struct tally_manifest_file *file = manifest_find(folder->manifest, path);
+    struct item *item = file == NULL ? NULL : &folder->items[file - folder->manifest->files];
+
+    return item == NULL || item->index == by ? NULL : item;
+}
+
 /* Add the files that the weight_map of an index names, as one set. */
 static enum tally_err add_weight_map(struct folder *folder,
                                      const struct tally_manifest_file *index,
                                      const struct object *map)
 {
-    char path[PATH_CAPACITY];
-
     for (uint32_t i = 0; i < map->count; i++) {
         if (map->members[i].kind != JSON_KIND_STRING) continue;
         const char *name = object_string(map->members[i].text, map->arena);
 
         if (name == NULL) return TALLY_E_NO_MEMORY;
-        (void)snprintf(path, sizeof path, "%.*s%s", folder_size(index->path), index->path,
-                       name);
-        const struct tally_manifest_file *file = manifest_find(folder->manifest, path);
-        struct item *item =
-            file == NULL ? NULL : &folder->items[file - folder->manifest->files];
+        struct item *item = named_item(folder, index, text_bytes(name));
 
-        if (item == NULL || item->group == NULL || item->index == index) continue;
+        if (item == NULL || item->group == NULL) continue;
         item->index = index;
-        digests_add(&folder->digests, file, item->tensors, item->rank);
+        digests_add(&folder->digests, item->file, item->tensors, item->rank);
     }
     digests_close_set(&folder->digests);
     return TALLY_OK;
@@ -491,8 +489,7 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) err = object_read(bytes_of(data, size), arena, &root, NULL);
-    if (err == TALLY_OK && object_has(&root, "weight_map", JSON_KIND_OBJECT))
-        err = object_read(object_find(&root, "weight_map")->text, arena, &map, NULL);
+    if (err == TALLY_OK) err = object_child(&root, "weight_map", &map);
     if (err == TALLY_OK) err = add_weight_map(folder, index, &map);
     if (err == TALLY_OK) err = behaviour_add_index(&folder->behaviour, index, &root, &map);
     free(data);
@@ -520,25 +517,17 @@ static enum tally_err add_external_data(struct folder *folder, struct item *grap
 {
     const char *name = graph->file->path;
     const enum digest_rank rank = classify_is_checkpoint(name) ? RANK_CONTAINED : RANK_LOADED;
-    char path[PATH_CAPACITY];
     uint8_t *data = NULL;
     size_t size = 0;
     const enum tally_err err = read_file(folder, graph->file, GRAPH_SIZE_MAX, &data, &size);
-    struct bytes rest = bytes_of(data, size);
+    struct bytes rest = bytes_of(data, size), place;
 
-    while (err == TALLY_OK) {
-        const struct bytes place = onnx_next_location(&rest, false);
+    while (err == TALLY_OK && (place = onnx_next_location(&rest, false)).size > 0) {
+        struct item *item = named_item(folder, graph->file, place);
 
-        if (place.size == 0) break;
-        (void)snprintf(path, sizeof path, "%.*s%.*s", folder_size(name), name, (int)place.size,
-                       (const char *)place.data);
-        const struct tally_manifest_file *file = manifest_find(folder->manifest, path);
-        struct item *item =
-            file == NULL ? NULL : &folder->items[file - folder->manifest->files];
-
-        if (item == NULL || item->index == graph->file) continue;
+        if (item == NULL) continue;
         item->index = graph->file;
-        digests_add(&folder->digests, file, item->tensors, rank);
+        digests_add(&folder->digests, item->file, item->tensors, rank);
     }
     if (folder->digests.open.size > graph->file->size) set_aside(folder, graph);
     digests_close_set(&folder->digests);
@@ -667,13 +656,19 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
     return TALLY_OK;
 }
 
-static enum tally_err finish_weights(struct digests *digests,
-                                     const struct tally_manifest *manifest,
-                                     struct weight_digests *ret_weights)
+/* Compute the weight digests. `second_pass`: how to fill `tensors`; NULL if that is done. */
+static enum tally_err compute(struct folder *folder, struct tensors *tensors,
+                              const struct manifest_hash *second_pass,
+                              struct weight_digests *ret_weights)
 {
-    *ret_weights = (struct weight_digests){0};
-    (void)weights_name(manifest, &ret_weights->name);
-    return digests_finish(digests, ret_weights);
+    enum tally_err err = classify_all(folder);
+
+    folder->digests = (struct digests){0};
+    if (err == TALLY_OK && second_pass != NULL) err = read_tensors(folder, *second_pass);
+    if (err == TALLY_OK) err = add_model(folder, tensors);
+    const enum tally_err finished = digests_finish(&folder->digests, ret_weights);
+
+    return err != TALLY_OK ? err : finished;
 }
 
 /* Is no file with weights of the model's own among those that the alias "weights" covers? */
@@ -696,27 +691,22 @@ static enum tally_err follow_graphs(struct folder *folder, struct tensors *tenso
                                     struct weight_digests *weights)
 {
     const struct tally_manifest *manifest = folder->manifest;
-    struct weight_digests again;
+    struct weight_digests again = {0};
 
     for (size_t i = 0; i < manifest->files_count && !folder->follows; i++)
         folder->follows = may_name_data(manifest, &manifest->files[i]) ||
                           classify_is_graph(manifest, manifest->files[i].path);
     weights->name_is_shared = is_name_shared(folder);
     if (!folder->follows) return TALLY_OK;
-    folder->digests = (struct digests){0};
-    enum tally_err err = classify_all(folder);
-
-    if (err == TALLY_OK) err = add_model(folder, tensors);
-    const enum tally_err finished = finish_weights(&folder->digests, manifest, &again);
+    const enum tally_err err = compute(folder, tensors, NULL, &again);
 
     weights->name_is_shared |= folder->has_graph;
     if (again.primary_count <= WEIGHTS_FOLLOWED_MAX)
         weights->followed_count = again.primary_count;
     memcpy(weights->followed, again.digests, weights->followed_count * sizeof *again.digests);
-    return err != TALLY_OK ? err : finished;
+    return err;
 }
 
-/* `second_pass`: how to fill `tensors`; NULL if that has been done. */
 static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
                                  const struct manifest_hash *second_pass,
                                  struct weight_digests *ret_weights)
@@ -725,13 +715,10 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
     if (folder->root < 0)
         return fail(folder->diag, TALLY_E_IO, "%s: %s", folder->directory, strerror(errno));
     enum tally_err err = arena_open(0, &folder->arena);
-    if (err == TALLY_OK) err = classify_all(folder);
-    if (err == TALLY_OK && second_pass != NULL) err = read_tensors(folder, *second_pass);
-    if (err == TALLY_OK) err = add_model(folder, tensors);
-    const enum tally_err finished =
-        finish_weights(&folder->digests, folder->manifest, ret_weights);
 
-    if (err == TALLY_OK) err = finished;
+    *ret_weights = (struct weight_digests){0};
+    (void)weights_name(folder->manifest, &ret_weights->name);
+    if (err == TALLY_OK) err = compute(folder, tensors, second_pass, ret_weights);
     if (err == TALLY_OK) err = behaviour_finish(&folder->behaviour, ret_weights);
     if (err == TALLY_OK) err = follow_graphs(folder, tensors, ret_weights);
     arena_close(folder->arena);
@@ -792,5 +779,7 @@ enum tally_err weights_of_data(const struct tally_manifest *manifest,
     struct digests digests = {0};
 
     add_contents(&digests, manifest);
-    return finish_weights(&digests, manifest, ret_weights);
+    *ret_weights = (struct weight_digests){0};
+    (void)weights_name(manifest, &ret_weights->name);
+    return digests_finish(&digests, ret_weights);
 }

@@ -6,8 +6,8 @@
  * the size of the file. A file that is not a valid tensor file is no error; it has no entry in
  * the table.
  *
- * Several threads add files at once, under the table's lock. tensors_find() sorts the table,
- * and may be called only after they have finished. */
+ * Several threads add files at once, under the table's lock. tensors_find() may be called only
+ * after they have finished. */
 #include "artifact/weights/tensors.h"
 
 #include <jansson.h>
@@ -26,6 +26,7 @@
 #include "artifact/formats/safetensors.h"
 #include "base/alloc.h"
 #include "base/count.h"
+#include "base/map.h"
 #include "base/os/file.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -157,32 +158,28 @@ static void listing_add_safetensors_pair(struct listing *listing,
              value != NULL ? text.size : 0);
 }
 
-/* The first bytes of a GGUF pair. Reading beyond them sets `cut`. */
+/* The first bytes of a GGUF pair. */
 struct pair {
-    struct bytes rest;
+    struct bytes_reader reader;
     uint32_t width; /* of counts and sizes */
-    bool big, cut;
+    bool big;
 };
 
 enum { GGUF_F32 = 6, GGUF_BOOL, GGUF_TEXT, GGUF_LIST, GGUF_U64, GGUF_I64, GGUF_F64 };
 
-static struct bytes take_bytes(struct pair *pair, uint64_t size)
-{
-    pair->cut = pair->cut || size > pair->rest.size;
-    const struct bytes taken = bytes_of(pair->rest.data, pair->cut ? 0 : (size_t)size);
-
-    pair->rest = bytes_of(taken.data + taken.size, pair->rest.size - taken.size);
-    return taken;
-}
-
 static uint64_t take_number(struct pair *pair, uint32_t width)
 {
-    const struct bytes bytes = take_bytes(pair, width);
-    uint64_t value = 0;
+    const uint64_t value = bytes_get_number(&pair->reader, width);
 
-    for (size_t i = 0; i < bytes.size; i++)
-        value = value << 8 | bytes.data[pair->big ? i : bytes.size - 1 - i];
-    return value;
+    return pair->big ? value : __builtin_bswap64(value) >> (64 - 8 * width);
+}
+
+static struct bytes take_text(struct pair *pair)
+{
+    const size_t size = (size_t)min_u64(take_number(pair, pair->width), SIZE_MAX);
+    const uint8_t *text = bytes_get(&pair->reader, size);
+
+    return text == NULL ? text_bytes("") : bytes_of(text, size);
 }
 
 /* The shortest decimal of at most nine digits that gives this number, so that 1e-05 stays
@@ -205,7 +202,7 @@ static json_t *take_plain(struct pair *pair, uint64_t type)
 {
     static const uint8_t widths[] = {1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 8};
 
-    if (type == GGUF_TEXT) return json_text(take_bytes(pair, take_number(pair, pair->width)));
+    if (type == GGUF_TEXT) return json_text(take_text(pair));
     if (type >= sizeof widths || widths[type] == 0) return NULL;
     const uint64_t bits = take_number(pair, widths[type]);
     const uint64_t sign = UINT64_C(1) << (8 * widths[type] - 1);
@@ -245,22 +242,22 @@ static json_t *take_value(struct pair *pair)
 static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size,
                           uint8_t *buffer)
 {
-    struct pair pair = {.rest = bytes_of(buffer, size < PAIR_MAX ? (size_t)size : PAIR_MAX)};
+    struct pair pair = {.reader = bytes_reader(buffer, (size_t)min_u64(size, PAIR_MAX))};
     uint8_t version[4];
     struct tally_hash hash;
 
     if (!file_read_at(fd, version, sizeof version, 4) ||
-        !file_read_at(fd, buffer, pair.rest.size, at))
+        !file_read_at(fd, buffer, pair.reader.size, at))
         return false;
     pair.big = version[0] == 0;
     pair.width = version[pair.big ? 3 : 0] == 1 ? 4 : 8;
-    const struct bytes key = take_bytes(&pair, take_number(&pair, pair.width));
-    if (pair.cut) {
+    const struct bytes key = take_text(&pair);
+    if (pair.reader.bad) {
         listing->metadata_state = "too_large";
         return true;
     }
     json_t *value = take_value(&pair);
-    if (value != NULL && !pair.cut) {
+    if (value != NULL && !pair.reader.bad) {
         add_pair(listing, key, value, (size_t)size);
         return true;
     }
@@ -326,12 +323,6 @@ static json_t *listing_finish(struct listing *listing)
     return NULL;
 }
 
-static void listing_free(struct listing *listing)
-{
-    json_decref(listing->tensors);
-    json_decref(listing->metadata);
-}
-
 /* ---- settings -------------------------------------------------------------------------- */
 
 /* Selects the metadata of a tensor file that can change a model's behaviour.
@@ -380,10 +371,9 @@ struct tensors {
     struct manifest_reader reader;
     bool listed;
     pthread_mutex_t lock; /* protects the fields below */
-    struct tensor_file *files;
-    size_t count, capacity;
-    size_t tensors_count; /* of all files */
-    bool sorted;
+    struct arena *arena;
+    MAP_OF(struct tensor_file) files; /* by path */
+    size_t tensors_count;             /* of all files */
 };
 
 /* Where the data of a tensor are, and the hash of its name, type and shape. */
@@ -586,28 +576,29 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
 
 /* ---- adding and finding files ---------------------------------------------------------- */
 
-static bool add_file(struct tensors *tensors, struct tensor_file *file)
+static void free_file(struct tensor_file *file)
+{
+    free(file->digests);
+    free(file->names);
+    json_decref(file->header);
+}
+
+static bool add_file(struct tensors *tensors, const char *path, struct tensor_file *file)
 {
     pthread_mutex_lock(&tensors->lock);
-    const bool added = ARRAY_RESERVE(tensors->files, tensors->capacity, tensors->count + 1);
+    struct tensor_file *entry = MAP_PUT(tensors->arena, &tensors->files, path);
 
     tensors->tensors_count += file->count;
     if (tensors_are_too_many(tensors)) {
         json_decref(file->header);
         file->header = NULL;
     }
-    if (added) tensors->files[tensors->count++] = *file;
-    tensors->sorted = false;
+    if (entry != NULL) {
+        free_file(entry);
+        *entry = *file;
+    }
     pthread_mutex_unlock(&tensors->lock);
-    return added;
-}
-
-static void free_file(struct tensor_file *file)
-{
-    free(file->path);
-    free(file->digests);
-    free(file->names);
-    json_decref(file->header);
+    return entry != NULL;
 }
 
 static enum tally_err read_file(void *context, const char *path, int fd, uint64_t size)
@@ -620,12 +611,11 @@ static enum tally_err read_file(void *context, const char *path, int fd, uint64_
     enum tally_err err = read_header(fd, size, &spans, &data_at);
 
     if (err == TALLY_OK) {
-        file = (struct tensor_file){.path = strdup(path),
-                                    .digests = malloc((spans.count + 1) * sizeof *file.digests),
+        file = (struct tensor_file){.digests = malloc((spans.count + 1) * sizeof *file.digests),
                                     .names = malloc((spans.count + 1) * sizeof *file.names),
                                     .count = spans.count};
         hash_settings(&spans, &file.settings);
-        err = file.path == NULL || file.digests == NULL || file.names == NULL
+        err = file.digests == NULL || file.names == NULL
                   ? TALLY_E_NO_MEMORY
                   : hash_spans(fd, size, data_at, &spans, &file);
     }
@@ -633,8 +623,9 @@ static enum tally_err read_file(void *context, const char *path, int fd, uint64_
         file.header = listing_finish(&listing);
         err = listing.err;
     }
-    listing_free(&listing);
-    if (err == TALLY_OK && !add_file(tensors, &file)) err = TALLY_E_NO_MEMORY;
+    json_decref(listing.tensors);
+    json_decref(listing.metadata);
+    if (err == TALLY_OK && !add_file(tensors, path, &file)) err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK) free_file(&file);
     free(spans.buffer);
     free(spans.settings);
@@ -646,7 +637,10 @@ enum tally_err tensors_open(struct tensors **ret_tensors)
 {
     struct tensors *tensors = calloc(1, sizeof *tensors);
 
-    if (tensors == NULL) return TALLY_E_NO_MEMORY;
+    if (tensors == NULL || arena_open(0, &tensors->arena) != TALLY_OK) {
+        free(tensors);
+        return TALLY_E_NO_MEMORY;
+    }
     tensors->reader = (struct manifest_reader){.read = read_file, .context = tensors};
     pthread_mutex_init(&tensors->lock, NULL);
     *ret_tensors = tensors;
@@ -669,8 +663,8 @@ bool tensors_are_too_many(const struct tensors *tensors)
 void tensors_close(struct tensors *tensors)
 {
     if (tensors == NULL) return;
-    for (size_t i = 0; i < tensors->count; i++) free_file(&tensors->files[i]);
-    free(tensors->files);
+    MAP_EACH (&tensors->files, file) free_file(file);
+    arena_close(tensors->arena);
     pthread_mutex_destroy(&tensors->lock);
     free(tensors);
 }
@@ -680,22 +674,7 @@ const struct manifest_reader *tensors_reader(struct tensors *tensors)
     return &tensors->reader;
 }
 
-static int compare_files(const void *a, const void *b)
-{
-    return strcmp(((const struct tensor_file *)a)->path, ((const struct tensor_file *)b)->path);
-}
-
-static int compare_path_to_file(const void *path, const void *file)
-{
-    return strcmp(path, ((const struct tensor_file *)file)->path);
-}
-
 const struct tensor_file *tensors_find(struct tensors *tensors, const char *path)
 {
-    if (tensors->count == 0) return NULL;
-    if (!tensors->sorted)
-        qsort(tensors->files, tensors->count, sizeof *tensors->files, compare_files);
-    tensors->sorted = true;
-    return bsearch(path, tensors->files, tensors->count, sizeof *tensors->files,
-                   compare_path_to_file);
+    return MAP_GET(&tensors->files, path);
 }

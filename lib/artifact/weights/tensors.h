@@ -18,7 +18,6 @@ struct tensors;
 enum { TENSORS_READ_SIZE = 256 * 1024 };
 
 struct tensor_file {
-    char *path;
     struct tally_hash *digests; /* of the tensors that have data, in no particular order */
     struct tally_hash *names;   /* the SHA-256 of the name of each of them, ascending */
     size_t count;               /* may be 0 */
