@@ -324,42 +324,29 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     return TALLY_OK;
 }
 
-static enum tally_err time_value(struct workflow_run *run, const char *option, const char *text,
-                                 json_t **ret_value)
-{
-    uint64_t time_ms = 0;
-    const enum tally_err err = time_of(run, option, text, &time_ms);
-
-    if (err == TALLY_OK) *ret_value = out_json_number(time_ms);
-    return err;
-}
-
-/* Parses a record index, or a time that selects the first record since then. */
-static enum tally_err record_value(struct workflow_run *run, const struct event_field *field,
+/* Parses a count, a duration, a time, or a record. A record is an index, or a time that selects
+ * the first record since then. */
+static enum tally_err number_value(struct workflow_run *run, const struct event_field *field,
                                    const char *option, const char *text, json_t **ret_value)
 {
+    const bool is_record = field->form == FORM_PART;
     enum tally_err err = TALLY_OK;
-    uint64_t index = 0, time_ms = 0;
+    uint64_t number = 0;
 
-    if (!decimal_parse(text, strlen(text), INT64_MAX, &index)) {
-        err = time_of(run, option, text, &time_ms);
-        if (err == TALLY_OK) err = find_since(run, time_ms, &index);
+    if (field->form == FORM_NUMBER && !text_ends(field->name, "_ms")) {
+        number = context_number(run->context, option, 0);
+    } else if (field->form == FORM_NUMBER && strcmp(field->name, "delay_ms") == 0) {
+        if (!duration_parse(text, &number))
+            err = context_failf(run->context, TALLY_E_INVALID,
+                                "--%s=%s: the value must be a duration, such as 30d or 12h",
+                                option, text);
+    } else if (!is_record || !decimal_parse(text, strlen(text), INT64_MAX, &number)) {
+        err = time_of(run, option, text, &number);
+        if (err == TALLY_OK && is_record) err = find_since(run, number, &number);
     }
-    if (err == TALLY_OK)
-        *ret_value = json_pack("{s:o}", field->part->fields[0].name, out_json_number(index));
-    return err;
-}
-
-static enum tally_err span_value(struct workflow_run *run, const char *option, const char *text,
-                                 json_t **ret_value)
-{
-    uint64_t span_ms = 0;
-
-    if (!duration_parse(text, &span_ms))
-        return context_failf(run->context, TALLY_E_INVALID,
-                             "--%s=%s: the value must be a duration, such as 30d or 12h",
-                             option, text);
-    *ret_value = out_json_number(span_ms);
+    if (err != TALLY_OK) return err;
+    *ret_value = out_json_number(number);
+    if (is_record) *ret_value = json_pack("{s:o}", field->part->fields[0].name, *ret_value);
     return TALLY_OK;
 }
 
@@ -436,13 +423,20 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
     return err;
 }
 
-static enum tally_err public_key(const struct command_context *context, const char *path,
-                                 struct public_file *ret_key)
+/* Reads a public key file, for a field that holds the key or its id. */
+static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
+                                const char *path, json_t **ret_value)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = public_file_load(path, ret_key, &diag);
+    struct public_file key;
+    struct tally_hash id;
+    const enum tally_err err = public_file_load(path, &key, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    pubkey_id(pubkey_bytes(&key.key), &id);
+    *ret_value = field->form == FORM_KEY ? out_json_hex(key.key.data, key.key.size)
+                                         : out_json_hex(id.bytes, sizeof id.bytes);
+    return TALLY_OK;
 }
 
 /* Parse a hash in hex, or compute it from the file, key or version that the text names. */
@@ -450,7 +444,6 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
                                  const char *option, const char *text, json_t **ret_value)
 {
     struct tally_hash hash;
-    struct public_file key;
     enum tally_err err = TALLY_OK;
 
     if (bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
@@ -468,8 +461,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         err = workflow_subject(run->context, option, SUBJECT_VERSION, text, subject);
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
     } else if (text_ends(field->name, "key_id")) {
-        err = public_key(run->context, text, &key);
-        if (err == TALLY_OK) pubkey_id(pubkey_bytes(&key.key), &hash);
+        return key_value(run, field, text, ret_value);
     } else if (text_ends(field->name, "digest") || text_ends(field->name, "root")) {
         err = hash_path(run, field, text, &hash);
     } else {
@@ -482,89 +474,27 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
     return err;
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(json_string_value(*(json_t *const *)a),
-                  json_string_value(*(json_t *const *)b));
-}
-
-typedef enum tally_err value_maker(struct workflow_run *run, const struct event_field *field,
-                                   const char *option, const char *text, json_t **ret_value);
-
-/* Converts each comma-separated item to a hex value, and sorts the values as the event format
- * requires. */
-static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
-                                 const char *option, const char *text, value_maker *make,
-                                 json_t **ret_value)
-{
-    json_t *items[LIMIT_REPEATED], *list = json_array();
-    char one[DISK_PATH_MAX];
-    enum tally_err err = TALLY_OK;
-    size_t count = 0;
-
-    while (err == TALLY_OK && count < LIMIT_REPEATED && text_part(&text, one, sizeof one)) {
-        err = make(run, field, option, one, &items[count]);
-        count += err == TALLY_OK ? 1 : 0;
-    }
-    if (err == TALLY_OK && text_part(&text, one, sizeof one))
-        err = context_failf(run->context, TALLY_E_INVALID,
-                            "--%s has more than %d items; give fewer", option, LIMIT_REPEATED);
-    qsort(items, count, sizeof items[0], compare_texts);
-    for (size_t i = 0; i < count; i++) (void)json_array_append_new(list, items[i]);
-    *ret_value = list;
-    if (err != TALLY_OK) json_decref(list);
-    return err;
-}
-
-static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
-                                const char *option, const char *path, json_t **ret_value)
-{
-    struct public_file key;
-
-    if (run->context->remote != NULL) { /* the key in hex, which the event's encoder checks */
-        *ret_value = json_string(path);
-        return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-                                  : TALLY_OK;
-    }
-    const enum tally_err err = public_key(run->context, path, &key);
-
-    (void)field;
-    (void)option;
-    if (err == TALLY_OK) *ret_value = out_json_hex(key.key.data, key.key.size);
-    return err;
-}
-
 /* ---- values: any field ------------------------------------------------------------------- */
 
 static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
                                const char *option, const char *text, json_t **ret_value)
 {
-    value_maker *const make = field->form == FORM_KEY ? key_value : hash_value;
-
     switch (field->form) {
     case FORM_HASH:
+        return hash_value(run, field, option, text, ret_value);
     case FORM_KEY:
-        return event_field_is_list(run->fields, field)
-                   ? list_value(run, field, option, text, make, ret_value)
-                   : make(run, field, option, text, ret_value);
+        if (run->context->remote != NULL) break; /* in hex, which the event's encoder checks */
+        return key_value(run, field, text, ret_value);
     case FORM_ENUM:
         return enum_value(run, field, option, text, ret_value);
     case FORM_SUBJECT:
-        return event_field_is_list(run->fields, field)
-                   ? list_value(run, field, option, text, subject_value, ret_value)
-                   : subject_value(run, field, option, text, ret_value);
+        return subject_value(run, field, option, text, ret_value);
     case FORM_TIME:
-        return time_value(run, option, text, ret_value);
     case FORM_NUMBER:
-        if (strcmp(field->name, "delay_ms") == 0)
-            return span_value(run, option, text, ret_value);
-        if (text_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
-        *ret_value = out_json_number(context_number(run->context, option, 0));
-        return TALLY_OK;
     case FORM_PART:
         return field->part == &event_part_metric
                    ? metrics_parse(run, option, text, ret_value)
-                   : record_value(run, field, option, text, ret_value);
+                   : number_value(run, field, option, text, ret_value);
     case FORM_SEGMENT:
         if (strcmp(field->name, "environment") == 0)
             text = workflow_bare_name(SUBJECT_ENVIRONMENT, text);
@@ -583,12 +513,48 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     return TALLY_OK;
 }
 
+/* Converts each comma-separated item, and sorts the values as the event format requires. A
+ * repeated item stays, so that the event's encoder refuses it. */
+static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
+                                 const char *option, const char *text, json_t *list)
+{
+    char one[DISK_PATH_MAX];
+
+    for (size_t count = 0; text_part(&text, one, sizeof one); count++) {
+        json_t *item = NULL;
+        size_t at = 0;
+
+        if (count == LIMIT_REPEATED)
+            return context_failf(run->context, TALLY_E_INVALID,
+                                 "--%s has more than %d items; give fewer", option,
+                                 LIMIT_REPEATED);
+        const enum tally_err err = value_of(run, field, option, one, &item);
+
+        if (err != TALLY_OK) return err;
+        while (item != NULL && at < count &&
+               strcmp(json_string_value(json_array_get(list, at)), json_string_value(item)) < 0)
+            at++;
+        if (json_array_insert_new(list, at, item) != 0)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
+    return TALLY_OK;
+}
+
 enum tally_err workflow_value(struct workflow_run *run, const struct event_field *field,
                               const char *option, const char *text, json_t **ret_value)
 {
-    const enum tally_err err = value_of(run, field, option, text, ret_value);
+    const bool is_list =
+        (field->form == FORM_HASH || field->form == FORM_KEY || field->form == FORM_SUBJECT) &&
+        event_field_is_list(run->fields, field);
+    json_t *list = is_list ? json_array() : NULL;
+    const enum tally_err err = is_list ? list_value(run, field, option, text, list)
+                                       : value_of(run, field, option, text, ret_value);
 
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK) {
+        json_decref(list);
+        return err;
+    }
+    if (is_list) *ret_value = list;
     return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
@@ -604,6 +570,13 @@ bool workflow_allows(const struct workflow_run *run, const char *field, const ui
     char hex[OUT_HEX_SIZE];
 
     return !workflow_has(run, field) || out_is(run->payload, field, out_hex(hash, hex));
+}
+
+json_t *workflow_list(json_t *object, const char *key)
+{
+    if (json_object_get(object, key) == NULL)
+        (void)json_object_set_new(object, key, json_array());
+    return json_object_get(object, key);
 }
 
 enum tally_err workflow_put(struct workflow_run *run, json_t *object, const char *key,

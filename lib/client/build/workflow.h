@@ -178,6 +178,8 @@ bool workflow_has(const struct workflow_run *run, const char *field);
 /* Is the payload's field absent, or does it have this hash? */
 bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32]);
 
+/* Return the list in this member, which is added if it is absent; NULL without memory. */
+struct json_t *workflow_list(struct json_t *object, const char *key);
 /* These take ownership of `value`. If it is NULL, memory has run out. Errors, reported:
  * TALLY_E_NO_MEMORY.
  *

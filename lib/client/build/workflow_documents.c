@@ -118,9 +118,7 @@ enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
 static enum tally_err add_commitment(struct workflow_run *run, const char *kind,
                                      const struct tally_hash *hash)
 {
-    if (json_object_get(run->event, "commitments") == NULL)
-        (void)json_object_set_new(run->event, "commitments", json_array());
-    return workflow_append(run->context, json_object_get(run->event, "commitments"),
+    return workflow_append(run->context, workflow_list(run->event, "commitments"),
                            json_pack("{s:s, s:o}", "kind", kind, "hash",
                                      out_json_hex(hash->bytes, TALLY_HASH_BYTES)));
 }

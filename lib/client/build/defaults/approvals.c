@@ -200,12 +200,6 @@ static void warn_of_unreadable(struct workflow_run *run, const struct history_ev
 
 /* ---- open requests ----------------------------------------------------------------------- */
 
-static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_SIZE + 16])
-{
-    (void)snprintf(to, LIMIT_NAME_SIZE + 16, "principal/%s", run->signer->name);
-    return to;
-}
-
 /* Set run->approvals to the version's open requests. If an environment is given, a last row
  * describes promotion without a request. */
 static enum tally_err read_approvals(struct workflow_run *run, const char *version,
@@ -213,8 +207,9 @@ static enum tally_err read_approvals(struct workflow_run *run, const char *versi
 {
     char person[LIMIT_NAME_SIZE + 16];
     const struct tally_approvals_query query = {
-        .version = version, .environment = environment, .person = own_name(run, person)};
+        .version = version, .environment = environment, .person = person};
 
+    (void)snprintf(person, sizeof person, "principal/%s", run->signer->name);
     return find_checked(run, run->cluster.calls->approvals(run->cluster.client, &query,
                                                            &run->approvals, &run->diag));
 }
@@ -279,17 +274,6 @@ static enum tally_err check_end(struct workflow_run *run)
         context_text(run->context, "expires"));
 }
 
-/* Bind the request to the version's results. */
-static enum tally_err set_results(struct workflow_run *run)
-{
-    const struct tally_hash *events[LIMIT_REPEATED];
-    uint32_t count = 0;
-
-    for (; count < run->approvals->results_count && count < LIMIT_REPEATED; count++)
-        events[count] = (const void *)run->approvals->results[count].data;
-    return find_set_hashes(run, "evidence", events, count);
-}
-
 /* Refer to the change request of --change, which must be about the version's model. */
 static enum tally_err set_change(struct workflow_run *run,
                                  const struct history_event **ret_change)
@@ -342,7 +326,9 @@ enum tally_err find_request(struct workflow_run *run)
     if (err == TALLY_OK)
         err =
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
-    if (err == TALLY_OK) err = set_results(run);
+    for (size_t i = 0;
+         err == TALLY_OK && i < run->approvals->results_count && i < LIMIT_REPEATED; i++)
+        err = find_add_hash(run, "evidence", run->approvals->results[i].data);
     if (err == TALLY_OK) err = set_change(run, &change);
     if (err == TALLY_OK) err = count_missing(run, &missing);
     if (err == TALLY_OK) suggest_next_step(run, environment, missing);
@@ -476,12 +462,10 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
                                 struct find_choice *choice)
 {
     const struct tally_vote *vote = NULL;
-    char person[LIMIT_NAME_SIZE + 16];
 
-    (void)own_name(run, person);
     for (size_t i = 0; i < row->votes_count; i++)
-        if (strcmp(row->votes[i].by, person) == 0) vote = &row->votes[i];
-    if (vote == NULL && strcmp(row->by, person) != 0) return TALLY_OK;
+        if (find_is_signer(run, row->votes[i].by)) vote = &row->votes[i];
+    if (vote == NULL && !find_is_signer(run, row->by)) return TALLY_OK;
     return add_candidate(run, row, vote, choice);
 }
 
@@ -537,37 +521,18 @@ enum tally_err find_withdrawn(struct workflow_run *run)
 
 /* ---- promoting --------------------------------------------------------------------------- */
 
-static enum tally_err set_votes(struct workflow_run *run, const struct tally_approval *row)
-{
-    const struct tally_hash *events[LIMIT_REPEATED];
-    uint32_t count = 0;
-
-    for (; count < row->votes_count && count < LIMIT_REPEATED; count++)
-        events[count] = (const void *)row->votes[count].event;
-    return find_set_hashes(run, "approvals", events, count);
-}
-
-/* Promotion without a request is possible only if the policy requires no approvals. */
+/* Promotion without a request needs a recipe, or a policy that requires no approvals. */
 static enum tally_err promote_unasked(struct workflow_run *run)
 {
     const struct tally_approval *row = without_request(run);
 
-    if (row->votes_needed > 0)
+    if (row->votes_needed > 0 && !workflow_has(run, "recipe"))
         context_note(
             run->context,
             "no request is open for this version, but the policy requires %u approval%s; "
             "open one with 'tally request'",
             row->votes_needed, row->votes_needed == 1 ? "" : "s");
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
-}
-
-/* A recipe needs no request, and an open one is ignored. */
-static enum tally_err promote_by_recipe(struct workflow_run *run)
-{
-    const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
-
-    if (err != TALLY_OK) return err;
-    return set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
 }
 
 enum tally_err find_promoted(struct workflow_run *run)
@@ -581,13 +546,18 @@ enum tally_err find_promoted(struct workflow_run *run)
         err = context_failf(run->context, TALLY_E_NOT_FOUND,
                             "cannot promote a version while no policy is in force; publish one "
                             "with 'tally policy publish'");
-    if (err == TALLY_OK && workflow_has(run, "recipe")) return promote_by_recipe(run);
-    if (err == TALLY_OK) err = list_open(run, false, &choice, &row);
+    /* A recipe needs no request, and an open one is ignored. */
+    if (err == TALLY_OK)
+        err = workflow_has(run, "recipe")
+                  ? find_require_level(run, LEVEL_ELIGIBILITY, "--recipe")
+                  : list_open(run, false, &choice, &row);
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);
     err = find_choose(run, &choice, "request", "", &found);
     if (err == TALLY_OK) err = copy_from_request(run, row);
-    return err == TALLY_OK ? set_votes(run, row) : err;
+    for (size_t i = 0; err == TALLY_OK && i < row->votes_count && i < LIMIT_REPEATED; i++)
+        err = find_add_hash(run, "approvals", row->votes[i].event);
+    return err;
 }
 
 /* ---- going live -------------------------------------------------------------------------- */
@@ -640,7 +610,6 @@ enum tally_err find_question(struct workflow_run *run)
     const char *name = context_text(run->context, "question");
     const struct history_event *found = NULL;
     const struct tally_approval *row = NULL;
-    char person[LIMIT_NAME_SIZE + 16];
     struct find_choice choice = {0};
     struct tally_hash hash;
     struct history history;
@@ -648,7 +617,6 @@ enum tally_err find_question(struct workflow_run *run)
 
     if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
-    (void)own_name(run, person);
     memcpy(hash.bytes, row->request, sizeof hash.bytes);
     const struct history_event *request = history_find(&history, &hash);
 
@@ -659,7 +627,7 @@ enum tally_err find_question(struct workflow_run *run)
             event_ref(&item->event, REL_CAUSED_BY) != NULL)
             continue;
         if (name != NULL ? find_is_named(item, name)
-                         : strcmp(item->event.actor, person) != 0 &&
+                         : !find_is_signer(run, item->event.actor) &&
                                !discussion_is_answered(&history, request, &item->event))
             find_add(&choice, item);
     }

@@ -153,6 +153,8 @@ struct find_choice {
     const struct history_event *items[FIND_CHOICES_MAX]; /* the first ones */
 };
 void find_add(struct find_choice *choice, const struct history_event *item);
+/* Is this principal's subject that of the command's signer? */
+bool find_is_signer(const struct workflow_run *run, const char *actor);
 /* Is `name` the event's hash in hexadecimal, or the index of its record? */
 bool find_is_named(const struct history_event *item, const char *name);
 /* Select the only candidate. If there are several, list each as a value of `option` and return
@@ -196,19 +198,18 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
 /* "credit-scorer/7" for model/credit-scorer/version/7, as people type it. Returns `to`. */
 const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Append a reference to the event that registered a subject. */
-enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
-                          struct json_t *refs);
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject);
 /* A reference to an event, as JSON. */
 struct json_t *find_ref(const char *rel, const uint8_t event_hash[32]);
-/* Put the references into the event, taking ownership of `refs`. If `err` is an error, only
- * release them and return it. */
-enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs);
+/* Append a reference to the event. With `once`, one that it already has is not repeated. */
+enum tally_err find_add_ref(struct workflow_run *run, const char *rel,
+                            const struct tally_hash *event_hash, bool once);
 /* Make this the event's only reference. */
 enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
                             const struct history_event *item);
-/* Set a list of `count` hashes, ascending. */
-enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
-                               const struct tally_hash *const *hashes, uint32_t count);
+/* Insert a hash into a payload field that is an ascending list. */
+enum tally_err find_add_hash(struct workflow_run *run, const char *field,
+                             const uint8_t hash[32]);
 
 /* ---- retries ----------------------------------------------------------------------------- */
 

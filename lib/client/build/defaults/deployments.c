@@ -145,31 +145,19 @@ static const struct tally_hash *made_live(const struct event *event)
     return event->type == EVENT_DEPLOYMENT_ACTIVATED ? &event->deployment.manifest_root : NULL;
 }
 
-/* Was this artifact ever deployed here as a version of the same model as `version`? */
-static bool is_same_model(const struct history *history, const struct tally_hash *root,
-                          const char *version)
+/* The version as which this artifact was last deployed here, or "". Unless `like` is "", only
+ * the versions of the same model as that version count. */
+static const char *version_of(const struct history *history, const struct tally_hash *root,
+                              const char *like)
 {
-    const size_t size = (size_t)(strrchr(version, '/') - version) + 1;
+    const size_t size = (size_t)(text_last_segment(like) - like);
 
-    for (uint32_t i = 0; i < history->count; i++) {
-        const struct event *event = &history->events[i].event;
-
-        if (event->type == EVENT_DEPLOYMENT_STARTED &&
-            hash_equal(&event->deployment.manifest_root, root) &&
-            strncmp(event->deployment.version, version, size) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* The version as which this artifact was last deployed here, or "". */
-static const char *version_of(const struct history *history, const struct tally_hash *root)
-{
     for (uint32_t i = history->count; i > 0; i--) {
         const struct event *event = &history->events[i - 1].event;
 
         if (event->type == EVENT_DEPLOYMENT_STARTED &&
-            hash_equal(&event->deployment.manifest_root, root))
+            hash_equal(&event->deployment.manifest_root, root) &&
+            strncmp(event->deployment.version, like, size) == 0)
             return event->deployment.version;
     }
     return "";
@@ -217,9 +205,9 @@ static enum tally_err find_rollback_target(struct workflow_run *run,
             earlier = true;
             continue;
         }
-        if (!earlier ||
-            ((same_model || target != NULL) &&
-             (!is_same_model(&history, root, from->version) || is_rolled_back(&history, root))))
+        if (!earlier || ((same_model || target != NULL) &&
+                         (version_of(&history, root, from->version)[0] == '\0' ||
+                          is_rolled_back(&history, root))))
             continue;
         tries++;
         err = find_may_run(run,
@@ -237,7 +225,7 @@ static enum tally_err find_rollback_target(struct workflow_run *run,
             "cannot find a rollback target: %s was live at %s before; name the "
             "target with --to=MODEL/VERSION",
             same_model ? "no suitable version of this model" : "nothing", run->subject);
-    const char *version = version_of(&history, target);
+    const char *version = version_of(&history, target, "");
 
     if (skipped)
         context_note(run->context,
@@ -371,14 +359,15 @@ static bool fits(const struct workflow_run *run, const char *field, const char *
             strcmp(version, find_short_version(item->version, own)) == 0);
 }
 
-/* Set run->serving to what serves at the endpoint. */
+/* Set run->serving to what serves at the endpoint. Errors are not reported. */
 static enum tally_err read_serving(struct workflow_run *run)
 {
     const struct tally_serving_query query = {.endpoint = run->subject,
                                               .without_answers = true};
 
-    return find_checked(run, run->cluster.calls->serving(run->cluster.client, &query,
-                                                         &run->serving, &run->diag));
+    if (run->serving != NULL) run->cluster.calls->free_result(run->serving);
+    run->serving = NULL;
+    return run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &run->diag);
 }
 
 /* The only live version that fits the options; NULL if none does. If several do, they are
@@ -389,7 +378,7 @@ static enum tally_err choose_live(struct workflow_run *run, const char *field,
     const char *named = context_text(run->context, option);
     char version[LIMIT_SUBJECT_SIZE + 1];
     uint32_t count = 0, listed = 0;
-    const enum tally_err err = read_serving(run);
+    const enum tally_err err = find_checked(run, read_serving(run));
 
     *ret_item = NULL;
     if (err != TALLY_OK) return err;
@@ -421,20 +410,16 @@ enum tally_err find_other_live(struct workflow_run *run, const char *field, cons
 {
     const char *named = context_text(run->context, option);
     const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
-    const struct tally_serving_query query = {.endpoint = run->subject,
-                                              .without_answers = true};
-    const struct tally_serving_result *serving = NULL;
     const struct tally_serving *item = NULL;
     struct history started = {0};
 
     *ret_other = false;
     if (named == NULL) return TALLY_OK;
-    enum tally_err err =
-        run->cluster.calls->serving(run->cluster.client, &query, &serving, &run->diag);
+    enum tally_err err = read_serving(run);
 
     if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < serving->items_count && item == NULL; i++)
-        if (fits(run, field, named, &serving->items[i])) item = &serving->items[i];
+    for (size_t i = 0; i < run->serving->items_count && item == NULL; i++)
+        if (fits(run, field, named, &run->serving->items[i])) item = &run->serving->items[i];
     *ret_other = item != NULL && !out_is(earlier, "deployment", item->name);
     /* The same version can be live again under a new name, which must not repeat a rollback. */
     if (*ret_other && run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
@@ -449,7 +434,6 @@ enum tally_err find_other_live(struct workflow_run *run, const char *field, cons
             workflow_allows(run, field, event->deployment.manifest_root.bytes))
             *ret_other = strcmp(event->deployment.version, item->version) != 0;
     }
-    run->cluster.calls->free_result(serving);
     return err;
 }
 
@@ -571,7 +555,7 @@ enum tally_err take_observed(struct workflow_run *run)
 static enum tally_err note_if_unchanged(struct workflow_run *run, const char *replica)
 {
     size_t same = 0, others = 0;
-    const enum tally_err err = read_serving(run);
+    const enum tally_err err = find_checked(run, read_serving(run));
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < run->serving->items_count; i++) {
@@ -623,9 +607,7 @@ enum tally_err find_incident(struct workflow_run *run)
     if (valid && type != EVENT_PRINCIPAL_SUSPENDED)
         err = find_subject(run->cluster, incident, &found, &(struct tally_diag){""});
     if (err == TALLY_OK && !by_ref) return workflow_set(run, "incident", json_string(incident));
-    if (err == TALLY_OK)
-        return find_set_refs(
-            run, err, json_pack("[o]", find_ref("REL_CAUSED_BY", found.registered.bytes)));
+    if (err == TALLY_OK) return find_add_ref(run, "REL_CAUSED_BY", &found.registered, false);
     context_note(run->context, "warning: --incident=%.200s: %s, so the event names no incident",
                  text,
                  !valid ? "an id has up to 64 letters, digits, '.', '_' and '-'"
@@ -638,13 +620,11 @@ enum tally_err find_emergency(struct workflow_run *run)
 {
     const char *text = context_text(run->context, "emergency"),
                *related = context_text(run->context, "incident");
-    char incident[LIMIT_SUBJECT_SIZE + 1], other[LIMIT_SUBJECT_SIZE + 1],
-        actor[LIMIT_NAME_SIZE + 16];
+    char incident[LIMIT_SUBJECT_SIZE + 1], other[LIMIT_SUBJECT_SIZE + 1];
     const struct history_event *opening = NULL;
     struct history history;
 
     if (text == NULL) return TALLY_OK;
-    (void)snprintf(actor, sizeof actor, "principal/%s", run->signer->name);
     enum tally_err err =
         workflow_subject(run->context, "emergency", SUBJECT_INCIDENT, text, incident);
     if (err == TALLY_OK) err = find_history(run, incident, 0, &history);
@@ -652,7 +632,7 @@ enum tally_err find_emergency(struct workflow_run *run)
     for (uint32_t i = 0; i < history.count; i++) {
         const struct event *event = &history.events[i].event;
 
-        if (event->type == EVENT_BREAKGLASS_OPENED && strcmp(event->actor, actor) == 0)
+        if (event->type == EVENT_BREAKGLASS_OPENED && find_is_signer(run, event->actor))
             opening = &history.events[i];
     }
     if (opening == NULL)
@@ -670,18 +650,6 @@ enum tally_err find_emergency(struct workflow_run *run)
                      "and not %s; record that link with 'tally incident update --comment'",
                      incident, other);
     return find_set_ref(run, "REL_CAUSED_BY", opening);
-}
-
-static uint32_t count_uses(const struct history *history, const struct tally_hash *opening)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < history->count; i++) {
-        const struct event_ref *cause = event_ref(&history->events[i].event, REL_CAUSED_BY);
-
-        count += cause != NULL && hash_equal(&cause->event_hash, opening) ? 1 : 0;
-    }
-    return count;
 }
 
 enum tally_err find_uses(struct workflow_run *run)
@@ -704,7 +672,11 @@ enum tally_err find_uses(struct workflow_run *run)
         query.type = actions[i];
         err = history_query(run->cluster, &query, run->arena, &history, &run->diag);
         if (err != TALLY_OK) return find_checked(run, err);
-        uses += count_uses(&history, &opening);
+        for (uint32_t k = 0; k < history.count; k++) {
+            const struct event_ref *cause = event_ref(&history.events[k].event, REL_CAUSED_BY);
+
+            if (cause != NULL && hash_equal(&cause->event_hash, &opening)) uses++;
+        }
     }
     return uses == 0 ? TALLY_OK : workflow_set(run, "uses", json_integer(uses));
 }

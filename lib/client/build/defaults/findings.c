@@ -46,10 +46,9 @@ enum tally_err take_correction(struct workflow_run *run)
 enum tally_err find_corrected(struct workflow_run *run)
 {
     const char *licence = context_text(run->context, "licence");
-    json_t *refs = json_array();
     enum tally_err err = find_require_level(run, LEVEL_EVIDENCE, "'tally correct'");
 
-    if (err == TALLY_OK) err = find_refer(run, "REL_CORRECTS", run->subject, refs);
+    if (err == TALLY_OK) err = find_refer(run, "REL_CORRECTS", run->subject);
     if (err == TALLY_OK && licence != NULL) {
         if (!licence_valid(licence))
             context_note(run->context,
@@ -61,7 +60,7 @@ enum tally_err find_corrected(struct workflow_run *run)
             "a corrected licence applies to new runs and approvals; existing approvals "
             "stay, unless you quarantine or revoke what they were built from");
     }
-    return find_set_refs(run, err, refs);
+    return err;
 }
 
 /* ---- overrides --------------------------------------------------------------------------- */
@@ -245,7 +244,7 @@ static void list_candidates(const struct workflow_run *run, const struct history
 }
 
 /* Append the reference to the registration of the subject of --for, if that is given. */
-static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
+static enum tally_err refer_to_version(struct workflow_run *run)
 {
     const char *text = context_text(run->context, "for");
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -263,7 +262,7 @@ static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
                                text, subject);
     if (err == TALLY_OK && data)
         err = find_require_level(run, LEVEL_EVIDENCE, "--for with a data set");
-    return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
+    return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject) : err;
 }
 
 enum tally_err take_override(struct workflow_run *run)
@@ -303,7 +302,6 @@ enum tally_err find_objection(struct workflow_run *run)
                       "no finding is open here, or it is a missed threshold, which needs "
                       "--event=RECORD; 'tally check' names a finding's record and subject",
                       &found);
-    if (err != TALLY_OK) return err;
-    json_t *refs = json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes));
-    return find_set_refs(run, refer_to_version(run, refs), refs);
+    if (err == TALLY_OK) err = find_set_ref(run, "REL_CORRECTS", found);
+    return err == TALLY_OK ? refer_to_version(run) : err;
 }

@@ -129,22 +129,11 @@ const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE +
     return to;
 }
 
-enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
-                               const struct tally_hash *const *hashes, uint32_t count)
+enum tally_err find_add_hash(struct workflow_run *run, const char *field,
+                             const uint8_t hash[32])
 {
-    char(*hexes)[OUT_HEX_SIZE] = arena_zalloc(run->arena, count, sizeof *hexes);
-    const char **sorted = arena_zalloc(run->arena, count, sizeof *sorted);
-
-    if (count == 0) return TALLY_OK;
-    if (hexes == NULL || sorted == NULL)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
-    qsort(sorted, count, sizeof *sorted, text_compare);
-    for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(list, json_string(sorted[i]));
-    return workflow_set(run, field, list);
+    if (out_insert_sorted(workflow_list(run->payload, field), OUT_HEX(hash))) return TALLY_OK;
+    return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
 /* ---- references -------------------------------------------------------------------------- */
@@ -155,15 +144,22 @@ struct json_t *find_ref(const char *rel, const uint8_t event_hash[32])
                      out_json_hex(event_hash, TALLY_HASH_BYTES));
 }
 
-enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
-                          json_t *refs)
+enum tally_err find_add_ref(struct workflow_run *run, const char *rel,
+                            const struct tally_hash *event_hash, bool once)
+{
+    json_t *refs = workflow_list(run->event, "refs"), *ref = find_ref(rel, event_hash->bytes);
+
+    if (!once || !out_has(refs, ref)) return workflow_append(run->context, refs, ref);
+    json_decref(ref);
+    return TALLY_OK;
+}
+
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject)
 {
     struct found_subject found;
     const enum tally_err err = find_registered(run, subject, &found);
 
-    return err == TALLY_OK
-               ? workflow_append(run->context, refs, find_ref(rel, found.registered.bytes))
-               : err;
+    return err == TALLY_OK ? find_add_ref(run, rel, &found.registered, false) : err;
 }
 
 enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
@@ -171,14 +167,6 @@ enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
 {
     return workflow_put(run, run->event, "refs",
                         json_pack("[o]", find_ref(rel, item->event.hash.bytes)));
-}
-
-enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs)
-{
-    if (err == TALLY_OK && json_array_size(refs) > 0)
-        err = workflow_put(run, run->event, "refs", json_incref(refs));
-    json_decref(refs);
-    return err;
 }
 
 /* ---- choosing one event ------------------------------------------------------------------ */
@@ -189,12 +177,10 @@ void find_add(struct find_choice *choice, const struct history_event *item)
     choice->count++;
 }
 
-/* The environment of a request or a vote; "" for other events. */
-static const char *environment_of(const struct event *event)
+bool find_is_signer(const struct workflow_run *run, const char *actor)
 {
-    return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED
-               ? event->environment
-               : "";
+    return text_begins(actor, "principal/") &&
+           strcmp(strchr(actor, '/') + 1, run->signer->name) == 0;
 }
 
 bool find_is_named(const struct history_event *item, const char *name)
@@ -238,7 +224,9 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     if (choice->count == 1) return TALLY_OK;
     for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
         const struct event *event = &choice->items[i]->event;
-        const char *environment = environment_of(event);
+        const bool is_request_or_vote =
+            event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED;
+        const char *environment = is_request_or_vote ? event->environment : "";
         char details[1024];
         struct text text = text_begin(details, sizeof details);
 

@@ -152,12 +152,11 @@ static enum tally_err take_list(struct workflow_run *run, const char *option, co
 {
     const char *text = context_text(run->context, option);
     char one[2 * LIMIT_SUBJECT_SIZE];
-    json_t *list = json_array();
+    json_t *list = workflow_list(run->payload, field);
     enum tally_err err = TALLY_OK;
 
+    if (list == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     while (err == TALLY_OK && text_part(&text, one, sizeof one)) err = add(run, one, list);
-    if (err == TALLY_OK) return workflow_set(run, field, list);
-    json_decref(list);
     return err;
 }
 
@@ -313,9 +312,7 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     if (err == TALLY_OK) err = check_policy_level(run, policy, level);
     if (err != TALLY_OK) return err;
     policy_digest(policy, ret_digest);
-    char *hex = arena_alloc(run->arena, 2 * policy.size + 1);
-    if (hex != NULL) bytes_hex(policy.data, policy.size, hex);
-    return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
+    return workflow_set(run, "policy", out_json_hex(policy.data, policy.size));
 }
 
 enum tally_err find_policy_again(struct workflow_run *run)

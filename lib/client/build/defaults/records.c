@@ -115,27 +115,24 @@ static bool is_committed_too(struct workflow_run *run, const struct event_docume
 static enum tally_err set_documents(struct workflow_run *run, const struct event *event,
                                     bool with_plain)
 {
-    const struct tally_hash *hashes[LIMIT_REPEATED];
     struct event_documents named;
-    uint32_t count = 0;
+    enum tally_err err = event_documents(event, run->arena, &named);
 
-    if (event_documents(event, run->arena, &named) != TALLY_OK)
-        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    for (uint32_t i = 0; i < named.count; i++) {
+    if (err != TALLY_OK) return context_fail(run->context, err, NULL);
+    for (uint32_t i = 0; err == TALLY_OK && i < named.count; i++) {
         const struct document_id *id = &named.items[i].id;
 
-        if (count < LIMIT_REPEATED &&
+        if (json_array_size(json_object_get(run->payload, "commitments")) < LIMIT_REPEATED &&
             (id->salted || (with_plain && (event->commitments_count == 0 ||
                                            is_committed_too(run, &named, &id->hash)))))
-            hashes[count++] = &id->hash;
+            err = find_add_hash(run, "commitments", id->hash.bytes);
         else
             context_note(run->context, "the request does not cover the event's %s, %s%s",
                          named.items[i].role, OUT_HEX(id->hash.bytes),
                          with_plain ? OPTION_WORDS(run->context, "; --commitments selects it")
                                     : "");
     }
-    const enum tally_err err = workflow_store_failure(run);
-    return err == TALLY_OK ? find_set_hashes(run, "commitments", hashes, count) : err;
+    return err == TALLY_OK ? workflow_store_failure(run) : err;
 }
 
 enum tally_err find_committed(struct workflow_run *run)
@@ -153,22 +150,21 @@ enum tally_err find_committed(struct workflow_run *run)
 
 enum tally_err find_requested(struct workflow_run *run)
 {
-    const struct tally_hash *hashes[LIMIT_REPEATED];
     const struct history_event *found = NULL;
     struct tally_hash hash;
     struct history history;
 
     if (workflow_has(run, "commitments")) return TALLY_OK;
-    const enum tally_err err = find_history(run, run->subject, 0, &history);
+    enum tally_err err = find_history(run, run->subject, 0, &history);
     if (err != TALLY_OK) return err;
     if (out_hash_in(run->payload, "request", &hash)) found = history_find(&history, &hash);
     if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
         return context_failf(run->context, TALLY_E_NOT_FOUND,
                              "--request is not the hash of an erasure.requested event of %s",
                              run->subject);
-    const uint32_t count = found->event.erasure.commitments_count;
-    for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
-    return find_set_hashes(run, "commitments", hashes, count);
+    for (uint32_t i = 0; err == TALLY_OK && i < found->event.erasure.commitments_count; i++)
+        err = find_add_hash(run, "commitments", found->event.erasure.commitments[i].bytes);
+    return err;
 }
 
 enum tally_err find_exported(struct workflow_run *run)

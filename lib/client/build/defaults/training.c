@@ -18,7 +18,7 @@ enum tally_err find_name(struct workflow_run *run)
 
 /* Adds a reference to each subject in an option's comma-separated list. */
 static enum tally_err refer_all(struct workflow_run *run, const char *option, const char *rel,
-                                enum event_subject_kind kind, json_t *refs)
+                                enum event_subject_kind kind)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
     const char *at = context_text(run->context, option);
@@ -28,7 +28,7 @@ static enum tally_err refer_all(struct workflow_run *run, const char *option, co
         err = kind == SUBJECT_BASE
                   ? find_base(run, name, TALLY_E_INVALID, subject)
                   : workflow_subject(run->context, option, kind, name, subject);
-        if (err == TALLY_OK) err = find_refer(run, rel, subject, refs);
+        if (err == TALLY_OK) err = find_refer(run, rel, subject);
     }
     return err;
 }
@@ -38,14 +38,11 @@ enum tally_err find_run_inputs(struct workflow_run *run)
     const char *base = context_text(run->context, "base");
     /* A run may start from a version, too: model/m/version/1. */
     const bool is_version = event_subject_kind(base, NULL) == SUBJECT_VERSION;
-    json_t *refs = json_array();
     enum tally_err err =
-        refer_all(run, "base", "REL_BASE", is_version ? SUBJECT_VERSION : SUBJECT_BASE, refs);
+        refer_all(run, "base", "REL_BASE", is_version ? SUBJECT_VERSION : SUBJECT_BASE);
 
-    if (err == TALLY_OK)
-        err = refer_all(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, refs);
-    if (err == TALLY_OK) err = refer_all(run, "code", "REL_PRODUCED_BY", SUBJECT_CODE, refs);
-    return find_set_refs(run, err, refs);
+    if (err == TALLY_OK) err = refer_all(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET);
+    return err == TALLY_OK ? refer_all(run, "code", "REL_PRODUCED_BY", SUBJECT_CODE) : err;
 }
 
 enum tally_err find_effort(struct workflow_run *run)
@@ -136,9 +133,7 @@ static void warn_of_training_data(struct workflow_run *run)
 
 enum tally_err find_tested_on(struct workflow_run *run)
 {
-    json_t *refs = json_array();
-    const enum tally_err err = find_set_refs(
-        run, refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET, refs), refs);
+    const enum tally_err err = refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET);
 
     if (err == TALLY_OK) warn_of_training_data(run);
     return err;

@@ -160,14 +160,13 @@ static enum tally_err inspect_described(struct workflow_run *run, struct adapter
         if (strcmp(run->manifest.files[i].path, name) == 0) view->adapter = name;
     err = remote_file(run, name, &config);
     if (config.data == NULL) return err;
-    const struct bytes json =
-        config.size > ADAPTER_CONFIG_SIZE_MAX
-            ? (struct bytes){0}
-            : arena_copy(run->arena, bytes_of(config.data, (size_t)config.size));
+    const bool fits = config.size <= ADAPTER_CONFIG_SIZE_MAX;
+
+    if (fits)
+        err = adapter_parse(bytes_of(config.data, (size_t)config.size), run->arena,
+                            &adapter->config, &diag);
     document_free(&config);
-    if (json.data == NULL)
-        return context_failf(run->context, TALLY_E_TOO_LARGE, "%s is too large", name);
-    err = adapter_parse(json, run->arena, &adapter->config, &diag);
+    if (!fits) return context_failf(run->context, TALLY_E_TOO_LARGE, "%s is too large", name);
     adapter->config.file = name;
     return err == TALLY_OK ? err : context_failf(run->context, err, "%s: %s", name, diag.text);
 }
@@ -431,22 +430,20 @@ static struct register_names register_names(const struct command_context *contex
         .run = name_in_model(model, SUBJECT_RUN, context_text(context, "run"))};
 }
 
-static enum tally_err fail_invalid(const struct command_context *context, const char *option,
-                                   enum tally_err err)
+/* Check the bare `name` of an option. `model` is NULL for the model's own name. */
+static enum tally_err check_name(const struct command_context *context, const char *option,
+                                 const char *name, const char *model, enum tally_err invalid)
 {
+    if (name != NULL && event_segment_valid(name)) return TALLY_OK;
+    if (name != NULL && model != NULL && strchr(name, '/') != NULL)
+        return context_failf(
+            context, TALLY_E_INVALID,
+            "--%s=%.200s does not name a %s of model/%s; give its bare name, or %s/NAME",
+            option, context_text(context, option), option, model, model);
     return context_failf(
-        context, err,
+        context, invalid,
         "--%s=%.200s is not a valid name; use a-z 0-9 . _ - (at most %d characters)", option,
         context_text(context, option), LIMIT_NAME_SIZE);
-}
-
-static enum tally_err fail_other_model(const struct command_context *context,
-                                       const char *option, const char *model)
-{
-    return context_failf(
-        context, TALLY_E_INVALID,
-        "--%s=%.200s does not name a %s of model/%s; give its bare name, or %s/NAME", option,
-        context_text(context, option), option, model, model);
 }
 
 /* The names must be valid and belong to one model, and a quantised copy has only one source. */
@@ -455,18 +452,13 @@ enum tally_err register_subject(struct workflow_run *run)
     const struct command_context *context = run->context;
     const char *source = context_text(context, "quantises");
     const struct register_names names = register_names(context);
+    enum tally_err err = check_name(context, "model", names.model, NULL, TALLY_E_INVALID);
 
-    if (!event_segment_valid(names.model))
-        return fail_invalid(context, "model", TALLY_E_INVALID);
-    if (names.version == NULL) return fail_invalid(context, "version", TALLY_E_INVALID);
-    if (strchr(names.version, '/') != NULL)
-        return fail_other_model(context, "version", names.model);
-    if (!event_segment_valid(names.version))
-        return fail_invalid(context, "version", TALLY_E_INVALID);
-    if (names.run != NULL && strchr(names.run, '/') != NULL)
-        return fail_other_model(context, "run", names.model);
-    if (names.run != NULL && !event_segment_valid(names.run))
-        return fail_invalid(context, "run", TALLY_E_MALFORMED);
+    if (err == TALLY_OK)
+        err = check_name(context, "version", names.version, names.model, TALLY_E_INVALID);
+    if (err == TALLY_OK && names.run != NULL)
+        err = check_name(context, "run", names.run, names.model, TALLY_E_MALFORMED);
+    if (err != TALLY_OK) return err;
     if (source != NULL && strchr(source, ',') != NULL)
         return context_failf(
             context, TALLY_E_INVALID,
@@ -479,31 +471,23 @@ enum tally_err register_subject(struct workflow_run *run)
 /* ---- inputs ------------------------------------------------------------------------------ */
 
 /* Add a reference to the base model's registration. A retry reuses the earlier reference. */
-static enum tally_err add_base(struct workflow_run *run, const char *base, json_t *refs)
+static enum tally_err add_base(struct workflow_run *run, const char *base)
 {
     const struct event_ref *earlier =
         run->before != NULL ? event_ref(run->before, REL_BASE) : NULL;
     struct found_subject found;
 
-    if (earlier != NULL)
-        return workflow_append(run->context, refs,
-                               find_ref("REL_BASE", earlier->event_hash.bytes));
+    if (earlier != NULL) return find_add_ref(run, "REL_BASE", &earlier->event_hash, true);
     const enum tally_err err = find_subject(run->cluster, base, &found, &run->diag);
 
     if (err == TALLY_E_NOT_FOUND) return fail_absent_base(run, base);
     if (err != TALLY_OK) return find_checked(run, err);
-    return workflow_append(run->context, refs, find_ref("REL_BASE", found.registered.bytes));
-}
-
-static void add_once(json_t *refs, json_t *ref)
-{
-    if (!out_has(refs, ref)) (void)json_array_append(refs, ref);
-    json_decref(ref);
+    return find_add_ref(run, "REL_BASE", &found.registered, true);
 }
 
 /* Refer to the registrations of the subjects that the option names. */
 static enum tally_err add_inputs(struct workflow_run *run, const char *option, const char *rel,
-                                 enum event_subject_kind kind, json_t *refs)
+                                 enum event_subject_kind kind)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
     const char *at = context_text(run->context, option);
@@ -513,8 +497,8 @@ static enum tally_err add_inputs(struct workflow_run *run, const char *option, c
         enum tally_err err = workflow_subject(run->context, option, kind, name, subject);
 
         if (err == TALLY_OK) err = find_input(run, subject, &found);
+        if (err == TALLY_OK) err = find_add_ref(run, rel, &found.registered, true);
         if (err != TALLY_OK) return err;
-        add_once(refs, find_ref(rel, found.registered.bytes));
     }
     return TALLY_OK;
 }
@@ -752,16 +736,12 @@ static enum tally_err set_payload(struct workflow_run *run, const char *base,
 static enum tally_err set_refs(struct workflow_run *run, const char *base,
                                const struct tally_hash *source)
 {
-    json_t *refs = json_array();
-    enum tally_err err = add_base(run, base, refs);
+    enum tally_err err = add_base(run, base);
 
-    if (source != NULL) add_once(refs, find_ref("REL_MERGES", source->bytes));
-    if (err == TALLY_OK)
-        err = add_inputs(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, refs);
-    if (err == TALLY_OK) err = add_inputs(run, "merges", "REL_MERGES", SUBJECT_VERSION, refs);
-    if (err == TALLY_OK)
-        err = add_inputs(run, "quantises", "REL_MERGES", SUBJECT_VERSION, refs);
-    return find_set_refs(run, err, refs);
+    if (err == TALLY_OK && source != NULL) err = find_add_ref(run, "REL_MERGES", source, true);
+    if (err == TALLY_OK) err = add_inputs(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET);
+    if (err == TALLY_OK) err = add_inputs(run, "merges", "REL_MERGES", SUBJECT_VERSION);
+    return err == TALLY_OK ? add_inputs(run, "quantises", "REL_MERGES", SUBJECT_VERSION) : err;
 }
 
 /* The provider runs a whole model, however it was tuned. */
