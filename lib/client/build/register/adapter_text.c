@@ -16,15 +16,12 @@ static void set_set(json_t *object, const char *key, const struct object_set *se
 /* value * 10^exponent; absent and zero parts are the same. */
 static void set_decimal(json_t *object, const char *key, const struct object_number *decimal)
 {
-    json_t *parts;
-
     if (!decimal->found) return;
-    parts = json_object();
-    if (decimal->value != 0)
-        (void)json_object_set_new(parts, "value", json_integer(decimal->value));
-    if (decimal->exponent != 0)
-        (void)json_object_set_new(parts, "exponent", json_integer(decimal->exponent));
-    (void)json_object_set_new(object, key, parts);
+    (void)json_object_set_new(
+        object, key,
+        json_pack("{s:o*, s:o*}", "value",
+                  decimal->value == 0 ? NULL : json_integer(decimal->value), "exponent",
+                  decimal->exponent == 0 ? NULL : json_integer(decimal->exponent)));
 }
 
 static void set_choice(json_t *object, const char *key, enum object_choice choice)

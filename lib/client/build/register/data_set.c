@@ -18,6 +18,7 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "base/count.h"
+#include "base/map.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -118,24 +119,26 @@ static size_t data_files_find(const struct data_files *files, const struct tally
 
 enum { OVERLAPS_LISTED_MAX = 64 };
 
-/* The JSON objects are sets of subjects, unless noted. connect_data_set() owns them. */
+/* Why the registration names a related data set, by priority. */
+enum naming { GIVEN, FLAGGED, OVERLAPPING, UNNAMED };
+
+/* The keys of the maps are subjects, unless noted. */
 struct search {
     struct workflow_run *run;
+    struct arena *arena;       /* of the maps */
     struct data_files files;   /* of the new data set */
     struct tally_hash primary; /* its primary digest, or zeros */
     struct tally_hash root;
-    struct json_t *flagged; /* data sets that were ever withdrawn or quarantined */
+    MAP_OF(bool) flagged; /* data sets that were ever withdrawn or quarantined */
 
-    bool *listed;              /* for each of `files`: the registration must list it */
-    struct json_t *related;    /* all that have a file in common with it */
-    struct json_t *to_name;    /* those that the registration must name */
-    struct json_t *uncompared; /* those of `flagged` that may have one, as far as is known */
-
+    bool *listed; /* for each of `files`: the registration must list it */
     uint32_t listed_count;
+    MAP_OF(enum naming) related; /* all that have a file in common with it */
+
     struct documents store;
     bool has_store;
-    json_t *unknown;  /* subject: primary digest of each data set whose files are not known */
-    json_t *compared; /* primary digest: whether these data overlap, where that is known */
+    MAP_OF(struct tally_hash) unknown; /* the primary digests of those with unknown files */
+    MAP_OF(bool) compared; /* by primary digest: whether these data overlap, if that is known */
 };
 
 enum comparison { UNKNOWN, APART, OVERLAP };
@@ -211,12 +214,17 @@ static enum tally_err compare_unlisted(const struct search *search, const struct
     return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
 }
 
-/* Returns 0, or -1 without memory. */
-static int add_related(const struct search *search, const char *subject, bool named)
+/* A data set keeps the naming with which it was first added. */
+static enum tally_err add_related(struct search *search, const char *subject,
+                                  enum naming naming)
 {
-    if (json_object_get(search->related, subject) != NULL) return 0;
-    return json_object_set(search->related, subject, json_true()) |
-           (named ? json_object_set(search->to_name, subject, json_true()) : 0);
+    if (MAP_GET(&search->related, subject) != NULL) return TALLY_OK;
+    enum naming *entry = MAP_PUT(search->arena, &search->related, subject);
+
+    if (entry == NULL) return TALLY_E_NO_MEMORY;
+    *entry =
+        naming == OVERLAPPING && MAP_GET(&search->flagged, subject) != NULL ? FLAGGED : naming;
+    return TALLY_OK;
 }
 
 static enum tally_err compare_registration(void *context, const struct history_event *item)
@@ -228,8 +236,6 @@ static enum tally_err compare_registration(void *context, const struct history_e
         other->primary_count > 0 ? &other->digests[0] : &other->manifest_root;
     const size_t at = common_file(search, other);
     enum comparison comparison = OVERLAP;
-    char hex[OUT_HEX_SIZE];
-    int status = 0;
 
     if (strcmp(subject, search->run->subject) == 0) return TALLY_OK;
     bool connected = hash_equal(primary, &search->primary) ||
@@ -242,39 +248,24 @@ static enum tally_err compare_registration(void *context, const struct history_e
     } else if (!connected && compare_unlisted(search, &item->event, &comparison) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
-    (void)out_hex(primary->bytes, hex);
-    if (comparison == UNKNOWN)
-        status = json_object_set_new(search->unknown, subject, json_string(hex));
-    else
-        status = json_object_set(search->compared, hex, json_boolean(comparison == OVERLAP));
-    if (comparison == OVERLAP) status |= add_related(search, subject, !connected);
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
-}
+    if (comparison == UNKNOWN) {
+        struct tally_hash *unknown = MAP_PUT(search->arena, &search->unknown, subject);
 
-/* The same data may be registered under another name, with a list of their files. */
-static enum tally_err resolve_unknown(const struct search *search)
-{
-    const char *subject;
-    json_t *primary;
-    int status = 0;
-
-    json_object_foreach(search->unknown, subject, primary)
-    {
-        const json_t *overlap = json_object_get(search->compared, json_string_value(primary));
-
-        if (json_is_true(overlap))
-            status |= add_related(search, subject, true);
-        else if (overlap == NULL && json_object_get(search->flagged, subject) != NULL)
-            status |= json_object_set(search->uncompared, subject, json_true());
+        if (unknown != NULL) *unknown = *primary;
+        return unknown != NULL ? TALLY_OK : TALLY_E_NO_MEMORY;
     }
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    bool *overlap = MAP_PUT(search->arena, &search->compared, OUT_HEX(primary->bytes));
+
+    if (overlap == NULL) return TALLY_E_NO_MEMORY;
+    *overlap = comparison == OVERLAP;
+    return *overlap ? add_related(search, subject, connected ? UNNAMED : OVERLAPPING)
+                    : TALLY_OK;
 }
 
 /* Fill in the later groups of members. Errors, reported: those of the client,
  * TALLY_E_NO_MEMORY. */
 static enum tally_err find_overlaps(struct workflow_run *run, struct search *search)
 {
-
     search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
     search->listed = arena_zalloc(run->arena, search->files.count, sizeof(bool));
     enum tally_err err = search->listed == NULL
@@ -282,7 +273,13 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct search *sea
                              : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
                                                  compare_registration, search, &run->diag);
 
-    if (err == TALLY_OK) err = resolve_unknown(search);
+    /* The same data may be registered under another name, with a list of their files. */
+    MAP_EACH (&search->unknown, primary) {
+        const bool *overlap = MAP_GET(&search->compared, OUT_HEX(primary->bytes));
+
+        if (err == TALLY_OK && overlap != NULL && *overlap)
+            err = add_related(search, map_key(primary), OVERLAPPING);
+    }
     /* Data sets that are registered at the same time then tend to list the same files. */
     for (size_t i = 0; err == TALLY_OK && i < search->files.count; i++) {
         if (search->listed[i] || search->listed_count == OVERLAPS_LISTED_MAX) continue;
@@ -298,18 +295,21 @@ enum { UNCOMPARED_SHOWN = 5 };
 
 static enum tally_err add_subject(void *context, const struct history_event *item)
 {
-    return json_object_set(context, item->event.subject, json_true()) == 0 ? TALLY_OK
-                                                                           : TALLY_E_NO_MEMORY;
+    struct search *search = context;
+
+    return MAP_PUT(search->arena, &search->flagged, item->event.subject) != NULL
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
 }
 
 /* Add the data sets that were ever withdrawn or quarantined. */
-static enum tally_err find_flagged(struct workflow_run *run, json_t *flagged)
+static enum tally_err find_flagged(struct workflow_run *run, struct search *search)
 {
     enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
-                                           add_subject, flagged, &run->diag);
+                                           add_subject, search, &run->diag);
 
     if (err == TALLY_OK)
-        err = history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, flagged,
+        err = history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, search,
                                 &run->diag);
     return find_checked(run, err);
 }
@@ -320,15 +320,16 @@ static enum tally_err tell_uncompared(struct workflow_run *run, const struct sea
 {
     enum tally_err err = TALLY_OK;
     uint32_t told = 0;
-    const char *subject;
-    json_t *value;
 
-    json_object_foreach(search->uncompared, subject, value)
-    {
+    MAP_EACH (&search->unknown, primary) {
+        const char *subject = map_key(primary);
         struct history history;
 
         if (err != TALLY_OK || told == UNCOMPARED_SHOWN) break;
-        if (json_object_get(search->related, subject) != NULL) continue;
+        if (MAP_GET(&search->flagged, subject) == NULL ||
+            MAP_GET(&search->related, subject) != NULL ||
+            MAP_GET(&search->compared, OUT_HEX(primary->bytes)) != NULL)
+            continue;
         err = find_history(run, subject, 0, &history);
         const struct history_event *finding =
             err == TALLY_OK ? find_open_data_finding(&history) : NULL;
@@ -406,44 +407,31 @@ static enum tally_err list_files(struct workflow_run *run, const struct search *
 /* If not all names fit, those that the user gave come first, and then those with findings. */
 static enum tally_err name_data_sets(struct workflow_run *run, const struct search *search)
 {
-    json_t *list = json_array(), *given;
-    const char *subject;
-    bool good = true;
+    size_t count = 0;
 
-    for (int pass = 0; pass < 3; pass++) {
-        json_object_foreach(search->to_name, subject, given)
-        {
-            const bool flagged = json_object_get(search->flagged, subject) != NULL;
-            const int rank = json_is_string(given) ? 0 : 2 - flagged;
-
-            if (rank == pass && json_array_size(list) < LIMIT_REPEATED)
-                good &= out_insert_sorted(list, subject);
-        }
-    }
-    const size_t count = json_array_size(list);
-    if (good && count > 0) good = json_object_set(run->payload, shares_field, list) == 0;
-    json_decref(list);
-    if (!good) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    if (count < json_object_size(search->to_name))
+    (void)json_array_clear(json_object_get(run->payload, shares_field));
+    for (enum naming pass = GIVEN; pass < UNNAMED; pass++)
+        MAP_EACH (&search->related, naming)
+            if (*naming == pass && count++ < LIMIT_REPEATED &&
+                !out_insert_sorted(workflow_list(run->payload, shares_field), map_key(naming)))
+                return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (count > LIMIT_REPEATED)
         context_note(run->context,
                      "warning: a registration can name only %d data sets, so findings do not "
                      "pass between this one and %zu others that have some of its files",
-                     LIMIT_REPEATED, json_object_size(search->to_name) - count);
+                     LIMIT_REPEATED, count - LIMIT_REPEATED);
     return TALLY_OK;
 }
 
-static void tell_related(const struct workflow_run *run, json_t *related)
+static void tell_related(const struct workflow_run *run, const struct search *search)
 {
     char line[NAMES_SHOWN * (LIMIT_SUBJECT_SIZE + 2) + 32];
     struct text text = text_begin(line, sizeof line);
-    const char *subject;
     size_t count = 0;
-    json_t *value;
 
-    json_object_foreach(related, subject, value)
-    {
-        if (count++ < NAMES_SHOWN) text_put(&text, "%s%s", count == 1 ? "" : ", ", subject);
-    }
+    MAP_EACH (&search->related, naming)
+        if (count++ < NAMES_SHOWN)
+            text_put(&text, "%s%s", count == 1 ? "" : ", ", map_key(naming));
     if (count > NAMES_SHOWN) text_put(&text, " and %zu more", count - NAMES_SHOWN);
     if (count > 0)
         context_note(run->context,
@@ -462,39 +450,25 @@ static enum tally_err describe_new(struct workflow_run *run, struct search *sear
         err = weights_of_data(&run->manifest, &weights);
     search->primary = weights.digests[0];
     (void)out_hash_in(artifact_of(run), "manifest_root", &search->root);
-    for (size_t i = 0; i < json_array_size(given) && err == TALLY_OK; i++) {
-        json_t *name = json_array_get(given, i);
-
-        if (json_object_set(search->related, json_string_value(name), name) != 0 ||
-            json_object_set(search->to_name, json_string_value(name), name) != 0)
-            err = TALLY_E_NO_MEMORY;
-    }
+    JSON_EACH (given, name)
+        if (err == TALLY_OK) err = add_related(search, json_string_value(name), GIVEN);
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, NULL);
 }
 
 static enum tally_err connect_data_set(struct workflow_run *run)
 {
-    struct search search = {.run = run,
-                            .unknown = json_object(),
-                            .compared = json_object(),
-                            .flagged = json_object(),
-                            .related = json_object(),
-                            .to_name = json_object(),
-                            .uncompared = json_object()};
-    enum tally_err err = find_flagged(run, search.flagged);
+    struct search search = {.run = run};
+    enum tally_err err = arena_open(0, &search.arena);
 
+    if (err != TALLY_OK) return context_fail(run->context, err, NULL);
+    err = find_flagged(run, &search);
     if (err == TALLY_OK) err = describe_new(run, &search);
     if (err == TALLY_OK) err = find_overlaps(run, &search);
     if (err == TALLY_OK) err = list_files(run, &search);
     if (err == TALLY_OK) err = name_data_sets(run, &search);
-    if (err == TALLY_OK) tell_related(run, search.related);
+    if (err == TALLY_OK) tell_related(run, &search);
     if (err == TALLY_OK) err = tell_uncompared(run, &search);
-    json_decref(search.unknown);
-    json_decref(search.compared);
-    json_decref(search.flagged);
-    json_decref(search.related);
-    json_decref(search.to_name);
-    json_decref(search.uncompared);
+    arena_close(search.arena);
     return err;
 }
 

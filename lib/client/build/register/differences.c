@@ -94,16 +94,11 @@ static enum tally_err read_aliases(const struct event *event,
         arena_zalloc(arena, json_array_size(aliases), PER_ALIAS * sizeof *items);
     size_t count = 0;
 
-    for (size_t i = 0; items != NULL && i < json_array_size(aliases); i++) {
-        const char *kind = "", *hex = "";
-
-        if (json_unpack(json_array_get(aliases, i), "{s:s, s:s}", "kind", &kind, "digest",
-                        &hex) != 0 ||
-            strcmp(kind, alias_kind) != 0)
-            continue;
+    JSON_EACH (aliases, alias) {
+        const char *hex = out_text_in(alias, "digest");
         const size_t more = strlen(hex) / (2 * sizeof *items);
 
-        if (more <= PER_ALIAS &&
+        if (items != NULL && out_is(alias, "kind", alias_kind) && more <= PER_ALIAS &&
             bytes_unhex(hex, strlen(hex), items + count, more * sizeof *items))
             count += more;
     }

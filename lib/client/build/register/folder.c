@@ -348,9 +348,9 @@ enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)
     run->context = &cached;
     err = workflow_folder(run, role, NULL);
     run->context = given;
-    if (err == TALLY_OK && !workflow_has(run, "name"))
-        err = workflow_set(run, "name", json_stringn(id, strcspn(id, "@")));
-    if (err == TALLY_OK && !workflow_has(run, "revision"))
-        err = workflow_set(run, "revision", json_string(strrchr(path, '/') + 1));
+    if (err == TALLY_OK)
+        err = workflow_default(run, "name", json_stringn(id, strcspn(id, "@")));
+    if (err == TALLY_OK)
+        err = workflow_default(run, "revision", json_string(strrchr(path, '/') + 1));
     return err;
 }
