@@ -102,7 +102,6 @@ enum tally_err notes_take(struct workflow_run *run)
     if (options == NULL) return TALLY_OK;
     const char *kind = options[0].name, *text = context_text(run->context, kind);
     const char *path = context_text(run->context, options[1].name);
-    struct tally_diag diag = {""};
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -115,8 +114,8 @@ enum tally_err notes_take(struct workflow_run *run)
                              "the text is missing; give --%s=TEXT or --%s=FILE", kind,
                              options[1].name);
     if (path == NULL) return TALLY_OK;
-    enum tally_err err = file_read_input(path, NOTES_SIZE_MAX, &data, &size, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    enum tally_err err = file_read_input(path, NOTES_SIZE_MAX, &data, &size, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     err = commit_text(run, kind, options[1].name, bytes_of(data, size));
     free(data);
     return err;

@@ -26,20 +26,6 @@ bool once_is_offered(enum event_type type)
     return false;
 }
 
-/* Converts run->event to the canonical form that recorded events have. */
-static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
-{
-    struct tally_diag diag = {""};
-    struct bytes event = {0};
-    enum tally_err err = workflow_encode(run, 1, NULL, &event, &diag);
-
-    /* A stop is recorded without its credentials. Another event is refused only if new. */
-    if (err == TALLY_OK) (void)!event_screen(&event, run->arena, NULL);
-    *ret_event = err == TALLY_OK ? event_json_tree(event, run->arena) : NULL;
-    if (err == TALLY_OK && *ret_event == NULL) err = TALLY_E_NO_MEMORY;
-    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
-}
-
 static bool agree(const json_t *a, const json_t *b, const char *key)
 {
     const json_t *in_a = json_object_get(a, key), *in_b = json_object_get(b, key);
@@ -207,16 +193,23 @@ static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
 
 enum tally_err once_find(struct workflow_run *run)
 {
-    json_t *wanted = NULL;
+    struct bytes event = {0};
 
     if (!once_is_offered(run->row->type) || !context_flag(run->context, "once"))
         return TALLY_OK;
     if (context_text(run->context, "commit") != NULL)
         return context_failf(run->context, TALLY_E_INVALID,
                              "--once cannot compare the files of --commit; omit one of them");
-    enum tally_err err = canonical(run, &wanted);
+    /* Encoding gives the event the canonical form that recorded events have. */
+    enum tally_err err = workflow_encode(run, 1, NULL, &event, &run->diag);
 
-    if (err == TALLY_OK) err = find_same(run, wanted);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    /* A stop is recorded without its credentials. Another event is refused only if new. */
+    (void)!event_screen(&event, run->arena, NULL);
+    json_t *wanted = event_json_tree(event, run->arena);
+
+    if (wanted == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    err = find_same(run, wanted);
     json_decref(wanted);
     /* An interrupted attempt is completed, so that it gets its receipt. */
     if (run->repeated != NULL && run->before != NULL &&

@@ -427,12 +427,11 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
 static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
                                 const char *path, json_t **ret_value)
 {
-    struct tally_diag diag = {""};
     struct public_file key;
     struct tally_hash id;
-    const enum tally_err err = public_file_load(path, &key, &diag);
+    const enum tally_err err = public_file_load(path, &key, &run->diag);
 
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     pubkey_id(pubkey_bytes(&key.key), &id);
     *ret_value = field->form == FORM_KEY ? out_json_hex(key.key.data, key.key.size)
                                          : out_json_hex(id.bytes, sizeof id.bytes);
@@ -785,18 +784,6 @@ enum tally_err workflow_begin(struct workflow_run *run)
                             run->subject);
 }
 
-/* Loads the event of an earlier attempt, if it has the same type and subject. */
-static enum tally_err take_earlier(struct workflow_run *run)
-{
-    if (run->before == NULL || run->before->type != run->row->type ||
-        strcmp(run->before->subject, run->subject) != 0)
-        return TALLY_OK;
-    run->earlier = event_json_tree(run->before->bytes, run->arena);
-    run->now_ms = run->before->claimed_time_ms;
-    return run->earlier == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-                                : TALLY_OK;
-}
-
 static enum tally_err begin_event(struct workflow_run *run)
 {
     const bool by_root =
@@ -804,8 +791,12 @@ static enum tally_err begin_event(struct workflow_run *run)
 
     run->now_ms = clock_wall_ms();
     run->fields = event_payload(run->row->type);
-    const enum tally_err err = take_earlier(run);
-    if (err != TALLY_OK) return err;
+    if (run->before != NULL && run->before->type == run->row->type &&
+        strcmp(run->before->subject, run->subject) == 0) { /* this is a retry */
+        run->earlier = event_json_tree(run->before->bytes, run->arena);
+        run->now_ms = run->before->claimed_time_ms;
+        if (run->earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
     run->payload = json_object();
     run->event = json_pack("{s:s, s:o, s:O}", "subject", run->subject, "claimed_time_ms",
                            out_json_number(run->now_ms), event_payload_name(run->row->type),

@@ -99,7 +99,7 @@ struct workflow_run {
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
 
-    struct tally_diag diag;             /* of a query, until find_checked() reports it */
+    struct tally_diag diag;             /* of a failed call, until it is reported */
     const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */

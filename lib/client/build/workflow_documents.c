@@ -100,7 +100,6 @@ enum tally_err workflow_stage(struct workflow_run *run, const char *name,
 enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
                                    const struct document **ret_document)
 {
-    struct tally_diag diag = {""};
     struct document document;
 
     for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next)
@@ -108,8 +107,8 @@ enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
             *ret_document = &at->document;
             return TALLY_OK;
         }
-    enum tally_err err = document_load(path, NULL, &document, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    enum tally_err err = document_load(path, NULL, &document, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     err = workflow_stage(run, path, &document);
     if (err == TALLY_OK) *ret_document = &run->staged->document;
     return err;
@@ -130,11 +129,10 @@ enum tally_err workflow_commit_files(struct workflow_run *run)
     char path[DISK_PATH_MAX];
 
     while (err == TALLY_OK && text_part(&at, path, sizeof path)) {
-        struct tally_diag diag = {""};
         struct document document;
 
-        err = document_load_salted(path, true, &document, &diag);
-        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+        err = document_load_salted(path, true, &document, &run->diag);
+        if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
         err = workflow_stage(run, path, &document);
         if (err == TALLY_OK) err = add_commitment(run, "file", &run->staged->document.id.hash);
     }
@@ -190,7 +188,6 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
                                      struct bytes content, struct bytes list, enum need need)
 {
     char label[LIMIT_SUBJECT_SIZE + 128];
-    struct tally_diag diag = {""};
     struct document document = {0};
     struct tally_hash hash, salt;
     enum tally_err err = TALLY_OK;
@@ -203,9 +200,9 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
             hash_tagged(label, list.data, list.size, &salt);
         else
             secret_random(&salt, sizeof salt);
-        err = document_of(content, salt.bytes, &document, &diag);
+        err = document_of(content, salt.bytes, &document, &run->diag);
         secret_wipe(&salt, sizeof salt);
-        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+        if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     } else if (document.data == NULL) {
         if (need != OPTIONAL && !event_is_stop(run->before)) err = workflow_store_failure(run);
         return err == TALLY_OK ? add_commitment(run, kind, &hash) : err;

@@ -30,12 +30,11 @@ enum { JSON_SIZE_MAX = 1024 * 1024 };
 /* The library reads the payload as JSON, which is checked with the rest of the event. */
 static enum tally_err read_recipe_json(struct workflow_run *run, const char *path)
 {
-    struct tally_diag diag = {""};
     struct bytes text = {0};
     json_error_t error;
-    enum tally_err err = disk_read(path, JSON_SIZE_MAX, run->arena, &text, &diag);
+    enum tally_err err = disk_read(path, JSON_SIZE_MAX, run->arena, &text, &run->diag);
 
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     json_t *file =
         json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &error);
     json_t *terms = json_object_get(file, "terms");

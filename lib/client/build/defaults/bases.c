@@ -146,9 +146,11 @@ static void advise(struct workflow_run *run, const char *id, const struct hub_se
 }
 
 enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
-                               char ret_base[LIMIT_SUBJECT_SIZE + 1], struct text *advice)
+                               char ret_base[LIMIT_SUBJECT_SIZE + 1],
+                               char advice[FIND_ADVICE_SIZE])
 {
     char snapshot[DISK_PATH_MAX], list[FIND_ADVICE_SIZE / 2];
+    struct text text = text_begin(advice, FIND_ADVICE_SIZE);
     const size_t size = strcspn(id, "@");
     const bool cached = run->context->remote == NULL &&
                         tally_hub_find(id, snapshot, sizeof snapshot, NULL) == TALLY_OK;
@@ -166,7 +168,7 @@ enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
         ret_base[0] = '\0';
     if (err == TALLY_OK && search.named == 0 && cached && search.has_unnamed)
         err = find_base_by_files(run, snapshot, ret_base);
-    if (err == TALLY_OK && ret_base[0] == '\0') advise(run, id, &search, advice);
+    if (err == TALLY_OK && ret_base[0] == '\0') advise(run, id, &search, &text);
     return err;
 }
 
@@ -174,11 +176,10 @@ enum tally_err find_base(struct workflow_run *run, const char *text, enum tally_
                          char ret_base[LIMIT_SUBJECT_SIZE + 1])
 {
     char why[FIND_ADVICE_SIZE];
-    struct text advice = text_begin(why, sizeof why);
 
     if (!find_is_hub_id(text, false))
         return workflow_subject(run->context, "base", SUBJECT_BASE, text, ret_base);
-    const enum tally_err err = find_base_by_id(run, text, ret_base, &advice);
+    const enum tally_err err = find_base_by_id(run, text, ret_base, why);
 
     if (err != TALLY_OK) return err;
     if (ret_base[0] == '\0')

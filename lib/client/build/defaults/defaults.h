@@ -46,7 +46,6 @@ enum tally_err find_retracted(struct workflow_run *run);
 
 /* ---- bases.c ----------------------------------------------------------------------------- */
 
-struct text;
 enum { FIND_ADVICE_SIZE = 1024 };
 
 /* Is it ORG/NAME[@REVISION] or NAME@REVISION, and no subject? `bare` also accepts NAME. */
@@ -57,7 +56,8 @@ enum tally_err find_base(struct workflow_run *run, const char *text, enum tally_
                          char ret_base[LIMIT_SUBJECT_SIZE + 1]);
 /* The base that a hub id identifies; or "", with the cause and the remedy in `advice`. */
 enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
-                               char ret_base[LIMIT_SUBJECT_SIZE + 1], struct text *advice);
+                               char ret_base[LIMIT_SUBJECT_SIZE + 1],
+                               char advice[FIND_ADVICE_SIZE]);
 /* The only base that has the directory's files; or "" if none has them. */
 enum tally_err find_base_by_files(struct workflow_run *run, const char *directory,
                                   char ret_base[LIMIT_SUBJECT_SIZE + 1]);
@@ -213,8 +213,9 @@ enum tally_err find_add_hash(struct workflow_run *run, const char *field,
 
 /* ---- retries ----------------------------------------------------------------------------- */
 
-/* Set the payload's policy on a retry, which skips find_policy(). Errors are reported. */
-TALLY_NODISCARD enum tally_err find_policy_again(struct workflow_run *run);
+/* Set the payload's policy, also on a retry, which skips find_policy(). Errors are reported. */
+TALLY_NODISCARD enum tally_err find_compiled(struct workflow_run *run,
+                                             struct tally_hash *ret_digest);
 /* Does the option name a version that is live, but not as the deployment of run->before?
  * `field` is the payload's field for its root. Errors, not reported: those of the client. */
 TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, const char *field,

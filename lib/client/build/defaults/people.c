@@ -172,14 +172,13 @@ enum tally_err find_delegation(struct workflow_run *run)
 {
     const struct history_event *chosen = NULL;
     struct find_choice choice = {.count = 0};
-    struct tally_diag diag = {""};
     struct validity_list list;
     enum tally_err err;
 
     if (workflow_has(run, "delegation")) return TALLY_OK;
     err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, run->now_ms,
-                        run->arena, &list, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+                        run->arena, &list, &run->diag);
+    if (err != TALLY_OK) return find_checked(run, err);
     for (uint32_t i = 0; i < list.count; i++)
         if (!delegation_has_ended(list.items[i].delegation.status))
             find_add(&choice, &list.items[i].record);
@@ -237,12 +236,11 @@ enum tally_err take_passkey(struct workflow_run *run)
     const char *path = context_text(run->context, "public-key");
     const char *principal = workflow_bare_name(SUBJECT_PRINCIPAL, run->subject);
     char code[PUBLIC_FILE_CODE_SIZE];
-    struct tally_diag diag = {""};
     struct public_file file;
 
     if (run->context->remote != NULL) return TALLY_OK; /* the option is not a path */
-    enum tally_err err = public_file_load(path, &file, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    enum tally_err err = public_file_load(path, &file, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     const struct bytes origin = pubkey_origin(pubkey_bytes(&file.key));
     if (origin.size == 0) return TALLY_OK;
     if (file.credential_size == 0)
@@ -270,25 +268,23 @@ enum tally_err take_passkey(struct workflow_run *run)
 static enum tally_err read_compiled(struct workflow_run *run, const char *path,
                                     struct bytes *ret_policy)
 {
-    struct tally_diag diag = {""};
-
     if (path == NULL)
         return context_failf(
             run->context, TALLY_E_INVALID,
             "--file=POLICY is missing; give a file that 'tally policy compile' wrote");
-    const enum tally_err err = disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
-    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
+    const enum tally_err err =
+        disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &run->diag);
+    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &run->diag);
 }
 
 /* The ledger would only call the policy malformed, so explain what it needs. */
 static enum tally_err check_policy_level(struct workflow_run *run, struct bytes encoded,
                                          uint32_t level)
 {
-    struct tally_diag diag = {""};
     struct policy policy;
-    const enum tally_err err = policy_decode(encoded, run->arena, &policy, &diag);
+    const enum tally_err err = policy_decode(encoded, run->arena, &policy, &run->diag);
 
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     if (policy_level(&policy) <= level) return TALLY_OK;
     return context_failf(run->context, TALLY_E_LEVEL,
                          "the policy %s needs feature level %u, but the ledger is at level %u: "
@@ -297,7 +293,7 @@ static enum tally_err check_policy_level(struct workflow_run *run, struct bytes 
                          policy.name, policy_level(&policy), level);
 }
 
-static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
+enum tally_err find_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
 {
     const char *path = context_text(run->context, "file");
     struct bytes policy = {0};
@@ -313,13 +309,6 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     if (err != TALLY_OK) return err;
     policy_digest(policy, ret_digest);
     return workflow_set(run, "policy", out_json_hex(policy.data, policy.size));
-}
-
-enum tally_err find_policy_again(struct workflow_run *run)
-{
-    struct tally_hash digest;
-
-    return set_compiled(run, &digest);
 }
 
 /* Handles a repeated publication of the newest policy. Nothing needs recording if that version
@@ -347,7 +336,7 @@ enum tally_err find_policy(struct workflow_run *run)
     const struct history_event *last = history_newest(&history, EVENT_POLICY_PUBLISHED);
     const uint64_t version = last == NULL ? 0 : last->event.policy_published.version;
 
-    err = set_compiled(run, &digest);
+    err = find_compiled(run, &digest);
     if (err == TALLY_OK) err = workflow_set(run, "version", out_json_number(version + 1));
     if (err != TALLY_OK || last == NULL) return err;
     policy_digest(last->event.policy_published.policy, &previous);

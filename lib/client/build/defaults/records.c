@@ -170,11 +170,10 @@ enum tally_err find_requested(struct workflow_run *run)
 enum tally_err find_exported(struct workflow_run *run)
 {
     struct export_checkpoint found;
-    struct tally_diag diag = {""};
-    enum tally_err err =
-        export_checkpoint_read(context_text(run->context, "log"), run->arena, &found, &diag);
+    enum tally_err err = export_checkpoint_read(context_text(run->context, "log"), run->arena,
+                                                &found, &run->diag);
 
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     err = workflow_set(run, "to_size", out_json_number(found.checkpoint.size));
     return err == TALLY_OK ? workflow_set_hash(run, "root", found.checkpoint.root.bytes) : err;
 }

@@ -132,10 +132,8 @@ static enum tally_err inputs_differ(struct workflow_run *run, bool *differs)
     if (err != TALLY_OK || *differs) return err;
     if (find_is_hub_id(base, false)) { /* a later revision can make the id ambiguous */
         char subject[LIMIT_SUBJECT_SIZE + 1], why[FIND_ADVICE_SIZE];
-        struct text advice = text_begin(why, sizeof why);
 
-        *differs =
-            find_base_by_id(run, base, subject, &advice) == TALLY_OK && subject[0] != '\0';
+        *differs = find_base_by_id(run, base, subject, why) == TALLY_OK && subject[0] != '\0';
         return *differs ? TALLY_OK : TALLY_E_NOT_FOUND;
     }
     return list_differs(run, "base", "REL_BASE",
@@ -227,7 +225,8 @@ enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs)
     const struct client_terms terms = cluster_terms(run->cluster);
 
     *ret_differs = false;
-    if (run->row->find == find_policy && may_reread_file(run)) return find_policy_again(run);
+    if (run->row->find == find_policy && may_reread_file(run))
+        return find_compiled(run, &(struct tally_hash){{0}});
     if (terms.timeout_ms > STOP_QUERY_MS && event_is_stop(run->before))
         cluster_set_terms(run->cluster, (struct client_terms){STOP_QUERY_MS, terms.fresh});
     const enum tally_err err = compare_options(run, ret_differs);

@@ -118,11 +118,10 @@ static json_t *artifacts_of(const struct tally_manifest *manifest, const char *r
 enum tally_err register_hosted(struct workflow_run *run, const char *role)
 {
     const struct command_context *context = run->context;
-    struct tally_diag diag = {""};
     struct hosted hosted;
-    enum tally_err err = hosted_parse(context_text(context, "hosted"), &hosted, &diag);
+    enum tally_err err = hosted_parse(context_text(context, "hosted"), &hosted, &run->diag);
 
-    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    if (err != TALLY_OK) return context_fail(context, err, &run->diag);
     err = find_require_level(run, LEVEL_EVIDENCE, "--hosted");
     if (err == TALLY_OK) err = take_files(run);
     if (err == TALLY_OK) err = workflow_set(run, "hosted", json_string(hosted.identifier));
@@ -220,12 +219,12 @@ static enum tally_err fail_with_hub_id(struct workflow_run *run, const char *fil
                                        const char *id)
 {
     char base[LIMIT_SUBJECT_SIZE + 1], why[FIND_ADVICE_SIZE];
-    struct text advice = text_begin(why, sizeof why);
-    const enum tally_err err = find_base_by_id(run, id, base, &advice);
+    const enum tally_err err = find_base_by_id(run, id, base, why);
 
     if (err != TALLY_OK) return err;
     if (base[0] != '\0')
-        text_put(&advice, "if the version was trained on that model, give --base=%s", base);
+        (void)snprintf(why, sizeof why,
+                       "if the version was trained on that model, give --base=%s", base);
     return context_failf(run->context, TALLY_E_INVALID,
                          "--base is missing; %s calls it '%s': %s", file, id, why);
 }
@@ -275,11 +274,10 @@ static enum tally_err fail_absent_base(struct workflow_run *run, const char *bas
     const char *text = context_text(context, "base");
     const bool also_directory = text != NULL && is_directory(context, text);
     char other[LIMIT_SUBJECT_SIZE + 1], unused[FIND_ADVICE_SIZE];
-    struct text advice = text_begin(unused, sizeof unused);
 
     /* Some hub ids, such as gpt2, are also valid names. */
     if (text != NULL && !also_directory && find_is_hub_id(text, true) &&
-        find_base_by_id(run, text, other, &advice) == TALLY_OK && other[0] != '\0')
+        find_base_by_id(run, text, other, unused) == TALLY_OK && other[0] != '\0')
         return context_failf(
             context, TALLY_E_NOT_FOUND,
             "the base model '%s' is not registered; if you mean the hub id %s, "
@@ -305,23 +303,6 @@ static enum tally_err find_input(struct workflow_run *run, const char *subject,
         is_data ? "data set" : "source version", subject, is_data ? "dataset " : "");
 }
 
-/* Return the base of a registered version. The text is in the run's arena. */
-static enum tally_err base_of(struct workflow_run *run, const char *version,
-                              const char **ret_base)
-{
-    struct history_event registration;
-    struct found_subject found;
-    enum tally_err err = find_input(run, version, &found);
-
-    if (err == TALLY_OK) err = find_event(run, &found.registered, &registration);
-    if (err != TALLY_OK) return err;
-    if (registration.event.type != EVENT_VERSION_REGISTERED)
-        return context_failf(run->context, TALLY_E_MALFORMED,
-                             "the node did not return the registration of %s", version);
-    *ret_base = registration.event.version_registered.base;
-    return TALLY_OK;
-}
-
 /* Take the base of each version that the option lists. It must equal `base` unless that is
  * empty. */
 static enum tally_err base_from_sources(struct workflow_run *run, const char *option,
@@ -331,12 +312,19 @@ static enum tally_err base_from_sources(struct workflow_run *run, const char *op
     const char *at = context_text(run->context, option);
 
     while (text_part(&at, name, sizeof name)) {
-        const char *found = "";
+        struct history_event source;
+        struct found_subject subject;
         enum tally_err err =
             workflow_subject(run->context, option, SUBJECT_VERSION, name, version);
 
-        if (err == TALLY_OK) err = base_of(run, version, &found);
+        if (err == TALLY_OK) err = find_input(run, version, &subject);
+        if (err == TALLY_OK) err = find_event(run, &subject.registered, &source);
         if (err != TALLY_OK) return err;
+        if (source.event.type != EVENT_VERSION_REGISTERED)
+            return context_failf(run->context, TALLY_E_MALFORMED,
+                                 "the node did not return the registration of %s", version);
+        const char *found = source.event.version_registered.base;
+
         if (base[0] != '\0' && strcmp(base, found) != 0)
             return context_failf(
                 run->context, TALLY_E_INVALID,
