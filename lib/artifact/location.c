@@ -4,18 +4,13 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/manifest.h"
 #include "artifact/ollama.h"
-#include "base/arena.h"
-#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
-#include "crypto/hash.h"
 
 static bool is_gguf(const char *path)
 {

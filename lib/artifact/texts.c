@@ -1,7 +1,5 @@
 #include "artifact/texts.h"
 
-#include <fnmatch.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "artifact/file_names.h"

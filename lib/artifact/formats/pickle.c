@@ -12,7 +12,6 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"

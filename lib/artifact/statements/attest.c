@@ -16,7 +16,6 @@
 #include "artifact/manifest.h"
 #include "artifact/object.h"
 #include "base/arena.h"
-#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/count.h"
 #include "base/fail.h"

@@ -7,7 +7,6 @@
  * the result for a folder must never change. Indexes, and files that are read a second time,
  * are compared with their digests in the manifest. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
