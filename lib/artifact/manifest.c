@@ -360,9 +360,6 @@ static enum tally_err add_named(struct walk *walk, const char *name)
 {
     char path[PATH_MAX];
     struct stat status;
-
-    if (walk->how.root < 0)
-        return fail(walk->diag, TALLY_E_IO, "%.150s: %s", walk->how.directory, strerror(errno));
     const bool exists =
         location_path(walk->how.directory, name, path, sizeof path) && stat(path, &status) == 0;
 
@@ -375,6 +372,8 @@ static enum tally_err read_one(struct walk *walk, const char *name,
 {
     walk->how.root =
         open(walk->how.directory, O_PATH | O_CLOEXEC | (walk->only != NULL ? O_DIRECTORY : 0));
+    if (walk->how.root < 0)
+        return fail(walk->diag, TALLY_E_IO, "%.150s: %s", walk->how.directory, strerror(errno));
     const enum tally_err err = add_named(walk, name);
 
     return err == TALLY_OK ? hash_files(walk, manifest) : err;
@@ -400,7 +399,10 @@ static enum tally_err read_ollama(struct walk *walk, struct tally_manifest *mani
     struct ollama_model model;
     enum tally_err err = ollama_find(walk->how.directory, &model, walk->diag);
 
-    if (err == TALLY_OK) walk->how.root = location_open_root(walk->how.directory);
+    if (err != TALLY_OK) return err;
+    walk->how.root = location_open_root(walk->how.directory);
+    if (walk->how.root < 0)
+        return fail(walk->diag, TALLY_E_IO, "%.150s: %s", walk->how.directory, strerror(errno));
     for (size_t i = 0; err == TALLY_OK && i < model.count; i++)
         err = add_named(walk, model.files[i].name);
     if (err != TALLY_OK) return err;

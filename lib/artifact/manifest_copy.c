@@ -336,6 +336,16 @@ static enum tally_err compare_target(struct copying *copying,
                 copying->to_name, err == TALLY_OK ? "" : ": ", why.text);
 }
 
+static enum tally_err copy_files(struct copying *copying, const struct tally_manifest *manifest)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
+        err = owns_target(&copying->target) ? copy_file(copying, &manifest->files[i])
+                                            : refuse_taken_over(copying);
+    return err;
+}
+
 static enum tally_err claim_and_copy(struct copying *copying,
                                      const struct tally_manifest *manifest)
 {
@@ -352,10 +362,7 @@ static enum tally_err claim_and_copy(struct copying *copying,
         err = compare_target(copying, manifest);
     }
     const bool writes = err == TALLY_E_NOT_FOUND;
-    if (writes) err = TALLY_OK;
-    for (size_t i = 0; writes && i < manifest->files_count && err == TALLY_OK; i++)
-        err = owns_target(target) ? copy_file(copying, &manifest->files[i])
-                                  : refuse_taken_over(copying);
+    if (writes) err = copy_files(copying, manifest);
     if (err == TALLY_OK) err = copy_empty_folders(copying);
     /* Sync the files before removing the marker. Otherwise a power failure could leave an
      * incomplete copy that is not marked as one. */

@@ -243,8 +243,9 @@ static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *b
         return fail(why, TALLY_E_MISMATCH,
                     "the file changed while it was being read; try again");
     if (second.err == TALLY_OK) return TALLY_OK;
-    return fail(why, second.err, "%s read the file",
-                second.err == TALLY_E_IO ? "cannot" : "not enough memory to");
+    return fail(why, second.err, "%s",
+                second.err == TALLY_E_IO ? "cannot read the file"
+                                         : "not enough memory to read the file");
 }
 
 /* Keep the failure of the first file in the list, so that the error does not depend on thread

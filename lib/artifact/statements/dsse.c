@@ -249,7 +249,10 @@ static struct bytes pae_of_0_2(const char *payload_type, struct bytes payload,
             text[size++] = '\\';
             text[size++] = (uint8_t)letters[special - escaped];
         } else if (c < ' ' || c > '~') {
-            size += (size_t)snprintf((char *)text + size, sizeof "\\x00", "\\x%02x", c);
+            text[size++] = '\\';
+            text[size++] = 'x';
+            text[size++] = (uint8_t)"0123456789abcdef"[c >> 4];
+            text[size++] = (uint8_t)"0123456789abcdef"[c & 15];
         } else {
             text[size++] = c;
         }

@@ -323,29 +323,42 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     return TALLY_OK;
 }
 
-/* Parses a count, a duration, a time, or a record. A record is an index, or a time that selects
- * the first record since then. */
-static enum tally_err number_value(struct workflow_run *run, const struct event_field *field,
+static enum tally_err time_value(struct workflow_run *run, const char *option, const char *text,
+                                 json_t **ret_value)
+{
+    uint64_t time_ms = 0;
+    const enum tally_err err = time_of(run, option, text, &time_ms);
+
+    if (err == TALLY_OK) *ret_value = out_json_number(time_ms);
+    return err;
+}
+
+/* Parses a record index, or a time that selects the first record since then. */
+static enum tally_err record_value(struct workflow_run *run, const struct event_field *field,
                                    const char *option, const char *text, json_t **ret_value)
 {
-    const bool is_record = field->form == FORM_PART;
     enum tally_err err = TALLY_OK;
-    uint64_t number = 0;
+    uint64_t index = 0, time_ms = 0;
 
-    if (field->form == FORM_NUMBER && !text_ends(field->name, "_ms")) {
-        number = context_number(run->context, option, 0);
-    } else if (field->form == FORM_NUMBER && strcmp(field->name, "delay_ms") == 0) {
-        if (!duration_parse(text, &number))
-            err = context_failf(run->context, TALLY_E_INVALID,
-                                "--%s=%s: the value must be a duration, such as 30d or 12h",
-                                option, text);
-    } else if (!is_record || !decimal_parse(text, strlen(text), INT64_MAX, &number)) {
-        err = time_of(run, option, text, &number);
-        if (err == TALLY_OK && is_record) err = find_since(run, number, &number);
+    if (!decimal_parse(text, strlen(text), INT64_MAX, &index)) {
+        err = time_of(run, option, text, &time_ms);
+        if (err == TALLY_OK) err = find_since(run, time_ms, &index);
     }
-    if (err != TALLY_OK) return err;
-    *ret_value = out_json_number(number);
-    if (is_record) *ret_value = json_pack("{s:o}", field->part->fields[0].name, *ret_value);
+    if (err == TALLY_OK)
+        *ret_value = json_pack("{s:o}", field->part->fields[0].name, out_json_number(index));
+    return err;
+}
+
+static enum tally_err span_value(struct workflow_run *run, const char *option, const char *text,
+                                 json_t **ret_value)
+{
+    uint64_t span_ms = 0;
+
+    if (!duration_parse(text, &span_ms))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--%s=%s: the value must be a duration, such as 30d or 12h",
+                             option, text);
+    *ret_value = out_json_number(span_ms);
     return TALLY_OK;
 }
 
@@ -488,11 +501,17 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     case FORM_SUBJECT:
         return subject_value(run, field, option, text, ret_value);
     case FORM_TIME:
+        return time_value(run, option, text, ret_value);
     case FORM_NUMBER:
+        if (strcmp(field->name, "delay_ms") == 0)
+            return span_value(run, option, text, ret_value);
+        if (text_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
+        *ret_value = out_json_number(context_number(run->context, option, 0));
+        return TALLY_OK;
     case FORM_PART:
         return field->part == &event_part_metric
                    ? metrics_parse(run, option, text, ret_value)
-                   : number_value(run, field, option, text, ret_value);
+                   : record_value(run, field, option, text, ret_value);
     case FORM_SEGMENT:
         if (strcmp(field->name, "environment") == 0)
             text = workflow_bare_name(SUBJECT_ENVIRONMENT, text);

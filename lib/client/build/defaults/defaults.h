@@ -207,7 +207,7 @@ enum tally_err find_add_ref(struct workflow_run *run, const char *rel,
 /* Make this the event's only reference. */
 enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
                             const struct history_event *item);
-/* Insert a hash into a payload field that is an ascending list. */
+/* Insert a hash into a payload field that is an ascending list, unless it is there. */
 enum tally_err find_add_hash(struct workflow_run *run, const char *field,
                              const uint8_t hash[32]);
 
