@@ -87,23 +87,54 @@ add_fault(struct search *search, enum tally_err err, const char *path, const cha
 
 /* ---- files by their names -------------------------------------------------------------- */
 
-bool faults_ends(const char *path, const char *end)
+bool file_name_fits(const char *name, const char *pattern, size_t size)
 {
-    const size_t size = strlen(path), end_size = strlen(end);
+    const char *const end = pattern + size;
+    const char *star = NULL, *from = NULL; /* where to backtrack to after a mismatch */
 
-    return size > end_size && strcasecmp(path + size - end_size, end) == 0;
+    while (*name != '\0') {
+        const int want = pattern < end ? *pattern : '\0';
+        const char c = (char)(*name >= 'A' && *name <= 'Z' ? *name + 32 : *name);
+
+        if (want == '*') {
+            star = ++pattern;
+            from = name;
+        } else if (want == '?' || (want >= 'A' && want <= 'Z' ? want + 32 : want) == c) {
+            pattern++;
+            name++;
+        } else if (star != NULL) {
+            pattern = star;
+            name = ++from;
+        } else {
+            return false;
+        }
+    }
+    return pattern + strspn(pattern, "*") >= end;
 }
 
-static bool has_extension(const char *path, const char *extensions)
+bool file_name_matches(const char *name, const char *patterns)
 {
-    const char *dot = strrchr(path, '.');
+    for (size_t size; (size = strcspn(patterns, " ")) > 0; patterns += strspn(patterns, " ")) {
+        if (file_name_fits(name, patterns, size)) return true;
+        patterns += size;
+    }
+    return false;
+}
 
-    return dot != NULL && dot > path && text_word_in(extensions, dot, strlen(dot));
+bool faults_ends(const char *path, const char *ends)
+{
+    const size_t length = strlen(path);
+
+    for (size_t size; (size = strcspn(ends, " ")) > 0; ends += strspn(ends, " ")) {
+        if (length > size && strncasecmp(path + length - size, ends, size) == 0) return true;
+        ends += size;
+    }
+    return false;
 }
 
 bool faults_are_weights(const char *path)
 {
-    return has_extension(path, ".safetensors .bin .gguf .pt .pth .ckpt .h5 .msgpack .onnx");
+    return faults_ends(path, ".safetensors .bin .gguf .pt .pth .ckpt .h5 .msgpack .onnx");
 }
 
 static int compare_start(const void *start, const void *file)
@@ -253,7 +284,7 @@ static bool is_partial(const char *path)
     if (dot == NULL || strlen(path) >= sizeof whole) return false;
     (void)snprintf(whole, sizeof whole, "%.*s", (int)(dot - path), path);
     return faults_are_weights(whole) &&
-           (has_extension(path, ".part .partial .filepart .download .opdownload .tmp .!qB") ||
+           (faults_ends(path, ".part .partial .filepart .download .opdownload .tmp .!qB") ||
             (path[folder_size(path)] == '.' && strlen(dot) == strlen(".x8Fj2k")));
 }
 
@@ -262,7 +293,7 @@ static void look_at_name(struct search *search, const char *path)
 {
     char data[PATH_CAPACITY];
 
-    if (has_extension(path, ".incomplete .crdownload .aria2") || is_partial(path))
+    if (faults_ends(path, ".incomplete .crdownload .aria2") || is_partial(path))
         add_fault(search, TALLY_E_INVALID, path,
                   "this file belongs to an unfinished download; finish the download or remove "
                   "the file");
@@ -392,10 +423,7 @@ static void compare_sizes(struct search *search, const char *index, const struct
     struct object metadata = {0};
     struct object_number total;
 
-    if (!object_has(root, "metadata", JSON_KIND_OBJECT) ||
-        object_read(object_find(root, "metadata")->text, root->arena, &metadata, NULL) !=
-            TALLY_OK)
-        return;
+    if (object_child(root, "metadata", &metadata) != TALLY_OK) return;
     total = object_number(&metadata, "total_size");
     if (total.exponent != 0 || total.value <= 0 || (uint64_t)total.value <= shards->size ||
         faults_ends(shards->last, ".safetensors"))
@@ -414,9 +442,7 @@ static void look_at_shards(struct search *search, const char *index, const struc
     struct object map = {0};
     struct shards shards;
 
-    if (!object_has(root, "weight_map", JSON_KIND_OBJECT) ||
-        object_read(object_find(root, "weight_map")->text, root->arena, &map, NULL) != TALLY_OK)
-        return;
+    if (object_child(root, "weight_map", &map) != TALLY_OK) return;
     shards = read_shards(search, index, &map, false, TALLY_OK);
     if (shards.missing == 0)
         compare_sizes(search, index, root, &shards);
@@ -555,27 +581,12 @@ static const struct {
      "this is a git-annex pointer, not the file itself; run 'git annex get'"},
 };
 
-/* Formats that have the same magic number at both ends. */
-static const struct {
-    const char *mark;
-    size_t size;
-} marks[] = {{"PAR1", 4}, {"ARROW1", 6}};
-
 static const char ungathered[] =
     "which happens when DeepSpeed ZeRO-3 saves a model without gathering its weights; save it "
     "with stage3_gather_16bit_weights_on_model_save, or run the checkpoint's zero_to_fp32.py";
 
-/* Does the file start with a plausible safetensors header size? Text never does, so a text file
- * is not mistaken for a truncated one. */
-static bool begins_as_safetensors(int fd)
-{
-    uint8_t start[8];
-
-    return file_read_at(fd, start, sizeof start, 0) &&
-           bytes_little(start, sizeof start) <= SAFETENSORS_HEADER_MAX;
-}
-
-static enum tally_err look_at_safetensors(struct search *search, int fd, const char *path)
+static enum tally_err look_at_safetensors(struct search *search, int fd, const char *path,
+                                          struct bytes start)
 {
     struct safetensors_view view;
     struct tally_diag why = {""};
@@ -583,7 +594,9 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK) err = safetensors_visit(fd, NULL, arena, &view, &why);
-    if (err == TALLY_E_MALFORMED && !begins_as_safetensors(fd))
+    /* Text never starts with a plausible header size, so it does not count as truncated. */
+    if (err == TALLY_E_MALFORMED &&
+        (start.size < 8 || bytes_little(start.data, 8) > SAFETENSORS_HEADER_MAX))
         add_fault(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
     else if (err == TALLY_E_MALFORMED)
         add_fault(search, err, path, "%s; download or save the file again", why.text);
@@ -642,12 +655,14 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
 static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,
                         const uint8_t *start)
 {
+    static const char *const marks[] = {"PAR1", "ARROW1"}; /* magic numbers at both ends */
     uint8_t end[8];
 
     for (size_t i = 0; i < COUNT(marks); i++) {
-        if (size <= marks[i].size || memcmp(start, marks[i].mark, marks[i].size) != 0) continue;
-        if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
-            memcmp(end, marks[i].mark, marks[i].size) != 0)
+        const size_t length = strlen(marks[i]);
+
+        if (size <= length || memcmp(start, marks[i], length) != 0) continue;
+        if (!file_read_at(fd, end, length, size - length) || memcmp(end, start, length) != 0)
             add_fault(search, TALLY_E_MALFORMED, path,
                       "the file is truncated (its end marker is missing); download it again");
     }
@@ -699,7 +714,7 @@ static enum tally_err look_inside(struct search *search, int fd,
         return TALLY_OK;
     }
     if (faults_ends(file->path, ".safetensors"))
-        return look_at_safetensors(search, fd, file->path);
+        return look_at_safetensors(search, fd, file->path, bytes_of(start, size));
     if (faults_ends(file->path, ".onnx")) return look_at_onnx(search, fd, file);
     look_for_weights(search, file->path, (char *)start);
     if (gguf_magic(start) || faults_ends(file->path, ".gguf"))
@@ -718,8 +733,7 @@ static enum tally_err look_at_file(struct search *search,
     char path[PATH_CAPACITY];
 
     if (file->size == 0) {
-        if (faults_are_weights(file->path) || faults_ends(file->path, ".onnx.data") ||
-            faults_ends(file->path, ".onnx_data"))
+        if (faults_are_weights(file->path) || faults_ends(file->path, ".onnx.data .onnx_data"))
             add_fault(search, TALLY_E_INVALID, file->path,
                       "the file is empty; download it again");
         return TALLY_OK;
@@ -803,8 +817,7 @@ static bool has_model_file(const struct tally_manifest *manifest)
         const char *path = manifest->files[i].path;
 
         if (faults_are_weights(path) || kind_is_standard_name(path) ||
-            pickle_by_name(path) != PICKLE_NONE || faults_ends(path, ".skops") ||
-            faults_ends(path, ".npz"))
+            pickle_by_name(path) != PICKLE_NONE || faults_ends(path, ".skops .npz"))
             return true;
     }
     return false;

@@ -11,20 +11,6 @@
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
 
-/* The members of an envelope, of a Sigstore bundle, and of a cosign bundle before 3.0. */
-const char *const dsse_members[] = {
-    "payload",
-    "payloadType",
-    "signatures",
-    "mediaType",
-    "dsseEnvelope",
-    "verificationMaterial",
-    "messageSignature",
-    "base64Signature",
-    "cert",
-    NULL,
-};
-
 /* ---- reading ------------------------------------------------------------------------- */
 
 static enum tally_err fault(struct tally_diag *diag, const char *what)

@@ -11,7 +11,6 @@
 #include <ctype.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <tally/manifest.h>
@@ -436,13 +435,19 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
     return err;
 }
 
-static enum tally_err public_key(const struct command_context *context, const char *path,
-                                 struct public_file *ret_key)
+/* Reads a public key file, for a field that holds the key or its id. */
+static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
+                                const char *path, json_t **ret_value)
 {
-    struct tally_diag diag = {""};
-    const enum tally_err err = public_file_load(path, ret_key, &diag);
+    struct public_file key;
+    struct tally_hash id;
+    const enum tally_err err = public_file_load(path, &key, &run->diag);
 
-    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    pubkey_id(pubkey_bytes(&key.key), &id);
+    *ret_value = field->form == FORM_KEY ? out_json_hex(key.key.data, key.key.size)
+                                         : out_json_hex(id.bytes, sizeof id.bytes);
+    return TALLY_OK;
 }
 
 /* Parse a hash in hex, or compute it from the file, key or version that the text names. */
@@ -450,7 +455,6 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
                                  const char *option, const char *text, json_t **ret_value)
 {
     struct tally_hash hash;
-    struct public_file key;
     enum tally_err err = TALLY_OK;
 
     if (bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
@@ -468,8 +472,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         err = workflow_subject(run->context, option, SUBJECT_VERSION, text, subject);
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
     } else if (text_ends(field->name, "key_id")) {
-        err = public_key(run->context, text, &key);
-        if (err == TALLY_OK) pubkey_id(pubkey_bytes(&key.key), &hash);
+        return key_value(run, field, text, ret_value);
     } else if (text_ends(field->name, "digest") || text_ends(field->name, "root")) {
         err = hash_path(run, field, text, &hash);
     } else {
@@ -482,77 +485,21 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
     return err;
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(json_string_value(*(json_t *const *)a),
-                  json_string_value(*(json_t *const *)b));
-}
-
-typedef enum tally_err value_maker(struct workflow_run *run, const struct event_field *field,
-                                   const char *option, const char *text, json_t **ret_value);
-
-/* Converts each comma-separated item to a hex value, and sorts the values as the event format
- * requires. */
-static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
-                                 const char *option, const char *text, value_maker *make,
-                                 json_t **ret_value)
-{
-    json_t *items[LIMIT_REPEATED], *list = json_array();
-    char one[DISK_PATH_MAX];
-    enum tally_err err = TALLY_OK;
-    size_t count = 0;
-
-    while (err == TALLY_OK && count < LIMIT_REPEATED && text_part(&text, one, sizeof one)) {
-        err = make(run, field, option, one, &items[count]);
-        count += err == TALLY_OK ? 1 : 0;
-    }
-    if (err == TALLY_OK && text_part(&text, one, sizeof one))
-        err = context_failf(run->context, TALLY_E_INVALID,
-                            "--%s has more than %d items; give fewer", option, LIMIT_REPEATED);
-    qsort(items, count, sizeof items[0], compare_texts);
-    for (size_t i = 0; i < count; i++) (void)json_array_append_new(list, items[i]);
-    *ret_value = list;
-    if (err != TALLY_OK) json_decref(list);
-    return err;
-}
-
-static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
-                                const char *option, const char *path, json_t **ret_value)
-{
-    struct public_file key;
-
-    if (run->context->remote != NULL) { /* the key in hex, which the event's encoder checks */
-        *ret_value = json_string(path);
-        return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-                                  : TALLY_OK;
-    }
-    const enum tally_err err = public_key(run->context, path, &key);
-
-    (void)field;
-    (void)option;
-    if (err == TALLY_OK) *ret_value = out_json_hex(key.key.data, key.key.size);
-    return err;
-}
-
 /* ---- values: any field ------------------------------------------------------------------- */
 
 static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
                                const char *option, const char *text, json_t **ret_value)
 {
-    value_maker *const make = field->form == FORM_KEY ? key_value : hash_value;
-
     switch (field->form) {
     case FORM_HASH:
+        return hash_value(run, field, option, text, ret_value);
     case FORM_KEY:
-        return event_field_is_list(run->fields, field)
-                   ? list_value(run, field, option, text, make, ret_value)
-                   : make(run, field, option, text, ret_value);
+        if (run->context->remote != NULL) break; /* in hex, which the event's encoder checks */
+        return key_value(run, field, text, ret_value);
     case FORM_ENUM:
         return enum_value(run, field, option, text, ret_value);
     case FORM_SUBJECT:
-        return event_field_is_list(run->fields, field)
-                   ? list_value(run, field, option, text, subject_value, ret_value)
-                   : subject_value(run, field, option, text, ret_value);
+        return subject_value(run, field, option, text, ret_value);
     case FORM_TIME:
         return time_value(run, option, text, ret_value);
     case FORM_NUMBER:
@@ -583,12 +530,48 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     return TALLY_OK;
 }
 
+/* Converts each comma-separated item, and sorts the values as the event format requires. A
+ * repeated item stays, so that the event's encoder refuses it. */
+static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
+                                 const char *option, const char *text, json_t *list)
+{
+    char one[DISK_PATH_MAX];
+
+    for (size_t count = 0; text_part(&text, one, sizeof one); count++) {
+        json_t *item = NULL;
+        size_t at = 0;
+
+        if (count == LIMIT_REPEATED)
+            return context_failf(run->context, TALLY_E_INVALID,
+                                 "--%s has more than %d items; give fewer", option,
+                                 LIMIT_REPEATED);
+        const enum tally_err err = value_of(run, field, option, one, &item);
+
+        if (err != TALLY_OK) return err;
+        while (item != NULL && at < count &&
+               strcmp(json_string_value(json_array_get(list, at)), json_string_value(item)) < 0)
+            at++;
+        if (json_array_insert_new(list, at, item) != 0)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
+    return TALLY_OK;
+}
+
 enum tally_err workflow_value(struct workflow_run *run, const struct event_field *field,
                               const char *option, const char *text, json_t **ret_value)
 {
-    const enum tally_err err = value_of(run, field, option, text, ret_value);
+    const bool is_list =
+        (field->form == FORM_HASH || field->form == FORM_KEY || field->form == FORM_SUBJECT) &&
+        event_field_is_list(run->fields, field);
+    json_t *list = is_list ? json_array() : NULL;
+    const enum tally_err err = is_list ? list_value(run, field, option, text, list)
+                                       : value_of(run, field, option, text, ret_value);
 
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK) {
+        json_decref(list);
+        return err;
+    }
+    if (is_list) *ret_value = list;
     return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
@@ -604,6 +587,13 @@ bool workflow_allows(const struct workflow_run *run, const char *field, const ui
     char hex[OUT_HEX_SIZE];
 
     return !workflow_has(run, field) || out_is(run->payload, field, out_hex(hash, hex));
+}
+
+json_t *workflow_list(json_t *object, const char *key)
+{
+    if (json_object_get(object, key) == NULL)
+        (void)json_object_set_new(object, key, json_array());
+    return json_object_get(object, key);
 }
 
 enum tally_err workflow_put(struct workflow_run *run, json_t *object, const char *key,
@@ -812,18 +802,6 @@ enum tally_err workflow_begin(struct workflow_run *run)
                             run->subject);
 }
 
-/* Loads the event of an earlier attempt, if it has the same type and subject. */
-static enum tally_err take_earlier(struct workflow_run *run)
-{
-    if (run->before == NULL || run->before->type != run->row->type ||
-        strcmp(run->before->subject, run->subject) != 0)
-        return TALLY_OK;
-    run->earlier = event_json_tree(run->before->bytes, run->arena);
-    run->now_ms = run->before->claimed_time_ms;
-    return run->earlier == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
-                                : TALLY_OK;
-}
-
 static enum tally_err begin_event(struct workflow_run *run)
 {
     const bool by_root =
@@ -831,8 +809,12 @@ static enum tally_err begin_event(struct workflow_run *run)
 
     run->now_ms = clock_wall_ms();
     run->fields = event_payload(run->row->type);
-    const enum tally_err err = take_earlier(run);
-    if (err != TALLY_OK) return err;
+    if (run->before != NULL && run->before->type == run->row->type &&
+        strcmp(run->before->subject, run->subject) == 0) { /* this is a retry */
+        run->earlier = event_json_tree(run->before->bytes, run->arena);
+        run->now_ms = run->before->claimed_time_ms;
+        if (run->earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
     run->payload = json_object();
     run->event = json_pack("{s:s, s:o, s:O}", "subject", run->subject, "claimed_time_ms",
                            out_json_number(run->now_ms), event_payload_name(run->row->type),

@@ -99,7 +99,7 @@ struct workflow_run {
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
 
-    struct tally_diag diag;             /* of a query, until find_checked() reports it */
+    struct tally_diag diag;             /* of a failed call, until it is reported */
     const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */
@@ -178,6 +178,8 @@ bool workflow_has(const struct workflow_run *run, const char *field);
 /* Is the payload's field absent, or does it have this hash? */
 bool workflow_allows(const struct workflow_run *run, const char *field, const uint8_t hash[32]);
 
+/* Return the list in this member, which is added if it is absent; NULL without memory. */
+struct json_t *workflow_list(struct json_t *object, const char *key);
 /* These take ownership of `value`. If it is NULL, memory has run out. Errors, reported:
  * TALLY_E_NO_MEMORY.
  *

@@ -46,7 +46,6 @@ enum tally_err find_retracted(struct workflow_run *run);
 
 /* ---- bases.c ----------------------------------------------------------------------------- */
 
-struct text;
 enum { FIND_ADVICE_SIZE = 1024 };
 
 /* Is it ORG/NAME[@REVISION] or NAME@REVISION, and no subject? `bare` also accepts NAME. */
@@ -57,7 +56,8 @@ enum tally_err find_base(struct workflow_run *run, const char *text, enum tally_
                          char ret_base[LIMIT_SUBJECT_SIZE + 1]);
 /* The base that a hub id identifies; or "", with the cause and the remedy in `advice`. */
 enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
-                               char ret_base[LIMIT_SUBJECT_SIZE + 1], struct text *advice);
+                               char ret_base[LIMIT_SUBJECT_SIZE + 1],
+                               char advice[FIND_ADVICE_SIZE]);
 /* The only base that has the directory's files; or "" if none has them. */
 enum tally_err find_base_by_files(struct workflow_run *run, const char *directory,
                                   char ret_base[LIMIT_SUBJECT_SIZE + 1]);
@@ -153,6 +153,8 @@ struct find_choice {
     const struct history_event *items[FIND_CHOICES_MAX]; /* the first ones */
 };
 void find_add(struct find_choice *choice, const struct history_event *item);
+/* Is this principal's subject that of the command's signer? */
+bool find_is_signer(const struct workflow_run *run, const char *actor);
 /* Is `name` the event's hash in hexadecimal, or the index of its record? */
 bool find_is_named(const struct history_event *item, const char *name);
 /* Select the only candidate. If there are several, list each as a value of `option` and return
@@ -196,24 +198,24 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
 /* "credit-scorer/7" for model/credit-scorer/version/7, as people type it. Returns `to`. */
 const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Append a reference to the event that registered a subject. */
-enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
-                          struct json_t *refs);
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject);
 /* A reference to an event, as JSON. */
 struct json_t *find_ref(const char *rel, const uint8_t event_hash[32]);
-/* Put the references into the event, taking ownership of `refs`. If `err` is an error, only
- * release them and return it. */
-enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs);
+/* Append a reference to the event. With `once`, one that it already has is not repeated. */
+enum tally_err find_add_ref(struct workflow_run *run, const char *rel,
+                            const struct tally_hash *event_hash, bool once);
 /* Make this the event's only reference. */
 enum tally_err find_set_ref(struct workflow_run *run, const char *rel,
                             const struct history_event *item);
-/* Set a list of `count` hashes, ascending. */
-enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
-                               const struct tally_hash *const *hashes, uint32_t count);
+/* Insert a hash into a payload field that is an ascending list, unless it is there. */
+enum tally_err find_add_hash(struct workflow_run *run, const char *field,
+                             const uint8_t hash[32]);
 
 /* ---- retries ----------------------------------------------------------------------------- */
 
-/* Set the payload's policy on a retry, which skips find_policy(). Errors are reported. */
-TALLY_NODISCARD enum tally_err find_policy_again(struct workflow_run *run);
+/* Set the payload's policy, also on a retry, which skips find_policy(). Errors are reported. */
+TALLY_NODISCARD enum tally_err find_compiled(struct workflow_run *run,
+                                             struct tally_hash *ret_digest);
 /* Does the option name a version that is live, but not as the deployment of run->before?
  * `field` is the payload's field for its root. Errors, not reported: those of the client. */
 TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, const char *field,
