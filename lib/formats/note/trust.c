@@ -339,8 +339,10 @@ enum tally_err trust_check_later(const struct trust *trust, const void *note, si
     struct trust_checkpoint found = {.witnesses = 0};
     enum tally_err err = check_note(trust, note, note_size, true, &found, diag);
 
-    if (err == TALLY_OK && trust->quorum == TRUST_NOBODY && found.log == TRUST_LOGS_MAX)
-        err = TALLY_E_QUORUM; /* without witnesses, a log key must sign */
+    /* Outsiders cosign for every membership, so only a member can replace the log key. */
+    if (err == TALLY_OK && found.log == TRUST_LOGS_MAX &&
+        (trust->quorum == TRUST_NOBODY || (found.witnesses & ~trust_outsiders(trust)) == 0))
+        err = TALLY_E_QUORUM;
     if (err == TALLY_E_QUORUM && !lacks_only_outsiders(trust, found.witnesses))
         tally_diag_set(
             diag,

@@ -220,7 +220,7 @@ TALLY_NODISCARD enum tally_err trust_check_checkpoint(const struct trust *trust,
                                                       struct trust_checkpoint *ret_found,
                                                       struct tally_diag *diag);
 /* The same for a checkpoint newer than the trust file, whose log key may belong to a new
- * member. A quorum of witnesses is sufficient. */
+ * member. A quorum of witnesses is sufficient if a member is among the cosigners. */
 TALLY_NODISCARD enum tally_err trust_check_later(const struct trust *trust, const void *note,
                                                  size_t note_size,
                                                  struct trust_checkpoint *ret_found,

@@ -243,6 +243,22 @@ START_TEST(write_threshold_vectors)
 }
 END_TEST
 
+/* An outside witness cosigns before and after a recovery, so it identifies no membership. With
+ * a second recovery, the first one's members are former members too. */
+START_TEST(write_outside_quorum_vectors)
+{
+    const struct bytes file =
+        with_external(members_trust(&fixture, 1, FIRST_VOTERS, 0),
+                      _i % 2 == 0 ? "quorum w\n" : "group one any members w\nquorum one\n");
+
+    recover(2, N4 | N5, 150, 1000, &fixture.root);
+    if (_i >= 2) recover(3, N6, 300, 2000, &fixture.root);
+    ck_assert_int_eq(put_vector(file, probe(149, N1 | N2, true)), TALLY_OK);
+    ck_assert_int_eq(put_vector(file, probe(150, N1 | N2, true)), TALLY_E_LOST);
+    ck_assert_int_eq(put_vector(file, probe(150, N4 | N5, true)), TALLY_OK);
+}
+END_TEST
+
 int main(int argc, char **argv)
 {
     if (argc != 3 || (out = fopen(argv[1], "we")) == NULL) return EXIT_FAILURE;
@@ -252,6 +268,7 @@ int main(int argc, char **argv)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, write_vectors, 0, (int)strtol(argv[2], NULL, 10));
     tcase_add_loop_test(tests, write_threshold_vectors, 0, 12);
+    tcase_add_loop_test(tests, write_outside_quorum_vectors, 0, 4);
     suite_add_tcase(suite, tests);
     const int status = check_main(suite);
 

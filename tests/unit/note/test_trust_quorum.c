@@ -279,8 +279,19 @@ START_TEST(later_checkpoints)
 
     trust_text_parse("log $L1\nlog $L2\n" TRUST_TEXT_THREE "group g 2 n1 n2 n3\nquorum g\n",
                      &trust);
-    ck_assert_int_eq(trust_check_later(&trust, buffer, size, &found, NULL), TALLY_OK);
-    ck_assert_uint_eq(found.witnesses, 6);
+    /* The names of these keys make them outsiders, so a member must cosign too. */
+    ck_assert_int_eq(trust_check_later(&trust, buffer, size, &found, NULL), TALLY_E_QUORUM);
+    struct bytes_writer line = bytes_writer(buffer + size, sizeof buffer - size);
+    struct vkey *member = &trust.witnesses[0].key;
+    uint8_t cosignature[COSIGNATURE_BYTES];
+    struct sign_key key;
+
+    trust_text_key(TRUST_TEXT_W1, &key, member);
+    ck_assert_int_eq(vkey_make("log/n1", VKEY_COSIGNATURE, key.public_key, member), TALLY_OK);
+    cosignature_sign(&key, found.text, 1, cosignature);
+    note_put_line(&line, member, cosignature, sizeof cosignature);
+    ck_assert_int_eq(trust_check_later(&trust, buffer, size + line.at, &found, NULL), TALLY_OK);
+    ck_assert_uint_eq(found.witnesses, 7);
     ck_assert_uint_eq(found.log, TRUST_LOGS_MAX);
     size = cook(&stolen, buffer, sizeof buffer);
     ck_assert_int_eq(trust_check_later(&trust, buffer, size, &found, NULL), TALLY_E_QUORUM);

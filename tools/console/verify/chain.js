@@ -98,6 +98,8 @@ const hasQuorum = ({ quorum }, { logged, signers }) => (quorum === null ? logged
  */
 function hasMembersQuorum(policy, signed) {
   const external = new Set(policy.witnesses.filter((member) => !isVoter(policy, member)));
+  // External witnesses cosign for every membership, so a key of this one must have signed too.
+  if (!signed.logged && ![...signed.signers.keys()].some((member) => isVoter(policy, member))) return false;
   if (hasQuorum(policy, { logged: true, signers: external })) return hasQuorum(policy, signed);
   return hasQuorum(policy, { logged: false, signers: new Set([...signed.signers.keys(), ...external]) });
 }
