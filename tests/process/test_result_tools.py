@@ -390,6 +390,21 @@ def status_column():
         same(Draft(report, "--tool=t").values["auc", f"state={second}"], 0.25)
 
 
+def status_row():
+    """A value that cannot be read does not hide the sign of an incomplete run."""
+    typed = ("--suite=s", f"--tests={'ab' * 32}")
+    long = "metric,value\nauc,0.5\nauthor,me\n"
+    records = [{"metric": "status", "value": "error"}]
+    tables = [f"{long}{row}\n" for row in ("status,error", "completed,false", "limit,10")]
+    for table in (*tables, "auc,status\n0.5 s,error\n", records, {"metrics": records}):
+        for name in ("report.csv", "report.txt"):
+            refused(saved(table, name), "not a complete result", *typed, "--result=passed")
+            Draft(name, *typed, "--result=failed")
+            Draft(name, *typed, "--result=passed", "--attach")
+    Draft(saved(long + "status,ok\n", "report.csv"), *typed, "--result=passed")
+    Draft(saved({"metrics": records, "incomplete": False}), *typed, "--result=passed")
+
+
 def lookalikes():
     """A member that a tool also writes does not make a file that tool's."""
     for members in (
@@ -436,7 +451,7 @@ def main():
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
             promptfoo_repeats()
-            for test in (trainer_selected, promptfoo_filters, flags, status_column, truncated):
+            for test in (trainer_selected, promptfoo_filters, flags, status_column, status_row, truncated):
                 test()
             for test in (selected_paths, nested_status, unselected_errors, trainer_prefixes, edited_text):
                 test()

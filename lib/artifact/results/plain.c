@@ -673,6 +673,8 @@ void plain_json_read(struct reader *reader, struct elements document, bool is_ar
     reader->results->tool = element_text_in(reader, members, "tool");
     if (model.kind == JSON_KIND_STRING) plain_model(reader, element_text(reader, model));
     add_values(reader, suite, document, is_array);
+    if (element_get(members, "incomplete").kind == JSON_KIND_FALSE)
+        reader->results->incomplete = NULL;
     if (reader->results->tasks_count == 0) (void)reader_task(reader, suite);
     plain_interpret(reader);
     describe_tasks(reader, members, incomplete);

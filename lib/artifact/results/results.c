@@ -191,7 +191,7 @@ enum tally_err results_read_selected(const char *path, const char *select,
     ret_results->certain |=
         ret_results->format == RESULTS_HARNESS || ret_results->format == RESULTS_INSPECT;
     if (meant || select != NULL || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||
-        reader.err == TALLY_E_NOT_FOUND)
+        reader.err == TALLY_E_NOT_FOUND || ret_results->incomplete != NULL)
         return reader.err;
     ret_results->format = RESULTS_OTHER; /* `why` keeps the reason */
     ret_results->tasks_count = 0;

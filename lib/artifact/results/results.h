@@ -82,7 +82,7 @@ struct results {
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
     const char *select_name;       /* how messages name the option --select */
     bool is_selected;              /* the parser has applied the selectors */
-    const char *incomplete; /* why plain JSON shows an incomplete run, also after an error */
+    const char *incomplete; /* why the file shows an incomplete run, also after an error */
     /* Remarks on how the file was read, in printable ASCII and without the path. */
     const char *notes[RESULTS_NOTES_MAX];
     const char

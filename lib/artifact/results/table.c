@@ -733,10 +733,11 @@ static struct results_task *task_of(const struct layout *layout, uint32_t row,
     return reader_task(layout->reader, own[0] == '\0' ? suite : own);
 }
 
-/* Marks the task of each row whose cell in this column shows an incomplete run. */
+/* Marks the file and the task of a row if its cell in this column shows an incomplete run. */
 static void apply_signs(const struct layout *layout, int column, const char *suite)
 {
     const struct table *table = layout->table;
+    struct reader *reader = layout->reader;
     struct plain_states states = {0};
 
     if (layout->roles[column] == ROLE_LABEL)
@@ -745,11 +746,13 @@ static void apply_signs(const struct layout *layout, int column, const char *sui
     for (uint32_t row = layout->first; row < table->count; row++) {
         const struct table_row *at = &table->rows[row];
         const char *cell = (at->written != NULL ? at->written : at->cells)[column];
-        const char *sign =
-            plain_row_sign(layout->reader, metric_name(layout, row, column), cell, states);
+        const char *name = metric_name(layout, row, column);
+        const char *sign = column == layout->value ? plain_sign(reader, name, cell)
+                                                   : plain_row_sign(reader, name, cell, states);
         struct results_task *task = sign == NULL ? NULL : task_of(layout, row, suite);
 
         if (task != NULL && task->incomplete == NULL) task->incomplete = sign;
+        if (reader->results->incomplete == NULL) reader->results->incomplete = sign;
     }
 }
 
@@ -823,7 +826,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
         if (row > layout.first) check_merged(&layout, row, suite);
         add_row(&layout, row, suite);
     }
-    for (int column = 0; reader->err == TALLY_OK && column < layout.width; column++)
+    for (int column = 0; column < layout.width; column++) /* also after an error in a row */
         if (layout.roles[column] != ROLE_NAMED || column == layout.value)
             apply_signs(&layout, column, suite);
     check_overall_rows(&layout, suite);
