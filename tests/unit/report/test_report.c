@@ -284,6 +284,30 @@ START_TEST(compromised_through_others)
 }
 END_TEST
 
+/* The ledger stores no authorisation chain for the events that the new key signs here. */
+START_TEST(compromised_successor)
+{
+    struct ledger_run *run = &report_story.run;
+    const enum fixture_who admin = FIXTURE_ADMIN, other = FIXTURE_EVERYONE,
+                           next = FIXTURE_STRANGER, alone = FIXTURE_PEOPLE;
+
+    trust_run(run, other, alone,
+              _i == 0 ? trust_run_rotate(run, other, other, next)
+                      : trust_run_enroll(run, other, next),
+              0);
+    trust_run(run, next, alone,
+              (struct fixture_spec){.type = EVENT_MODEL_CREATED,
+                                    .actor = "principal/everyone",
+                                    .owner = "principal/everyone",
+                                    .subject = "model/s"},
+              0);
+    trust_run(run, admin, alone, trust_run_register(FIXTURE_SECOND), 0);
+    trust_run(run, admin, alone, trust_run_compromised(run, other, other, 1), 0);
+    report_story_export();
+    ASK("compromised", 1, 4, 2);
+}
+END_TEST
+
 START_TEST(compute)
 {
     ask("compute", NULL, 0);
@@ -488,6 +512,7 @@ int main(void)
     suite_add_tcase(suite, rows_case);
     tcase_add_checked_fixture(attacker, report_story_begin, teardown);
     tcase_add_test(attacker, compromised_through_others);
+    tcase_add_loop_test(attacker, compromised_successor, 0, 2);
     suite_add_tcase(suite, attacker);
     return check_main(suite);
 }

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
+#include "governance/state/auth_chain.h"
+#include "governance/state/people.h"
 #include "report/needs.h"
 #include "report/report.h"
 
@@ -56,15 +58,37 @@ static enum tally_err compromised(struct report *report, const struct replay_ite
     return report_keep(report, item);
 }
 
-static enum tally_err find_compromise(void *context, uint64_t index, struct bytes leaf)
+/* Was the key's rotation chain compromised at record `index`, or does its enrolment depend on a
+ * compromised key? */
+static enum tally_err check_signer(struct ledger_replay *replay,
+                                   const struct tally_hash *key_id, uint64_t index,
+                                   bool *ret_depends, struct tally_diag *diag)
 {
-    const struct report *report = context;
+    const struct entries *entries = replay_entries(replay, diag);
+    struct ledger_key key;
+    uint64_t since = UINT64_MAX;
+    bool found = false;
+    enum tally_err err = key_get(entries, key_id->bytes, &found, &key);
+
+    if (err == TALLY_OK && found) err = key_compromise_get(entries, key.line, &since);
+    *ret_depends = index >= since;
+    if (err != TALLY_OK || !found || *ret_depends || index < key.enrolled_index) return err;
+    return replay_compromised(replay, key.enrolled_index, ret_depends, diag);
+}
+
+static enum tally_err find_compromise(struct report *report, const struct replay_item *item)
+{
     const struct compromises *all = report->state;
+    const uint64_t index = item->record.index;
     struct tally_diag diag;
     bool depends = false;
-    const enum tally_err err = replay_compromised(report->replay, index, &depends, &diag);
+    enum tally_err err = replay_compromised(report->replay, index, &depends, &diag);
 
-    (void)leaf;
+    /* The ledger stores no authorisation chain for most types of event. */
+    for (uint32_t i = 0; err == TALLY_OK && !depends && i < item->record.event.signers_count;
+         i++)
+        err = check_signer(report->replay, &item->record.event.signers[i].key_id, index,
+                           &depends, &diag);
     if (depends) all->pending[index / 8] |= (uint8_t)(1U << index % 8);
     return err;
 }
@@ -77,7 +101,7 @@ static enum tally_err find_compromises(struct report *report)
 
     all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
     if (all->pending == NULL) return TALLY_E_NO_MEMORY;
-    return spool_each(&report->kept, find_compromise, report, &report->refusal);
+    return all->count == 0 ? TALLY_OK : report_each_kept(report, find_compromise);
 }
 
 static bool signed_by(const struct record *record, const struct tally_hash *key_id)

@@ -501,7 +501,8 @@ REPORT(command_report_access, "access", interval_options,
 REPORT(command_report_compromised, "compromised", interval_options,
        "list the events signed by compromised keys",
        "For each key that was revoked as compromised from a given record onwards, lists the "
-       "revocation and the events that the key signed from that record onwards." INTERVAL,
+       "revocation and the events that the key signed from that record onwards. Also lists the "
+       "events signed by keys that it enrolled since then, or that replaced it." INTERVAL,
        "");
 REPORT(command_report_compute, "compute", compute_options,
        "show the compute used for fine-tuning, by model and base",
