@@ -10,11 +10,10 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "base/text/lines.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/secret.h"
-#include "formats/note/trust.h"
+#include "formats/receipt/trust_chain.h"
 
 /* ---- the certificate's files ---- */
 
@@ -83,13 +82,12 @@ const char *expiry_notice_label(enum expiry_kind kind)
 
 static struct expiry of_trust(struct bytes text)
 {
-    struct trust *trust = malloc(sizeof *trust);
+    struct trust_chain *chain = NULL;
     struct tally_diag diag = {""};
-    const bool parsed =
-        trust != NULL && trust_parse(text.data, text.size, trust, &diag) == TALLY_OK;
-    const struct expiry expiry = expiry_of(0, parsed ? trust->expires_s : 0);
+    const bool parsed = trust_chain_open(text, &chain, &diag) == TALLY_OK;
+    const struct expiry expiry = expiry_of(0, parsed ? trust_chain_now(chain)->expires_s : 0);
 
-    free(trust);
+    trust_chain_close(chain);
     return expiry;
 }
 
@@ -108,8 +106,7 @@ struct expiry expiry_notice_read(enum expiry_kind kind, const char *path)
     if (path == NULL || stat(path, &info) != 0 || !S_ISREG(info.st_mode) ||
         file_read(path, LIMIT_TRUST_FILE_SIZE, &data, &size, &diag) != TALLY_OK)
         return expiry;
-    if (lines_tidy(data, &size, false, &diag) == TALLY_OK)
-        expiry = of_trust(bytes_of(data, size));
+    expiry = of_trust(bytes_of(data, size));
     free(data);
     return expiry;
 }

@@ -3,6 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
+#include <tally/client.h>
 #include <tally/event.h>
 
 #include "base/arena.h"
@@ -267,6 +268,18 @@ START_TEST(no_signature)
 }
 END_TEST
 
+START_TEST(an_edited_trust_file_warns_of_its_expiry)
+{
+    static const char *const lines[] = {"# tally expires 1\n", "# tally expires 1\r\n",
+                                        "\xef\xbb\xbf# tally expires 1\n"};
+    struct tally_diag warning;
+
+    (void)snprintf(trust, sizeof trust, "%s%s", lines[_i], trust_text_ledger(LEDGER));
+    ck_assert(
+        tally_expiry_warning(&(struct tally_certificate){0}, trust, strlen(trust), &warning));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("batch_sign");
@@ -279,6 +292,7 @@ int main(void)
     tcase_add_loop_test(tests, refused, 0, (int)(sizeof faults / sizeof faults[0]));
     tcase_add_test(tests, not_the_required_signers);
     tcase_add_test(tests, no_signature);
+    tcase_add_loop_test(tests, an_edited_trust_file_warns_of_its_expiry, 0, 3);
     suite_add_tcase(suite, tests);
     return check_main(suite);
 }
