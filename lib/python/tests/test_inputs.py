@@ -54,7 +54,7 @@ def test_a_base_may_be_a_hub_id(adapter, ledger, tmp_path, monkeypatch):
 
     draft = ledger.draft("register", adapter.folder, model="scorer", version="h", base="org/tiny")
     assert draft["version_registered"]["base_model"] == "base/from-hub"
-    assert _loaded.registered(ledger, "org/tiny") == event["artifacts"][0]
+    assert _loaded.registered(ledger, "org/tiny")["artifacts"] == event["artifacts"]
 
 
 def test_a_refusal_compares_the_folder_with_the_named_version(adapter, ledger, tmp_path):

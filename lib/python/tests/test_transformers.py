@@ -186,3 +186,24 @@ def test_a_checkpoint_of_the_base_is_not_the_base(ledger, tmp_path, has_primary)
         early.write_bytes(start + b"f")
     with pytest.raises(MismatchError):
         check_base(ledger, name, model)
+
+
+def test_one_shared_file_does_not_make_the_base(ledger, tmp_path):
+    def check(name, **files):
+        folder = tmp_path / name
+        folder.mkdir(parents=True, exist_ok=True)
+        for stem, weights in files.items():
+            (folder / f"{stem}.onnx").write_text(f"shared-file {weights}")
+        if name == "base":
+            ledger.command("base register", folder, base="parts", revision="ab" * 20)
+        config = SimpleNamespace(_name_or_path=str(folder))
+        check_base(ledger, "parts", SimpleNamespace(config=config))
+
+    files = {"model": 1, "vision": 2, "audio": 3}
+    check("base", **files)
+    check("partial", model=1)
+    check("snapshots/" + "ab" * 20, **files, downloaded_later=4)
+    with pytest.raises(MismatchError):
+        check("tuned", **files | {"model": 4})
+    with pytest.raises(MismatchError):
+        check("snapshots/" + "cd" * 20, **files, preferred=4)

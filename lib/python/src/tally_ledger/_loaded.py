@@ -34,7 +34,7 @@ def folder_of(model: Any) -> Path | None:
 
 
 def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
-    """Return the artifact that a run on `base` must load. For an adapter, that is its base."""
+    """Return the registration of what a run on `base` must load: for an adapter, its base."""
     subject = base if "/" in base or "@" in base else f"base/{base}"
     if not subject.startswith(("base/", "model/")):  # a draft resolves the hub id
         subject = ledger.draft("base status", base=base, status="advisory", dry_run=True)["subject"]
@@ -43,8 +43,7 @@ def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
         if version and version.get("kind") == "VERSION_KIND_ADAPTER" and "base_model" in version:
             return registered(ledger, version["base_model"])
         if version or "base_model_registered" in event:
-            artifact: dict[str, Any] = event["artifacts"][0]
-            return artifact
+            return event
     return None
 
 
@@ -54,17 +53,22 @@ def digests(artifact: dict[str, Any], kind: str) -> set[str]:
 
 def check_base(ledger: Ledger, base: str, model: Any) -> None:
     """Raise MismatchError unless the model was loaded from the files or the weights of `base`."""
-    folder, artifact = folder_of(model), registered(ledger, base)
-    if folder is None or artifact is None:
+    folder, event = folder_of(model), registered(ledger, base)
+    if folder is None or event is None:
         log.warning("cannot find the loaded model's files, so they are not compared with %s", base)
         return
+    artifact = event["artifacts"][0]
     if any(one.root == artifact["manifest_root"] for one in manifests(folder)):
         return
-    # A snapshot of the hub gains files whenever a program downloads more of them.
     loaded = ledger.draft("base register", folder, base="loaded", dry_run=True)["artifacts"][0]
     # The older digest ignores paths, so it cannot tell the main weights from a checkpoint's.
     kind = "weights-primary" if digests(artifact, "weights-primary") else "weights"
-    if not digests(loaded, kind) & digests(artifact, kind):
+    found, known = digests(loaded, kind), digests(artifact, kind)
+    # Unknown weights could be the loaded ones. However, the hub's snapshot of the registered commit
+    # gains files whenever a program downloads more of them.
+    commit = event.get("base_model_registered", {}).get("revision")
+    grown = folder.parts[-2:] == ("snapshots", commit)
+    if not (found & known and (found <= known or grown)):
         raise MismatchError(
             f"the run names the base {base}, but the model in {folder} is not that artifact",
             "name the base that was loaded, or register it; if the model came from another "
