@@ -11,7 +11,7 @@ from pathlib import Path
 
 from runner.tile_server import free_address, tile_server
 from runner.witness import witness_init, witness_run
-from support import Cluster, check, good, model, until
+from support import Cluster, check, good, model, run, until
 
 POLICY = """name: own
 roles: [admin]
@@ -65,6 +65,21 @@ def witnessed(cluster, tiles, witness, name):
     return note
 
 
+def update_with_witness_quorum(cluster, trust, url):
+    """A file whose quorum is the witness can be updated, although none of its other keys is still in use."""
+    export, own = cluster.path("export"), Path(cluster.path("own.trust"))
+    good("tally", "export", "--cluster=" + url, "--trust=" + trust, export)
+    lines = [line for line in Path(trust).read_text().splitlines() if not line.startswith(("group ", "quorum "))]
+    [name] = [line.split()[1] for line in lines if " audit.test/witness+" in line]
+    own.write_text("\n".join([*lines, "quorum none\n"]).replace("# tally config", "# config"))  # follows no link
+    done = run("tally", "trust", "update", "--from-log=" + export, f"--trust={own}")
+    check(done.status == 14, f"a witness outside the quorum replaces the log key: {done.text}")
+    for kept in (lines, [line for line in lines if not line.startswith("witness n1 ")]):
+        own.write_text("\n".join([*kept, f"quorum {name}\n"]))
+        good("tally", "trust", "update", "--from-log=" + export, f"--trust={own}")
+        good("tally", "audit", "--from-log=" + export, f"--trust={own}")
+
+
 def main():
     with Cluster(nodes=1) as cluster, second_node(cluster):
         folder, trust, address, log = (
@@ -95,6 +110,7 @@ def main():
             witness = stack.enter_context(witness_run(folder, *options, address=address))
             witnessed(cluster, tiles, witness, "third")
             good("tally", "audit", "--from-log=" + witness.copy.url, "--trust=" + trust)
+            update_with_witness_quorum(cluster, trust, witness.copy.url)
             admin(cluster, "root", "rotate", "--ledger=demo", "--keys=" + cluster.key("auditor.pub"), "--threshold=1",
                   "--with=" + cluster.key("auditor"), key="root")  # fmt: skip
             witness.alert("root_keys")

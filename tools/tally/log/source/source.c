@@ -335,9 +335,13 @@ static enum tally_err check_signed(struct source *source, struct tally_diag *dia
         source->found.unwitnessed = by.found->unwitnessed;
         return trust_chain_covers(source->chain, by.found->checkpoint.size - 1, 0, diag);
     }
-    return trust_check_members(source->trust, note,
-                               source->asked != SOURCE_TRUSTED || source->followed,
-                               &source->found, diag);
+    const bool renews = source->asked != SOURCE_TRUSTED;
+    const enum tally_err err = trust_check_members(
+        source->trust, note, renews || source->followed, &source->found, diag);
+
+    /* A renewal takes the members from the audited log, so a quorum of outsiders suffices. */
+    if (err != TALLY_E_QUORUM || !renews || source->trust->quorum == TRUST_NOBODY) return err;
+    return trust_satisfied(source->trust, source->found.witnesses) ? TALLY_OK : err;
 }
 
 enum tally_err source_check_members(struct source *source, struct tally_diag *diag)
