@@ -207,3 +207,43 @@ def test_one_shared_file_does_not_make_the_base(ledger, tmp_path):
         check("tuned", **files | {"model": 4})
     with pytest.raises(MismatchError):
         check("snapshots/" + "cd" * 20, **files, preferred=4)
+
+
+SHARDS = "model-00001-of-00002.safetensors model-00002-of-00002.safetensors"
+
+
+@pytest.mark.parametrize(
+    ("main", "registered", "present"),
+    [
+        ("pytorch_model.bin", "tf_model.h5 flax_model.msgpack", "tf_model.h5"),
+        ("model.safetensors", "pytorch_model.bin", "pytorch_model.bin onnx/model.onnx"),
+        (SHARDS, "tf_model.h5", "tf_model.h5 original/consolidated.00.pth"),
+        (SHARDS, "tf_model.h5", "tf_model.h5 consolidated.safetensors"),
+    ],
+)
+def test_other_formats_may_differ_from_the_base(ledger, tmp_path, main, registered, present):
+    name = f"formats-{tmp_path.name[-1]}"
+
+    def write(folder, files, data=b"a"):
+        for file in files.split():
+            tensor = {name + file: {"dtype": "U8", "shape": [1], "data_offsets": [0, 1]}}
+            content = json.dumps(tensor).encode()
+            if file.endswith(".safetensors"):
+                content = len(content).to_bytes(8, "little") + content
+            (folder / file).parent.mkdir(parents=True, exist_ok=True)
+            (folder / file).write_bytes(content + data)
+        if main == SHARDS:
+            index = {"weight_map": {name + file: file for file in main.split()}}
+            (folder / "model.safetensors.index.json").write_text(json.dumps(index))
+        return folder
+
+    ledger.command("base register", write(tmp_path / "base", f"{main} {registered}"), base=name)
+    copy = write(tmp_path / "copy", f"{main} {present}")
+    model = SimpleNamespace(config=SimpleNamespace(_name_or_path=str(copy)))
+    check_base(ledger, name, model)
+    for changed in (main.split()[-1], "model.safetensors", "adapter_model.bin"):
+        write(copy, changed, b"b")
+        with pytest.raises(MismatchError):
+            check_base(ledger, name, model)
+        (copy / changed).unlink()
+        write(copy, main)

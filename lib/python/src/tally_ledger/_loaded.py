@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import logging
+import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -51,6 +53,34 @@ def digests(artifact: dict[str, Any], kind: str) -> set[str]:
     return {alias["digest"] for alias in artifact.get("aliases", []) if alias["kind"] == kind}
 
 
+def folder_digests(ledger: Ledger, folder: Path, kind: str) -> set[str]:
+    draft = ledger.draft("base register", folder, base="loaded", dry_run=True)
+    return digests(draft["artifacts"][0], kind)
+
+
+def default_files(folder: Path) -> set[str]:
+    """Return the files of weights that Transformers loads unless it is told otherwise."""
+    adapter = {file.name for file in folder.glob("adapter_model.*")}
+    for name in ("model.safetensors", "pytorch_model.bin"):
+        index = folder / f"{name}.index.json"
+        if (folder / name).is_file():
+            return {name, *adapter}
+        if index.is_file():
+            return {index.name, *json.loads(index.read_bytes())["weight_map"].values(), *adapter}
+    return set()
+
+
+def default_digests(ledger: Ledger, folder: Path, kind: str) -> set[str]:
+    """Return the digests of `default_files()`, or none unless all of them are at the top level."""
+    names = default_files(folder)
+    if not names or not names <= {file.name for file in folder.iterdir()}:
+        return set()
+    with tempfile.TemporaryDirectory() as links:
+        for name in names:
+            Path(links, name).symlink_to(folder.resolve() / name)
+        return folder_digests(ledger, Path(links), kind)
+
+
 def check_base(ledger: Ledger, base: str, model: Any) -> None:
     """Raise MismatchError unless the model was loaded from the files or the weights of `base`."""
     folder, event = folder_of(model), registered(ledger, base)
@@ -60,14 +90,15 @@ def check_base(ledger: Ledger, base: str, model: Any) -> None:
     artifact = event["artifacts"][0]
     if any(one.root == artifact["manifest_root"] for one in manifests(folder)):
         return
-    loaded = ledger.draft("base register", folder, base="loaded", dry_run=True)["artifacts"][0]
     # The older digest ignores paths, so it cannot tell the main weights from a checkpoint's.
     kind = "weights-primary" if digests(artifact, "weights-primary") else "weights"
-    found, known = digests(loaded, kind), digests(artifact, kind)
+    found, known = folder_digests(ledger, folder, kind), digests(artifact, kind)
     # Unknown weights could be the loaded ones. However, the hub's snapshot of the registered commit
     # gains files whenever a program downloads more of them.
     commit = event.get("base_model_registered", {}).get("revision")
     grown = folder.parts[-2:] == ("snapshots", commit)
+    if found & known and found - known and not grown:  # copies in other formats may differ
+        found = default_digests(ledger, folder, kind)
     if not (found & known and (found <= known or grown)):
         raise MismatchError(
             f"the run names the base {base}, but the model in {folder} is not that artifact",
