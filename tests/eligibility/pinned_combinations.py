@@ -242,6 +242,22 @@ def sibling_is_stopped_through_a_copy(script: Script) -> None:
     assert not recipe_approves_prompts(script, "p7")
 
 
+def sibling_with_a_pass_that_its_approval_refuses(script: Script) -> None:
+    """The recipe approves no other prompts while a check refuses the sibling."""
+    script.set_up()
+    delegate(script)
+    result = train_by_recipe(script, AT_LEAST)
+    assert recipe_approves_prompts(script, "p1")
+    sibling, question = "model/a/version/p1", Question(prompts("p1", "base").root, "production")
+    script.do("evaluate", sibling, JOB, word="failed", test=HOLDOUT)
+    measure(script, sibling, "0.9")  # not by the recipe's evaluator
+    script.expect(question, "evaluation_failed")
+    assert not recipe_approves_prompts(script, "p2")
+    script.do("evaluate", sibling, JOB, **result)
+    script.expect(question, "")
+    assert recipe_approves_prompts(script, "p3")
+
+
 def exported(script: Script) -> Trial:
     script.session.driver.flush()
     trial = Trial(script.session, "Agreement", len(script.session.trace) - 1)
@@ -376,6 +392,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(services=True, recipe_votes=1), recipe_on_a_base_with_known_weights),
     (5, Policy(services=True, recipe_votes=1), recipe_after_a_withdrawn_baseline),
     (6, Policy(services=True, recipe_votes=1), sibling_is_stopped_through_a_copy),
+    (6, Policy(services=True, recipe_votes=1), sibling_with_a_pass_that_its_approval_refuses),
     (6, Policy(), invented_date_of_a_base),
     (6, Policy(), version_that_states_a_hosted_root),
     (6, Policy(), derived_from_a_part_of_the_training_data),

@@ -137,7 +137,9 @@ class Recipes(Adverse, Delegations):
             concern.finding.subject is each or (concern.binding and concern.finding.weights & each.own)
             for each in applications
             if each.model == version.model and (each.runs_on or each.named[0]).own & weights
-            for concern in self.concerns(each)
+            for approval in (None, *(one for (name, _), one in self.approvals.items() if name == each.name))
+            if not (approval and approval.withdrawn)
+            for concern in self.concerns(each, approval)
         )
 
     def needs_people(self, version: Subject, environment: str) -> bool:

@@ -6,6 +6,7 @@
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/application.h"
+#include "governance/state/in_use.h"
 
 /* Files are known by their manifest root, and by their contents without documentation if the
  * event states those. */
@@ -100,16 +101,16 @@ static enum tally_err find_weights(const struct entries *entries,
 
 /* The findings, open or ended, that can stop what an application owns, under any name. */
 static enum tally_err find_stops(const struct entries *entries, const char *application,
+                                 struct registration *ret_application,
                                  struct findings *ret_stops)
 {
-    struct registration registration;
-    enum tally_err err = registration_get(entries, application, &registration);
+    enum tally_err err = registration_get(entries, application, ret_application);
 
     *ret_stops = (struct findings){.count = 0};
-    for (uint32_t i = 0; err == TALLY_OK && i < registration.own_count; i++) {
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_application->own_count; i++) {
         struct content content;
 
-        err = content_get(entries, &registration.keys.items[i], &content);
+        err = content_get(entries, &ret_application->keys.items[i], &content);
         for (uint32_t k = 0; err == TALLY_OK && k < content.findings.count; k++)
             if (adverse_table[content.findings.items[k].kind].effect <= ADVERSE_STOPS_LATER)
                 err = findings_add(entries->arena, ret_stops, &content.findings.items[k]);
@@ -119,14 +120,12 @@ static enum tally_err find_stops(const struct entries *entries, const char *appl
 
 /* A finding against a copy must be binding, or any team could stop the recipes of another. */
 static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
+                                struct findings stops, const struct terms *terms,
                                 const char **ret_text)
 {
-    struct concerns concerns = {.count = 0};
-    struct findings stops;
-    enum tally_err err = find_stops(inquiry->entries, sibling, &stops);
+    struct concerns concerns;
+    const enum tally_err err = concerns_find_for(inquiry, sibling, NULL, terms, &concerns);
 
-    if (err == TALLY_OK && stops.count > 0)
-        err = concerns_find(inquiry, sibling, NULL, &concerns);
     for (uint32_t i = 0; i < concerns.count && *ret_text == NULL; i++) {
         const struct finding *finding = concerns.items[i].finding;
 
@@ -135,6 +134,29 @@ static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
             *ret_text = inquiry_text(
                 inquiry, "%s runs on the same weights, and has an open finding (record %llu)",
                 sibling, (unsigned long long)finding->index);
+    }
+    return err;
+}
+
+/* A failure is open until it is cleared for a new approval and for each existing one. */
+static enum tally_err check_sibling(struct inquiry *inquiry, const char *sibling,
+                                    const char **ret_text)
+{
+    const struct entries *entries = inquiry->entries;
+    struct terms terms = {.approved = false};
+    struct approved_artifacts approved;
+    struct registration registration;
+    struct findings stops;
+    enum tally_err err = find_stops(entries, sibling, &registration, &stops);
+
+    if (err != TALLY_OK || stops.count == 0) return err;
+    err = approved_with_results(entries, &registration, &approved);
+    if (err == TALLY_OK) err = find_open(inquiry, sibling, stops, &terms, ret_text);
+    for (uint32_t i = 0; err == TALLY_OK && i < approved.environments.count; i++) {
+        err = terms_get(entries, sibling, text_bytes(approved.environments.items[i]), &terms);
+        terms.approved = true;
+        if (err == TALLY_OK && terms.complete)
+            err = find_open(inquiry, sibling, stops, &terms, ret_text);
     }
     return err;
 }
@@ -157,7 +179,7 @@ enum tally_err applications_faulted(struct inquiry *inquiry, const char *version
                 SIBLINGS_MAX);
         for (uint32_t k = 0; k < siblings.count && err == TALLY_OK && *ret_text == NULL; k++)
             if (strcmp(siblings.items[k], version) != 0)
-                err = find_open(inquiry, siblings.items[k], ret_text);
+                err = check_sibling(inquiry, siblings.items[k], ret_text);
     }
     return err;
 }
@@ -174,9 +196,10 @@ static enum tally_err add_sibling(const struct entries *entries, const char *app
     if (err != TALLY_OK || all.count > SIBLINGS_MAX || names_have(&all, application))
         return err;
     for (uint32_t i = 0; err == TALLY_OK && all.count == SIBLINGS_MAX && i < all.count; i++) {
+        struct registration other;
         struct findings stops;
 
-        err = find_stops(entries, all.items[i], &stops);
+        err = find_stops(entries, all.items[i], &other, &stops);
         if (stops.count > 0) continue;
         all.count--;
         memmove(&all.items[i], &all.items[i + 1], (all.count - i) * sizeof *all.items);
