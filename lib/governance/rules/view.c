@@ -736,7 +736,10 @@ static enum tally_err put_findings(struct view_maker *maker)
     view->base = usage->base;
     view->data = usage->data;
     view->states |= usage->states;
-    if (usage->kind != 0) view->kind = (enum policy_kind)usage->kind;
+    /* Below feature level 6, this also gives a kind to an event that has none. */
+    if (usage->kind != 0 &&
+        (view->below_level_6 || (event_type_info(maker->event->type)->facts & FACT_KIND) != 0))
+        view->kind = (enum policy_kind)usage->kind;
     return err;
 }
 

@@ -657,6 +657,24 @@ START_TEST(another_model_adds_no_names_to_a_proof)
 }
 END_TEST
 
+#define NOTE "annotate --subject=model/m/version/2 --kind=note --file=report"
+
+/* The clause makes the ledger read the lineage of the untraced merge. */
+START_TEST(a_note_has_no_kind)
+{
+    begin((uint32_t)_i, "{id: 1101, permit: merges, kinds: [merge], "
+                        "events: [annotation.added, stage.transitioned], "
+                        "clauses: [{state: [registered]}]}");
+    team_whole("merged", 2);
+    team_register("m/2", "merged", "--kind=merge");
+    if (_i < LEVEL_APPLICATIONS)
+        team_do("ann", NOTE);
+    else
+        team_denied("ann", "permit", NOTE);
+    team_do("ops", "promote " ON_MERGE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli premises");
@@ -668,6 +686,7 @@ int main(void)
     tcase_add_loop_test(all, an_older_approval_keeps_its_warnings, 0, COUNT(policies));
     tcase_add_loop_test(all, a_forbidden_licence_gives_a_warning, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
+    tcase_add_loop_test(all, a_note_has_no_kind, LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
     tcase_add_test(all, a_higher_tier_warns_only_if_it_demands_more);
     tcase_add_loop_test(all, a_miss_of_a_new_limit_persists_as_in_a_promotion, 0,
                         COUNT(after_a_miss));
