@@ -210,13 +210,13 @@ class Premises(Rules):
 
     # ---- Stopped test data ----
 
-    def test_sets(self, result: Record) -> list[Subject]:
+    def test_sets(self, result: Record, with_later: bool) -> list[Subject]:
         if result.level < 6 or result.step.command != "evaluate":
             return []
         assert result.step.test
         digest, subjects = result.step.test.digest, self.lineage.subjects
-        earlier = (each for each in subjects.values() if each.index < result.step.id)
-        first = next((each for each in earlier if digest == each.root or digest in each.own), None)
+        known = (each for each in subjects.values() if with_later or each.index < result.step.id)
+        first = next((each for each in known if digest == each.root or digest in each.own), None)
         return [subjects[name] for name in result.step.tested_on] + [first] * bool(first and first.kind == "dataset")
 
     def is_on_stopped_data(
@@ -224,7 +224,7 @@ class Premises(Rules):
     ) -> bool:
         """With `already`, only the findings count that were in effect when the result was recorded."""
         now = result.time if already else self.now
-        for data in self.test_sets(result):
+        for data in self.test_sets(result, with_later=not (for_warning or already)):
             for finding in self.all("quarantine") + self.all("dataset quarantine") + self.all("dataset withdraw"):
                 if already and finding.step.id > result.step.id:
                     continue

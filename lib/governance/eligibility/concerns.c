@@ -439,7 +439,8 @@ static enum tally_err pass_clears(const struct evidence *evidence,
 
     put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
     if (!evidence->terms->approved)
-        err = stopped_data_find(evidence->inquiry, version, &data.sets, false, &stop);
+        err = stopped_data_find(evidence->inquiry, version, &pass->result,
+                                &failure->test_digest, data.sets, &stop);
     else /* data that were stopped after the pass give an existing approval only a warning */
         err = stopped_data_before(evidence->inquiry, version, pass, &stop);
     if (err != TALLY_OK) return err;

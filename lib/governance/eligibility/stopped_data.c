@@ -1,5 +1,8 @@
 #include "governance/eligibility/stopped_data.h"
 
+#include "crypto/hash.h"
+#include "governance/state/data_files.h"
+
 /* Findings that took effect after `result` are ignored, unless that is NULL. */
 static enum tally_err find(struct inquiry *inquiry, const char *version,
                            const struct names *sets, bool for_warning,
@@ -37,10 +40,20 @@ static enum tally_err find(struct inquiry *inquiry, const char *version,
 }
 
 enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
-                                 const struct names *sets, bool for_warning,
-                                 struct stopped_data *ret_stop)
+                                 const struct result *result, const struct tally_hash *tests,
+                                 struct names sets, struct stopped_data *ret_stop)
 {
-    return find(inquiry, version, sets, for_warning, NULL, ret_stop);
+    enum tally_err err = TALLY_OK;
+
+    if (result->standing != RESULT_UNKNOWN && !hash_is_zero(tests))
+        err = data_sets_identified(inquiry->entries, tests, &sets);
+    return err == TALLY_OK ? find(inquiry, version, &sets, false, NULL, ret_stop) : err;
+}
+
+enum tally_err stopped_data_warning(struct inquiry *inquiry, const char *version,
+                                    const struct names *sets, struct stopped_data *ret_stop)
+{
+    return find(inquiry, version, sets, true, NULL, ret_stop);
 }
 
 enum tally_err stopped_data_before(struct inquiry *inquiry, const char *version,

@@ -236,8 +236,7 @@ static enum tally_err add_stopped(const struct evidence *evidence, uint32_t numb
     if (err != TALLY_OK || !passes || replaced) return err;
     err = test_data_get_sets(inquiry->entries, result, number, data, &sets);
     if (err != TALLY_OK) return err;
-    err =
-        stopped_data_find(inquiry, evidence->provenance->items[0].subject, &sets, true, &stop);
+    err = stopped_data_warning(inquiry, evidence->provenance->items[0].subject, &sets, &stop);
     if (stop.finding != NULL)
         add_about_result(
             inquiry, result, "tested_on_stopped_data",

@@ -30,6 +30,7 @@
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/assertions.h"
 #include "governance/rules/release/requests.h"
+#include "governance/state/data_files.h"
 #include "governance/state/in_use.h"
 #include "governance/state/results.h"
 
@@ -199,11 +200,14 @@ static enum tally_err put_test_data(struct view_maker *maker, const struct test_
     to->names_data = number < list->count && list->items[number].named;
     if (to->retracted || to->of_other_model) return TALLY_OK;
     struct stopped_data stop = {.set = NULL};
+    struct tally_hash tests = to->test_digest;
     struct names sets;
     enum tally_err err = test_data_get_sets(maker->entries, stored, number, list, &sets);
 
+    if (err == TALLY_OK && stored->standing != RESULT_UNKNOWN && to->metrics.count == 0)
+        err = test_digest_get(maker->entries, &stored->event, &tests);
     if (err == TALLY_OK)
-        err = stopped_data_find(&inquiry, maker->event->subject, &sets, false, &stop);
+        err = stopped_data_find(&inquiry, maker->event->subject, stored, &tests, sets, &stop);
     to->stopped_data = stop.set;
     return err;
 }

@@ -1,5 +1,8 @@
 #include "governance/state/data_files.h"
 
+#include "formats/event/event.h"
+#include "governance/state/content.h"
+
 static void decode_keys(struct value_reader *reader, void *ret)
 {
     value_hashes(reader, ret);
@@ -38,4 +41,40 @@ enum tally_err data_file_first_put(const struct entries *entries, const struct t
                                    const char *path)
 {
     return entry_put(entries, FILE_KEY(file), bytes_of(path, strlen(path) + 1));
+}
+
+enum tally_err data_sets_identified(const struct entries *entries,
+                                    const struct tally_hash *digest, struct names *sets)
+{
+    struct tally_hash keys[2] = {*digest};
+    enum tally_err err = TALLY_OK;
+
+    content_key(digest, &keys[1]);
+    for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &keys[i], &content);
+        if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
+            err = names_add(entries->arena, sets, content.first);
+    }
+    return err;
+}
+
+#define TEST_KEY(event) KEY_OF_PARTS('J', text_bytes("t"), hash_bytes(event))
+
+static void decode_digest(struct value_reader *reader, void *ret)
+{
+    value_hash(reader, ret);
+}
+
+enum tally_err test_digest_get(const struct entries *entries, const struct tally_hash *event,
+                               struct tally_hash *digest)
+{
+    return value_get(entries, TEST_KEY(event), "test digest", decode_digest, digest);
+}
+
+enum tally_err test_digest_put(const struct entries *entries, const struct tally_hash *event,
+                               const struct tally_hash *digest)
+{
+    return entry_put(entries, TEST_KEY(event), hash_bytes(digest));
 }

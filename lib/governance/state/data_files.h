@@ -1,9 +1,10 @@
-/* data_files - Stores which files data sets list (entry.h). Only registrations at feature level
- * 5 write these entries, and no eligibility answer reads them.
+/* data_files - Stores which files data sets list and evaluations use (entry.h). These entries
+ * exist from feature level 5 on, and no eligibility answer reads them.
  *
  *   key                  value
  *   'G' path             the content keys of the files that this data set lists
- *   'G' 0, content key   the path of the first data set that listed this file */
+ *   'G' 0, content key   the path of the first data set that listed this file
+ *   'J' 't', 0, event    from level 6 on, the test digest of an evaluation without metrics */
 #ifndef GOVERNANCE_STATE_DATA_FILES_H
 #define GOVERNANCE_STATE_DATA_FILES_H
 
@@ -21,5 +22,17 @@ TALLY_NODISCARD enum tally_err data_file_first_get(const struct entries *entries
 TALLY_NODISCARD enum tally_err data_file_first_put(const struct entries *entries,
                                                    const struct tally_hash *file,
                                                    const char *path);
+
+/* Add the first data set that the test digest identifies, as its root or as its only file. */
+TALLY_NODISCARD enum tally_err data_sets_identified(const struct entries *entries,
+                                                    const struct tally_hash *digest,
+                                                    struct names *sets);
+/* *digest is unchanged if none is stored. */
+TALLY_NODISCARD enum tally_err test_digest_get(const struct entries *entries,
+                                               const struct tally_hash *event,
+                                               struct tally_hash *digest);
+TALLY_NODISCARD enum tally_err test_digest_put(const struct entries *entries,
+                                               const struct tally_hash *event,
+                                               const struct tally_hash *digest);
 
 #endif

@@ -212,6 +212,29 @@ START_TEST(a_pass_on_stopped_data_supports_no_new_approval)
 }
 END_TEST
 
+/* Bit 0: the test is a file. Bit 1: the pass has metrics. Bit 2: it clears a failure. */
+START_TEST(test_data_can_be_registered_after_the_pass)
+{
+    const char *tests = _i & 1 ? "late/rows.csv" : "late";
+
+    begin(LEVEL_NEWEST, _i & 4 ? PERMIT : REQUIRE("{evidence: {kind: quality}}"));
+    ck_assert_int_eq(mkdir("late", 0755), 0);
+    cli_run_write_text("late/rows.csv", "late");
+    if (_i & 4)
+        team_do("eve", "evaluate m/1 --category=quality --suite=s --result=failed --tests=%s",
+                tests);
+    team_do("eve", EVALUATE "--tests=%s%s", tests, _i & 2 ? " --metrics=auc=0.9" : "");
+    team_do("ria", "dataset register --dataset=late late");
+    team_do("ops", PROMOTE);
+    team_do("ria", "dataset quarantine --dataset=late --cause=integrity");
+    team_denied("ops", _i & 4 ? "bytes_failed" : "has quarantined or withdrawn data", PROMOTE);
+    team_answer("a", "yes");
+    ck_assert(!team_proof_has("a", "dataset/late"));
+    team_do("ria+rob", "dataset release --dataset=late --report=report");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
 START_TEST(a_failure_on_stopped_data_stands)
 {
     begin(LEVEL_NEWEST, PERMIT);
@@ -694,6 +717,7 @@ int main(void)
     tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
                         COUNT(on_exam));
     tcase_add_test(all, another_model_adds_no_names_to_a_proof);
+    tcase_add_loop_test(all, test_data_can_be_registered_after_the_pass, 0, 6);
     tcase_add_test(all, a_failure_on_stopped_data_stands);
     tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
     tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);

@@ -22,7 +22,7 @@ static const struct {
     uint32_t counts[COUNTS]; /* the medians over the rounds */
 } steps[STEPS] = {
     [REGISTER] = {"version.registered", {5, 16, 4}},
-    [EVALUATE] = {"evaluation.recorded", {5, 16, 5}},
+    [EVALUATE] = {"evaluation.recorded", {5, 17, 6}},
     [REQUEST] = {"approval.requested", {1, 14, 2}},
     [APPROVE] = {"approval.granted", {3, 16, 4}},
     [PROMOTE] = {"stage.transitioned", {3, 23, 6}},

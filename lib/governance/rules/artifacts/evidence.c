@@ -81,24 +81,6 @@ static enum tally_err add_shared(const struct entries *entries, uint32_t level,
     return err;
 }
 
-/* Add the first data set that the test digest identifies, as its root or as its only file. */
-static enum tally_err add_identified(const struct entries *entries,
-                                     const struct tally_hash *digest, struct names *sets)
-{
-    struct tally_hash keys[2] = {*digest};
-    enum tally_err err = TALLY_OK;
-
-    content_key(digest, &keys[1]);
-    for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
-        struct content content;
-
-        err = content_get(entries, &keys[i], &content);
-        if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
-            err = names_add(entries->arena, sets, content.first);
-    }
-    return err;
-}
-
 /* A training data set that has every file of a source is a source too. Status proofs do not
  * have the lists of files, so this is decided here. A full list may omit files. */
 static enum tally_err add_containers(const struct entries *entries,
@@ -171,7 +153,7 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
 
     if (err == TALLY_OK) err = add_named(entries, event, ret_data);
     if (err == TALLY_OK && level >= LEVEL_APPLICATIONS)
-        err = add_identified(entries, &event->judged.suite_digest, &ret_data->sets);
+        err = data_sets_identified(entries, &event->judged.suite_digest, &ret_data->sets);
     for (uint32_t i = 0; i < ret_data->sets.count && err == TALLY_OK; i++)
         err = add_shared(entries, level, ret_data->sets.items[i], ret_data);
     if (level < LEVEL_APPLICATIONS) ret_data->sets.count = 0; /* they are not stored there */
@@ -528,6 +510,9 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK && event->type == EVENT_EVALUATION_RECORDED &&
         facts->governance.level >= LEVEL_APPLICATIONS)
         err = data_sets_share_file(entries, &event->judged.suite_digest);
+    if (err == TALLY_OK && event->type == EVENT_EVALUATION_RECORDED &&
+        facts->governance.level >= LEVEL_APPLICATIONS && event->metrics.count == 0)
+        err = test_digest_put(entries, &event->hash, &event->judged.suite_digest);
     if (err == TALLY_OK) err = tested_data_of(entries, event, facts->governance.level, &data);
     if (err == TALLY_OK) err = test_data_put(entries, &result, facts->result_slot, &data);
     if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
