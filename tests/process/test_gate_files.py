@@ -144,6 +144,34 @@ def save_yes(status: int, name: str, warning: str = "") -> None:
     shutil.copy(max(proofs, key=lambda path: path.stat().st_size), f"{name}.status")
 
 
+def test_withdrawn_approval(sidecar: Client, status: int) -> None:
+    """A withdrawal covers a copy in its model and environment, until the copy is approved again."""
+
+    def withdraw(version: str, environment: str = "production") -> None:
+        for command in "request", "promote", "withdraw --approval":
+            record(f"{command} {version} --environment={environment}")
+
+    record("environment register --environment=staging --kind=staging")
+    record("model create --model=ranker --owner=ada --risk-tier=low")
+    version = original("twin")
+    record("register ranker/1 --base=tiny --any-files twin-0")
+    record("base register --base=frozen twin-0")
+    folder("twin", "twin")
+    approve(sidecar, "twin")
+    folder("tuned", "tuned", "twin")
+    approve(sidecar, "tuned", "frozen")
+    withdraw("--version=ranker/1")
+    withdraw(version, "staging")
+    expect(0, "check twin")
+    withdraw(version)
+    expect(status, "check twin --out=twin.status")
+    expect(status, "verify twin.status twin")
+    expect(0, "check tuned")
+    for command in "request", "promote":
+        record(f"{command} scorer/twin --environment=production")
+    expect(0, "check twin")
+
+
 def test_wrong_digests(sidecar: Client) -> None:
     """Only a strict check reads the weights of a registration that has digests."""
     false = {"primary": [digest("false")]}
@@ -483,6 +511,7 @@ def main(home: Path) -> None:
     with ledger(home / "newest") as (cluster, sidecar):
         test_no_digests(sidecar)
         test_authority(sidecar)
+        test_withdrawn_approval(sidecar, NOT_APPROVED)
         test_wrong_digests(sidecar)
         test_indexed(sidecar, listed=True)
         test_wrong_behaviour(sidecar)
@@ -497,6 +526,7 @@ def main(home: Path) -> None:
         test_cache(cluster)
     with ledger(home / "released", "--feature-level=5") as (_, sidecar):
         test_indexed(sidecar, listed=False)
+        test_withdrawn_approval(sidecar, 0)
     with ledger(home / "older", "--feature-level=3") as (_, sidecar):
         test_level3(sidecar)
 

@@ -87,9 +87,10 @@ static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
                         const struct verdict *verdict, struct unlisted *unlisted)
 {
     /* Reasons that both verdicts have are for the rules of the ledger's level to decide. */
-    unlisted->reason = reason_first(verdict->reasons & ~listed->reasons);
-    if (unlisted->reason != REASON_NONE)
-        unlisted->why = verdict_text(inquiry, verdict, unlisted->reason);
+    const enum reason reason = reason_first(verdict->reasons & ~listed->reasons);
+
+    if (reason < unlisted->reason)
+        *unlisted = (struct unlisted){reason, verdict_text(inquiry, verdict, reason), 0};
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
 
@@ -100,6 +101,47 @@ static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
     if (unlisted->reason != REASON_NONE)
         unlisted->why = inquiry_text(
             inquiry, "%s, according to weight digests that were not registered", unlisted->why);
+}
+
+static bool is_of_input(const struct verdict *listed, const struct tally_hash *key)
+{
+    const struct provenance *provenance = &listed->concerns.provenance;
+
+    for (uint32_t i = 1; i < provenance->declared_count; i++)
+        if (names_have(&listed->registration.inputs, provenance->items[i].subject) &&
+            hashes_have(&provenance->items[i].registration.keys, key))
+            return true;
+    return false;
+}
+
+/* Would a withdrawal for another version have ended the approval, had this key been listed?
+ * A question does not tell which digests are primary, so only those of inputs are exempt. */
+static enum tally_err find_withdrawal(struct inquiry *inquiry, const struct verdict *listed,
+                                      const struct tally_hash *key, struct unlisted *unlisted)
+{
+    struct registration other;
+    struct content content;
+
+    if (!inquiry_at_level_6(inquiry) || is_of_input(listed, key)) return TALLY_OK;
+    enum tally_err err = content_get(inquiry->entries, key, &content);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < content.findings.count; i++) {
+        const struct finding *finding = &content.findings.items[i];
+
+        if (finding->kind != FINDING_APPROVAL_WITHDRAWN ||
+            finding->index < listed->stage.index ||
+            !subject_same_top(finding->subject, listed->version) ||
+            !bytes_equal(text_bytes(finding->label), listed->environment))
+            continue;
+        err = registration_get(inquiry->entries, finding->subject, &other);
+        if (registration_behaves_differently(&other, &listed->registration)) continue;
+        inquiry_note(inquiry, finding->index);
+        unlisted->reason = REASON_NOT_APPROVED;
+        unlisted->why = inquiry_text(
+            inquiry, "the approval of %s was withdrawn (record %llu), and %s has its weights",
+            finding->subject, (unsigned long long)finding->index, listed->version);
+    }
+    return err;
 }
 
 /* `listed` is the verdict without the digests, and `warnings` receives those that they add. No
@@ -119,6 +161,8 @@ static enum tally_err judge_unlisted(struct inquiry *inquiry,
     inquiry->found = &found;
     err = verdict_find(inquiry, listed->version, listed->environment, &verdict);
     inquiry->found = NULL;
+    for (uint32_t i = 0; i < found.version.count && err == TALLY_OK; i++)
+        err = find_withdrawal(inquiry, listed, &found.version.items[i], ret_unlisted);
     if (err != TALLY_OK) return err;
     find_reason(inquiry, listed, &verdict, ret_unlisted);
     if (ret_unlisted->reason != REASON_NONE) return TALLY_OK;
