@@ -25,7 +25,9 @@ class Applications(Model):
             for each in self.all("promote")
             if each.level > 5 and each.subject and each.subject.hosted and each.subject.primary == version.primary
         ]
-        return [base for where, base in promotions if where == environment][-1:] + [base for _, base in promotions[-1:]]
+        here = [base for where, base in promotions if where == environment][-1:]
+        of_any_level = [each.named[0] for each in self.approved_with(version.hosted, environment)[:1]]
+        return (here or of_any_level) + [base for _, base in promotions[-1:]]
 
     @contextmanager
     def located(self, version: Subject, environment: str) -> Iterator[None]:

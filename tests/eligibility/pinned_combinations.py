@@ -276,6 +276,20 @@ def bundle_of_a_repointed_deployment(script: Script) -> None:
     compare_lineage(exported(script), old._replace(hosted=False), Random(0))
 
 
+def deployment_repointed_at_level_5(script: Script) -> None:
+    """After the upgrade, a stop of the newest approval's base stops the other versions too."""
+    script.set_up()
+    old = host(script, B1, "p1", DEPLOYMENT)
+    script.approve(B1)
+    script.do("register", A2, word="full", artifact=hosted(DEPLOYMENT, "p2"), names=("base/b1",))
+    script.approve(A2)
+    script.do("base status", "base/b1", REVIEWERS, word="revoked")
+    script.expect(old, "", "outside_finding")
+    script.generator.upgrade(6)
+    script.expect(old, "input_revoked")
+    compare_lineage(exported(script), old._replace(hosted=False), Random(0))
+
+
 def overdue_rollout_of_a_live_artifact(script: Script) -> None:
     """The report has the failure of the version that is rolled out, although the live one may run."""
     script.set_up()
@@ -398,6 +412,7 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), split_beside_another_part_of_converted_data),
     (6, Policy(), bundle_of_a_repointed_deployment),
+    (5, Policy(), deployment_repointed_at_level_5),
     (6, Policy(), overdue_rollout_of_a_live_artifact),
     (5, Policy(), retired_twin_at_an_endpoint),
     (6, Policy(), retired_twin_at_an_endpoint),

@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/legacy/hosted.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/state/application.h"
@@ -224,6 +225,8 @@ static enum tally_err read_location(const struct entries *entries, struct verdic
         const char *base = NULL;
 
         err = hosted_base_get(entries, &id.keys[0], places[i], &base);
+        if (err == TALLY_OK && base == NULL && i == 0)
+            err = legacy_hosted_base(entries, version->hosted, verdict->environment, &base);
         if (err == TALLY_OK && base != NULL && !names_have(&version->inputs, base))
             err = names_add(entries->arena, &version->located_on, base);
     }

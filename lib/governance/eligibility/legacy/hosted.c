@@ -54,3 +54,19 @@ enum tally_err legacy_hosted_deployed(const struct entries *entries,
     }
     return err;
 }
+
+enum tally_err legacy_hosted_base(const struct entries *entries, const char *identifier,
+                                  struct bytes environment, const char **ret_base)
+{
+    struct registration newest;
+    struct tally_hash digest;
+    struct names versions;
+
+    hosted_digest(identifier, &digest);
+    enum tally_err err = hosted_index_get(entries, &digest, environment, &versions);
+
+    if (err != TALLY_OK || versions.count == 0) return err;
+    err = registration_get(entries, versions.items[versions.count - 1], &newest);
+    if (err == TALLY_OK && newest.inputs.count > 0) *ret_base = newest.inputs.items[0];
+    return err;
+}

@@ -21,5 +21,11 @@ void legacy_hosted_drop_claims(struct provenance_item *application);
 TALLY_NODISCARD enum tally_err
 legacy_hosted_deployed(const struct entries *entries,
                        const struct eligibility_question *question, const char **ret_model);
+/* Level 5 stored no base for a movable identifier. Sets *ret_base to that of the newest
+ * approval in the environment, if there is one. */
+TALLY_NODISCARD enum tally_err legacy_hosted_base(const struct entries *entries,
+                                                  const char *identifier,
+                                                  struct bytes environment,
+                                                  const char **ret_base);
 
 #endif
