@@ -160,6 +160,9 @@ def test_withdrawn_approval(sidecar: Client, status: int) -> None:
     approve(sidecar, "twin")
     folder("tuned", "tuned", "twin")
     approve(sidecar, "tuned", "frozen")
+    folder("final", "final")
+    folder("final/checkpoint-1", "twin")
+    approve(sidecar, "final", files=described("final")["files"])  # as a client of level 3 does
     withdraw("--version=ranker/1")
     withdraw(version, "staging")
     expect(0, "check twin")
@@ -167,6 +170,7 @@ def test_withdrawn_approval(sidecar: Client, status: int) -> None:
     expect(status, "check twin --out=twin.status")
     expect(status, "verify twin.status twin")
     expect(0, "check tuned")
+    expect(0, "check final")
     for command in "request", "promote":
         record(f"{command} scorer/twin --environment=production")
     expect(0, "check twin")

@@ -114,15 +114,23 @@ static bool is_of_input(const struct verdict *listed, const struct tally_hash *k
     return false;
 }
 
+static bool lists_no_digest(const struct registration *version)
+{
+    return version->keys.count == 1 && hashes_have(&version->keys, &version->root);
+}
+
 /* Would a withdrawal for another version have ended the approval, had this key been listed?
- * A question does not tell which digests are primary, so only those of inputs are exempt. */
+ * A question does not tell which digests are primary, so only those of inputs are exempt. A
+ * registration with any digest is exempt too: older clients omit those of checkpoints. */
 static enum tally_err find_withdrawal(struct inquiry *inquiry, const struct verdict *listed,
                                       const struct tally_hash *key, struct unlisted *unlisted)
 {
     struct registration other;
     struct content content;
 
-    if (!inquiry_at_level_6(inquiry) || is_of_input(listed, key)) return TALLY_OK;
+    if (!inquiry_at_level_6(inquiry) || !lists_no_digest(&listed->registration) ||
+        is_of_input(listed, key))
+        return TALLY_OK;
     enum tally_err err = content_get(inquiry->entries, key, &content);
 
     for (uint32_t i = 0; err == TALLY_OK && i < content.findings.count; i++) {
@@ -623,8 +631,7 @@ enum tally_err eligibility_review(const struct entries *entries, const char *ver
     if (err == TALLY_OK) err = verdict_find(&inquiry, version, environment, &verdict);
     if (err == TALLY_OK) err = warnings_of_history(&inquiry, &verdict, &warnings);
     if (err == TALLY_OK) warnings_of_relatives(&inquiry, &verdict, &warnings);
-    if (err == TALLY_OK && verdict.registration.keys.count == 1 &&
-        hashes_have(&verdict.registration.keys, &verdict.registration.root))
+    if (err == TALLY_OK && lists_no_digest(&verdict.registration))
         warnings_add(&inquiry, &warnings, "no_weight_digests", verdict.registration.index,
                      "the registration lists no weight digests, so findings against the same "
                      "weights under another name do not appear here; only a check of the files "
