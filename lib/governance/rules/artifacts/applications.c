@@ -121,7 +121,7 @@ static enum tally_err find_stops(const struct entries *entries, const char *appl
 /* A finding against a copy must be binding, or any team could stop the recipes of another. */
 static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
                                 struct findings stops, const struct terms *terms,
-                                const char **ret_text)
+                                bool *ret_cleared, const char **ret_text)
 {
     struct concerns concerns;
     const enum tally_err err = concerns_find_for(inquiry, sibling, NULL, terms, &concerns);
@@ -135,6 +135,7 @@ static enum tally_err find_open(struct inquiry *inquiry, const char *sibling,
                 inquiry, "%s runs on the same weights, and has an open finding (record %llu)",
                 sibling, (unsigned long long)finding->index);
     }
+    *ret_cleared = concerns.cleared && *ret_text == NULL;
     return err;
 }
 
@@ -147,16 +148,18 @@ static enum tally_err check_sibling(struct inquiry *inquiry, const char *sibling
     struct approved_artifacts approved;
     struct registration registration;
     struct findings stops;
+    bool cleared; /* nothing is open, and that depends on a pass */
     enum tally_err err = find_stops(entries, sibling, &registration, &stops);
 
     if (err != TALLY_OK || stops.count == 0) return err;
+    err = find_open(inquiry, sibling, stops, &terms, &cleared, ret_text);
+    if (err != TALLY_OK || !cleared) return err;
     err = approved_with_results(entries, &registration, &approved);
-    if (err == TALLY_OK) err = find_open(inquiry, sibling, stops, &terms, ret_text);
     for (uint32_t i = 0; err == TALLY_OK && i < approved.environments.count; i++) {
         err = terms_get(entries, sibling, text_bytes(approved.environments.items[i]), &terms);
         terms.approved = true;
         if (err == TALLY_OK && terms.complete)
-            err = find_open(inquiry, sibling, stops, &terms, ret_text);
+            err = find_open(inquiry, sibling, stops, &terms, &cleared, ret_text);
     }
     return err;
 }
