@@ -19,6 +19,7 @@
  *   H              finding.h, in_use.h, delegation.h  breaches; observed versions; lost keys
  *                  serving.h          what endpoints served earlier
  *   J              in_use.h, results.h, registration.h, application.h  indexes for decisions
+ *                  data_files.h       the test digests of evaluations without metrics
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets

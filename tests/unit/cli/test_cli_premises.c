@@ -235,6 +235,27 @@ START_TEST(test_data_can_be_registered_after_the_pass)
 }
 END_TEST
 
+/* Like its finding against a copy of the weights, this blocks only new approvals. */
+START_TEST(another_team_stops_a_copy_of_the_test_data)
+{
+    team_open(LEVEL_NEWEST);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    ck_assert_int_eq(mkdir("late", 0755), 0);
+    cli_run_write_text("late/rows.csv", "late");
+    team_do("eve", EVALUATE "--tests=late/rows.csv");
+    team_approve("m/1");
+    team_do("admin+everyone", "role grant --principal=oda --role=steward --scope=dataset/late");
+    team_do("oda", "dataset register --dataset=late late");
+    team_do("oda", "dataset quarantine --dataset=late --cause=integrity");
+    team_answer("a", "yes");
+    publish(REQUIRE("{evidence: {kind: quality}}"));
+    team_denied("ops", "dataset/late", PROMOTE);
+    team_do("ria+rob", "override --subject=dataset/late --for=m/1 --file=report");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
 START_TEST(a_failure_on_stopped_data_stands)
 {
     begin(LEVEL_NEWEST, PERMIT);
@@ -718,6 +739,7 @@ int main(void)
                         COUNT(on_exam));
     tcase_add_test(all, another_model_adds_no_names_to_a_proof);
     tcase_add_loop_test(all, test_data_can_be_registered_after_the_pass, 0, 6);
+    tcase_add_test(all, another_team_stops_a_copy_of_the_test_data);
     tcase_add_test(all, a_failure_on_stopped_data_stands);
     tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
     tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);
