@@ -212,6 +212,50 @@ START_TEST(a_pass_on_stopped_data_supports_no_new_approval)
 }
 END_TEST
 
+/* Bit 0: the test is a file. Bit 1: the pass has metrics. Bit 2: it clears a failure. */
+START_TEST(test_data_can_be_registered_after_the_pass)
+{
+    const char *tests = _i & 1 ? "late/rows.csv" : "late";
+
+    begin(LEVEL_NEWEST, _i & 4 ? PERMIT : REQUIRE("{evidence: {kind: quality}}"));
+    ck_assert_int_eq(mkdir("late", 0755), 0);
+    cli_run_write_text("late/rows.csv", "late");
+    if (_i & 4)
+        team_do("eve", "evaluate m/1 --category=quality --suite=s --result=failed --tests=%s",
+                tests);
+    team_do("eve", EVALUATE "--tests=%s%s", tests, _i & 2 ? " --metrics=auc=0.9" : "");
+    team_do("ria", "dataset register --dataset=late late");
+    team_do("ops", PROMOTE);
+    team_do("ria", "dataset quarantine --dataset=late --cause=integrity");
+    team_denied("ops", _i & 4 ? "bytes_failed" : "has quarantined or withdrawn data", PROMOTE);
+    team_answer("a", "yes");
+    ck_assert(!team_proof_has("a", "dataset/late"));
+    team_do("ria+rob", "dataset release --dataset=late --report=report");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
+/* Like its finding against a copy of the weights, this blocks only new approvals. */
+START_TEST(another_team_stops_a_copy_of_the_test_data)
+{
+    team_open(LEVEL_NEWEST);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    ck_assert_int_eq(mkdir("late", 0755), 0);
+    cli_run_write_text("late/rows.csv", "late");
+    team_do("eve", EVALUATE "--tests=late/rows.csv");
+    team_approve("m/1");
+    team_do("admin+everyone", "role grant --principal=oda --role=steward --scope=dataset/late");
+    team_do("oda", "dataset register --dataset=late late");
+    team_do("oda", "dataset quarantine --dataset=late --cause=integrity");
+    team_answer("a", "yes");
+    publish(REQUIRE("{evidence: {kind: quality}}"));
+    team_denied("ops", "dataset/late", PROMOTE);
+    team_do("ria+rob", "override --subject=dataset/late --for=m/1 --file=report");
+    team_do("ops", PROMOTE);
+}
+END_TEST
+
 START_TEST(a_failure_on_stopped_data_stands)
 {
     begin(LEVEL_NEWEST, PERMIT);
@@ -657,6 +701,24 @@ START_TEST(another_model_adds_no_names_to_a_proof)
 }
 END_TEST
 
+#define NOTE "annotate --subject=model/m/version/2 --kind=note --file=report"
+
+/* The clause makes the ledger read the lineage of the untraced merge. */
+START_TEST(a_note_has_no_kind)
+{
+    begin((uint32_t)_i, "{id: 1101, permit: merges, kinds: [merge], "
+                        "events: [annotation.added, stage.transitioned], "
+                        "clauses: [{state: [registered]}]}");
+    team_whole("merged", 2);
+    team_register("m/2", "merged", "--kind=merge");
+    if (_i < LEVEL_APPLICATIONS)
+        team_do("ann", NOTE);
+    else
+        team_denied("ann", "permit", NOTE);
+    team_do("ops", "promote " ON_MERGE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli premises");
@@ -668,6 +730,7 @@ int main(void)
     tcase_add_loop_test(all, an_older_approval_keeps_its_warnings, 0, COUNT(policies));
     tcase_add_loop_test(all, a_forbidden_licence_gives_a_warning, LEVEL_EVIDENCE,
                         LEVEL_APPLICATIONS + 1);
+    tcase_add_loop_test(all, a_note_has_no_kind, LEVEL_EVIDENCE, LEVEL_APPLICATIONS + 1);
     tcase_add_test(all, a_higher_tier_warns_only_if_it_demands_more);
     tcase_add_loop_test(all, a_miss_of_a_new_limit_persists_as_in_a_promotion, 0,
                         COUNT(after_a_miss));
@@ -675,6 +738,8 @@ int main(void)
     tcase_add_loop_test(all, a_pass_on_stopped_data_supports_no_new_approval, 0,
                         COUNT(on_exam));
     tcase_add_test(all, another_model_adds_no_names_to_a_proof);
+    tcase_add_loop_test(all, test_data_can_be_registered_after_the_pass, 0, 6);
+    tcase_add_test(all, another_team_stops_a_copy_of_the_test_data);
     tcase_add_test(all, a_failure_on_stopped_data_stands);
     tcase_add_test(all, a_pass_on_stopped_data_restarts_no_version);
     tcase_add_test(all, a_failure_stays_cleared_if_the_data_are_stopped_later);
