@@ -399,7 +399,7 @@ enum tally_err store_scan(struct store *store, enum store_family family, struct 
 {
     ASSERT(family < STORE_FAMILIES);
     if (bytes_compare(from, prefix) < 0) from = prefix;
-    return store->ops->scan(store, family, prefix, from, visit, context, diag);
+    return store->ops->scan(store, family, prefix, from, false, visit, context, diag);
 }
 
 enum tally_err store_scan_back(struct store *store, enum store_family family,
@@ -407,7 +407,7 @@ enum tally_err store_scan_back(struct store *store, enum store_family family,
                                struct tally_diag *diag)
 {
     ASSERT(family < STORE_FAMILIES);
-    return store->ops->scan_back(store, family, prefix, visit, context, diag);
+    return store->ops->scan(store, family, prefix, prefix, true, visit, context, diag);
 }
 
 const char *store_path(const struct store *store)

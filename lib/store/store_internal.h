@@ -25,13 +25,10 @@ struct store_ops {
     enum tally_err (*clear)(struct store *store, struct tally_diag *diag);
     enum tally_err (*get)(struct store *store, enum store_family family, struct bytes key,
                           struct store_value *ret_value, struct tally_diag *diag);
-    /* `from` is not below `prefix`. */
+    /* `from` is not below `prefix`. With `back`, both are equal and the order is descending. */
     enum tally_err (*scan)(struct store *store, enum store_family family, struct bytes prefix,
-                           struct bytes from, store_visit *visit, void *context,
+                           struct bytes from, bool back, store_visit *visit, void *context,
                            struct tally_diag *diag);
-    enum tally_err (*scan_back)(struct store *store, enum store_family family,
-                                struct bytes prefix, store_visit *visit, void *context,
-                                struct tally_diag *diag);
     void (*forget)(struct store *store);                  /* NULL: it has no cache of its own */
     void (*spare_space)(struct store *store, bool spare); /* NULL: it has no compactions */
 };

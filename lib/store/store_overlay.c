@@ -99,43 +99,24 @@ static bool visit_base(void *context, struct bytes key, struct bytes value)
     return !merge->ended;
 }
 
-static enum tally_err scan_merged(struct store *store, enum store_family family,
-                                  struct bytes start, struct merge merge,
-                                  struct tally_diag *diag)
-{
-    struct store_overlay *self = (struct store_overlay *)store;
-
-    merge.tables = self->tables[family];
-    seek(&merge, start, false);
-    const enum tally_err err =
-        merge.back
-            ? store_scan_back(self->base, family, merge.prefix, visit_base, &merge, diag)
-            : store_scan(self->base, family, merge.prefix, start, visit_base, &merge, diag);
-    if (err == TALLY_OK) (void)visit_items(&merge, NULL);
-    return err;
-}
-
 static enum tally_err scan(struct store *store, enum store_family family, struct bytes prefix,
-                           struct bytes from, store_visit *visit, void *context,
+                           struct bytes from, bool back, store_visit *visit, void *context,
                            struct tally_diag *diag)
 {
-    const struct merge merge = {.prefix = prefix, .visit = visit, .context = context};
-
-    return scan_merged(store, family, from, merge, diag);
-}
-
-static enum tally_err scan_back(struct store *store, enum store_family family,
-                                struct bytes prefix, store_visit *visit, void *context,
-                                struct tally_diag *diag)
-{
-    const struct merge merge = {
-        .prefix = prefix, .back = true, .visit = visit, .context = context};
+    struct store_overlay *self = (struct store_overlay *)store;
+    struct merge merge = {self->tables[family], prefix, .back = back, .visit = visit,
+                          .context = context};
     uint8_t last[STORE_KEY_SIZE_MAX]; /* the largest key with the prefix */
 
     ASSERT(prefix.size <= sizeof last);
     memset(last, UINT8_MAX, sizeof last);
     if (prefix.size > 0) memcpy(last, prefix.data, prefix.size);
-    return scan_merged(store, family, bytes_of(last, sizeof last), merge, diag);
+    seek(&merge, back ? bytes_of(last, sizeof last) : from, false);
+    const enum tally_err err =
+        self->base->ops->scan(self->base, family, prefix, from, back, visit_base, &merge, diag);
+
+    if (err == TALLY_OK) (void)visit_items(&merge, NULL);
+    return err;
 }
 
 static void close_overlay(struct store *store)
@@ -152,8 +133,7 @@ static const struct store_ops ops = {.close = close_overlay,
                                      .read = store_rows_read,
                                      .put = put,
                                      .get = get,
-                                     .scan = scan,
-                                     .scan_back = scan_back};
+                                     .scan = scan};
 
 enum tally_err store_overlay_open(struct store *base, struct store **ret_store)
 {

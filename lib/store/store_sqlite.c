@@ -220,7 +220,7 @@ static int execute(const struct store_sqlite *self, const char *sql)
     return self->failed ? SQLITE_ABORT : sqlite3_exec(self->db, sql, NULL, NULL, NULL);
 }
 
-static void make_key(int family, struct bytes key, struct row_key *ret_key)
+static void make_key(enum store_family family, struct bytes key, struct row_key *ret_key)
 {
     ASSERT(key.size + 1 < sizeof ret_key->data);
     ret_key->data[0] = (uint8_t)family;
@@ -273,11 +273,11 @@ static int write_row(const struct store_sqlite *self, enum statement which,
     return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
-static int put_row(const struct store_sqlite *self, int family, const struct store_put *put)
+static int put_row(const struct store_sqlite *self, const struct store_put *put)
 {
     struct row_key key;
 
-    make_key(family, put->key, &key);
+    make_key(put->family, put->key, &key);
     if (put->erase) return write_row(self, ROW_ERASE, &key, put);
     if (self->statements[ROW_ADD] == NULL) return write_row(self, ROW_PUT, &key, put);
     int code = write_row(self, ROW_ADD, &key, put);
@@ -293,8 +293,7 @@ static enum tally_err put_rows(struct store *store, const struct store_put *puts
     struct store_sqlite *self = lock_store(store);
     int code = SQLITE_OK;
 
-    for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++)
-        code = put_row(self, (int)puts[i].family, &puts[i]);
+    for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++) code = put_row(self, &puts[i]);
     /* SQLite evicts clean pages first. Without commits, changed pages would fill the cache and
      * leave no space for the pages that are only read. */
     if (self->path[0] == '\0') self->uncommitted += puts_count;
@@ -313,7 +312,7 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
     struct row_key row_key;
     struct bytes value;
 
-    make_key((int)family, key, &row_key);
+    make_key(family, key, &row_key);
     bind_key(get, 1, &row_key);
     bind_mark(self, get);
     int code = step(self, get);
@@ -327,11 +326,11 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
     return code == SQLITE_DONE ? TALLY_E_NOT_FOUND : err;
 }
 
-/* Visit the keys from `start` on that begin with `prefix`, in the order of the statement. */
-static enum tally_err visit_rows(struct store *store, enum statement which, int family,
-                                 struct bytes prefix, struct bytes start, store_visit *visit,
-                                 void *context, struct tally_diag *diag)
+static enum tally_err scan_rows(struct store *store, enum store_family family,
+                                struct bytes prefix, struct bytes start, bool back,
+                                store_visit *visit, void *context, struct tally_diag *diag)
 {
+    const enum statement which = back ? ROW_SCAN_BACK : ROW_SCAN;
     struct store_sqlite *self = lock_store(store);
     sqlite3_stmt *statement = self->statements[which];
     /* A visitor may scan too, and then needs a statement of its own. */
@@ -358,20 +357,6 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
     }
     (void)(nested ? sqlite3_finalize(statement) : sqlite3_reset(statement));
     return unlock_with(self, code, diag);
-}
-
-static enum tally_err scan_rows(struct store *store, enum store_family family,
-                                struct bytes prefix, struct bytes from, store_visit *visit,
-                                void *context, struct tally_diag *diag)
-{
-    return visit_rows(store, ROW_SCAN, (int)family, prefix, from, visit, context, diag);
-}
-
-static enum tally_err scan_rows_back(struct store *store, enum store_family family,
-                                     struct bytes prefix, store_visit *visit, void *context,
-                                     struct tally_diag *diag)
-{
-    return visit_rows(store, ROW_SCAN_BACK, (int)family, prefix, prefix, visit, context, diag);
 }
 
 /* ---- the SQL --------------------------------------------------------------------------- */
@@ -460,7 +445,6 @@ static const struct store_ops ops = {
     .put = put_rows,
     .get = get_row,
     .scan = scan_rows,
-    .scan_back = scan_rows_back,
 };
 
 static int prepare(struct store_sqlite *self)
@@ -517,8 +501,8 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
                               code == SQLITE_OK ? prepare(self) : code, diag);
     }
     if (err == TALLY_OK)
-        err = scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, note_last_block,
-                             &self->store, diag);
+        err = scan_rows(&self->store, STORE_FAMILIES, (struct bytes){0}, (struct bytes){0},
+                        true, note_last_block, &self->store, diag);
     if (err == TALLY_OK && dialect == &with_history)
         err = store_sqlite_seek(&self->store, 0, INT64_MAX, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) {

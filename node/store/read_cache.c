@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "crypto/hash.h"
+#include "store/store_internal.h"
 
 enum {
     SLOTS = 1 << 16,
@@ -118,11 +119,9 @@ static enum tally_err copy_value(const struct read_cache *cache, const struct sl
                                  struct store_value *ret_value)
 {
     if (slot->value_size == ABSENT) return TALLY_E_NOT_FOUND;
-    uint8_t *copy = malloc((size_t)slot->value_size + 1);
+    const uint8_t *value = cache->data + slot->at + 1 + slot->key_size;
 
-    ALLOCATED(copy != NULL);
-    memcpy(copy, cache->data + slot->at + 1 + slot->key_size, slot->value_size);
-    *ret_value = (struct store_value){.data = copy, .size = slot->value_size, .handle = copy};
+    ALLOCATED(store_value_copy(bytes_of(value, slot->value_size), ret_value) == TALLY_OK);
     return TALLY_OK;
 }
 

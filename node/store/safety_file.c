@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/fail.h"
@@ -72,13 +73,13 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FI
 static void read_pair(struct safety_file_content *content, unsigned slot)
 {
     const uint8_t *const copies = content->file + (size_t)slot * SAFETY_FILE_PAIR_SIZE;
-    struct safety_file_data data, newest = {0};
+    struct safety_file_data data[2];
     uint64_t sequences[2] = {0, 0};
     bool whole[2];
     unsigned best;
 
     for (unsigned i = 0; i < 2; i++) {
-        whole[i] = safety_file_decode(copies + (size_t)i * SAFETY_FILE_SLOT_SIZE, &data,
+        whole[i] = safety_file_decode(copies + (size_t)i * SAFETY_FILE_SLOT_SIZE, &data[i],
                                       &sequences[i]);
         if (whole[i] && sequences[i] % 2 != slot) whole[i] = false;
     }
@@ -87,9 +88,7 @@ static void read_pair(struct safety_file_content *content, unsigned slot)
     content->differs[2 * slot + 1 - best] =
         !whole[1 - best] || sequences[1 - best] != sequences[best];
     if (content->found && sequences[best] < content->sequence) return;
-    (void)safety_file_decode(copies + (size_t)best * SAFETY_FILE_SLOT_SIZE, &newest,
-                             &sequences[best]);
-    content->data = newest;
+    content->data = data[best];
     content->sequence = sequences[best];
     content->found = true;
 }
@@ -102,18 +101,18 @@ static void journal_path_of(const char *path, char ret_path[PATH_MAX])
                    slash == NULL ? 0 : (int)(slash + 1 - path), path);
 }
 
-/* Count the blocks of an entry, and also store them if blocks->items is set. */
-static void read_blocks(struct bytes entry, struct safety_file_blocks *blocks)
+/* Append the blocks of an entry. */
+static void read_blocks(struct bytes entry, struct arena *arena,
+                        struct safety_file_blocks *blocks)
 {
     struct bytes_reader reader = bytes_reader(entry.data, entry.size);
 
     (void)bytes_get(&reader, PROMISE_SIZE);
-    for (;; blocks->count++) {
-        const size_t size = bytes_get_u32(&reader);
-        const uint8_t *block = bytes_get(&reader, size);
+    for (;;) {
+        const struct bytes block = bytes_get_sized(&reader, 4);
 
         if (reader.bad) return;
-        if (blocks->items != NULL) blocks->items[blocks->count] = bytes_of(block, size);
+        ALLOCATED(ARENA_APPEND(arena, blocks->items, blocks->count, block) == TALLY_OK);
     }
 }
 
@@ -146,7 +145,7 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
                                    struct safety_file_content *content, struct tally_diag *diag)
 {
     struct journal_entries entries;
-    struct safety_file_blocks counted = {0};
+    struct safety_file_blocks carried = {0};
     char path[PATH_MAX];
 
     journal_path_of(safety_file_path, path);
@@ -154,13 +153,11 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
     if (err != TALLY_OK) return err;
     qsort(entries.items, entries.count, sizeof *entries.items, oldest_first);
     for (size_t i = 0; i < entries.count; i++) {
-        read_blocks(entries.items[i], &counted);
+        read_blocks(entries.items[i], arena, &carried);
         if (read_promise(entries.items[i], content)) continue;
         return fail(diag, TALLY_E_CORRUPT, "journal %s belongs to a different node", path);
     }
-    content->carried.items = arena_zalloc(arena, counted.count, sizeof *counted.items);
-    if (content->carried.items == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < entries.count; i++) read_blocks(entries.items[i], &content->carried);
+    content->carried = carried;
     return TALLY_OK;
 }
 
@@ -345,23 +342,6 @@ static enum tally_err repair_copies(struct safety_file *safety_file,
     return TALLY_OK;
 }
 
-static enum tally_err open_files(struct safety_file *safety_file, const char *path,
-                                 struct tally_diag *diag)
-{
-    struct safety_file_content content;
-    enum tally_err err = open_fd(path, O_RDWR, &safety_file->fd, diag);
-
-    if (err == TALLY_OK) err = arena_open(0, &safety_file->arena);
-    if (err == TALLY_OK)
-        err = read_content(safety_file->fd, path, safety_file->arena, &content, diag);
-    if (err == TALLY_OK) err = repair_copies(safety_file, &content, diag);
-    if (err != TALLY_OK) return err;
-    safety_file->data = content.data;
-    safety_file->sequence = content.sequence;
-    safety_file->carried = content.carried;
-    return TALLY_OK;
-}
-
 enum tally_err safety_file_open(const char *path, struct safety_file **ret_safety_file,
                                 struct tally_diag *diag)
 {
@@ -370,12 +350,22 @@ enum tally_err safety_file_open(const char *path, struct safety_file **ret_safet
     if (safety_file == NULL) return TALLY_E_NO_MEMORY;
     *safety_file =
         (struct safety_file){.fd = -1, .journal_fd = -1, .journal_slot = JOURNAL_SLOTS};
-    const enum tally_err err = open_files(safety_file, path, diag);
+    struct safety_file_content content;
+    enum tally_err err = open_fd(path, O_RDWR, &safety_file->fd, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &safety_file->arena);
     if (err == TALLY_OK)
-        *ret_safety_file = safety_file;
-    else
+        err = read_content(safety_file->fd, path, safety_file->arena, &content, diag);
+    if (err == TALLY_OK) err = repair_copies(safety_file, &content, diag);
+    if (err != TALLY_OK) {
         safety_file_close(safety_file);
-    return err;
+        return err;
+    }
+    safety_file->data = content.data;
+    safety_file->sequence = content.sequence;
+    safety_file->carried = content.carried;
+    *ret_safety_file = safety_file;
+    return TALLY_OK;
 }
 
 unsigned safety_file_repaired(const struct safety_file *safety_file)
@@ -505,10 +495,7 @@ enum tally_err safety_file_carry(struct safety_file *safety_file,
     ASSERT(log->term == next.log.term && log->vote == next.log.vote);
     next.log = *log;
     safety_file_encode(&next, safety_file->sequence + 2, entry);
-    for (size_t i = 0; i < count; i++) {
-        bytes_put_u32(&writer, (uint32_t)blocks[i]->size);
-        bytes_put(&writer, blocks[i]->data, blocks[i]->size);
-    }
+    for (size_t i = 0; i < count; i++) bytes_put_sized(&writer, buffer_bytes(blocks[i]), 4);
     const enum tally_err err =
         journal_write(safety_file->journal_fd, safety_file->journal_slot++,
                       bytes_of(entry, PROMISE_SIZE + writer.at), diag);

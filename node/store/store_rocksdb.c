@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -134,8 +135,7 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
         add_block(self, batch, &append->blocks[i]);
     }
     if (append->blocks_count > 0 || left < last) {
-        add_number(self, batch, bytes_of(last_key, sizeof last_key - 1),
-                   left + append->blocks_count);
+        add_number(self, batch, text_bytes(last_key), left + append->blocks_count);
     }
     if (append->hard_state != NULL) add_hard_state(self, batch, append->hard_state);
     return write_batch(self, batch, append->unsynced ? self->unsynced : self->synced,
@@ -154,88 +154,62 @@ static enum tally_err repair_rocksdb(struct store *store, const struct store_blo
     return write_batch(self, batch, self->synced, "cannot repair a block", diag);
 }
 
-/* Blocks of one read of RocksDB. */
-struct got {
-    size_t count;
-    rocksdb_pinnableslice_t *values[BATCH_MAX];
-    char *messages[BATCH_MAX];
-};
-
-static void get_blocks(struct store_rocksdb *self, uint64_t from, size_t count,
-                       struct got *ret_got)
-{
-    uint8_t keys[BATCH_MAX][STORE_BLOCK_KEY_SIZE];
-    const char *key_pointers[BATCH_MAX];
-    size_t sizes[BATCH_MAX];
-
-    *ret_got = (struct got){.count = count};
-    for (size_t i = 0; i < count; i++) {
-        (void)store_block_key(from + i, keys[i]);
-        key_pointers[i] = (const char *)keys[i];
-        sizes[i] = STORE_BLOCK_KEY_SIZE;
-    }
-    rocksdb_batched_multi_get_cf(self->db, self->verify, self->families[STORE_BLOCKS_FAMILY],
-                                 count, key_pointers, sizes, ret_got->values, ret_got->messages,
-                                 true);
-}
-
-static enum tally_err take_block(struct got *got, size_t position,
-                                 struct store_collect *collect, bool *ret_more,
-                                 struct tally_diag *diag)
-{
-    const unsigned long long index = collect->from + collect->count;
-    char *message = got->messages[position];
-    size_t size = 0;
-    const char *value;
-    enum tally_err err;
-
-    got->messages[position] = NULL;
-    err = take_error(message, "cannot read blocks", diag);
-    if (err != TALLY_OK) return err;
-    if (got->values[position] == NULL)
-        return fail(diag, TALLY_E_CORRUPT, "block %llu is missing from the database", index);
-    value = rocksdb_pinnableslice_value(got->values[position], &size);
-    return store_collect_add(collect, bytes_of(value, size), ret_more, diag);
-}
-
-static void got_free(struct got *got)
-{
-    for (size_t i = 0; i < got->count; i++) {
-        if (got->values[i] != NULL) rocksdb_pinnableslice_destroy(got->values[i]);
-        if (got->messages[i] != NULL) rocksdb_free(got->messages[i]);
-    }
-}
-
 /* How many blocks to read next: at most twice as many as so far, and no more than will fit if
  * they are as large as those. */
 static size_t next_count(const struct store_collect *collect)
 {
     const size_t average = collect->count == 0 ? 1 : collect->size / collect->count + 1;
     const size_t fitting = (collect->size_max - collect->size) / average;
-    size_t count = 2 * collect->count;
+    const size_t wanted = min_u64(collect->count_max - collect->count, fitting);
+    const size_t count = min_u64(min_u64(2 * collect->count, BATCH_MAX), wanted);
 
-    if (count > BATCH_MAX) count = BATCH_MAX;
-    if (count > collect->count_max - collect->count) {
-        count = collect->count_max - collect->count;
-    }
-    if (count > fitting) count = fitting;
     return count == 0 ? 1 : count; /* the caller can accept one */
+}
+
+static enum tally_err take_block(const rocksdb_pinnableslice_t *slice,
+                                 struct store_collect *collect, bool *ret_more,
+                                 struct tally_diag *diag)
+{
+    const unsigned long long index = collect->from + collect->count;
+    size_t size = 0;
+
+    if (slice == NULL)
+        return fail(diag, TALLY_E_CORRUPT, "block %llu is missing from the database", index);
+    const char *value = rocksdb_pinnableslice_value(slice, &size);
+
+    return store_collect_add(collect, bytes_of(value, size), ret_more, diag);
 }
 
 static enum tally_err read_rocksdb(struct store *store, struct store_collect *collect,
                                    struct tally_diag *diag)
 {
+    struct store_rocksdb *self = rocks(store);
     enum tally_err err = TALLY_OK;
     bool more = true;
 
     while (more && err == TALLY_OK) {
-        struct got got;
+        const size_t count = next_count(collect);
+        uint8_t keys[BATCH_MAX][STORE_BLOCK_KEY_SIZE];
+        const char *key_pointers[BATCH_MAX];
+        size_t sizes[BATCH_MAX];
+        rocksdb_pinnableslice_t *values[BATCH_MAX] = {NULL};
+        char *messages[BATCH_MAX] = {NULL};
 
-        get_blocks(rocks(store), collect->from + collect->count, next_count(collect), &got);
-        for (size_t i = 0; i < got.count && more && err == TALLY_OK; i++) {
-            err = take_block(&got, i, collect, &more, diag);
+        for (size_t i = 0; i < count; i++) {
+            sizes[i] = store_block_key(collect->from + collect->count + i, keys[i]).size;
+            key_pointers[i] = (const char *)keys[i];
         }
-        got_free(&got);
+        rocksdb_batched_multi_get_cf(self->db, self->verify,
+                                     self->families[STORE_BLOCKS_FAMILY], count, key_pointers,
+                                     sizes, values, messages, true);
+        for (size_t i = 0; i < count; i++) {
+            if (more && err == TALLY_OK)
+                err = take_error(messages[i], "cannot read blocks", diag);
+            else
+                rocksdb_free(messages[i]);
+            if (more && err == TALLY_OK) err = take_block(values[i], collect, &more, diag);
+            if (values[i] != NULL) rocksdb_pinnableslice_destroy(values[i]);
+        }
     }
     return err;
 }
@@ -339,38 +313,6 @@ static enum tally_err get_rocksdb(struct store *store, enum store_family family,
                           diag);
 }
 
-/* Visit the keys with the prefix from the iterator's position on, and destroy the iterator. */
-static enum tally_err visit_keys(rocksdb_iterator_t *iterator,
-                                 void (*advance)(rocksdb_iterator_t *), struct bytes prefix,
-                                 store_visit *visit, void *context, struct tally_diag *diag)
-{
-    char *message = NULL;
-
-    for (; rocksdb_iter_valid(iterator); advance(iterator)) {
-        size_t key_size = 0, value_size = 0;
-        const char *key = rocksdb_iter_key(iterator, &key_size);
-        const char *value = rocksdb_iter_value(iterator, &value_size);
-
-        if (!bytes_begin_with(bytes_of(key, key_size), prefix)) break;
-        if (!visit(context, bytes_of(key, key_size), bytes_of(value, value_size))) break;
-    }
-    rocksdb_iter_get_error(iterator, &message);
-    rocksdb_iter_destroy(iterator);
-    return take_error(message, "cannot scan the database", diag);
-}
-
-static enum tally_err scan_rocksdb(struct store *store, enum store_family family,
-                                   struct bytes prefix, struct bytes from, store_visit *visit,
-                                   void *context, struct tally_diag *diag)
-{
-    struct store_rocksdb *self = rocks(store);
-    rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
-        self->db, self->read, self->families[STORE_FIRST_FAMILY + family]);
-
-    rocksdb_iter_seek(iterator, (const char *)from.data, from.size);
-    return visit_keys(iterator, rocksdb_iter_next, prefix, visit, context, diag);
-}
-
 /* Seek to the last key with this prefix or, if there is none, to the key before the
  * prefix. */
 static void seek_end(rocksdb_iterator_t *iterator, struct bytes prefix)
@@ -393,16 +335,32 @@ static void seek_end(rocksdb_iterator_t *iterator, struct bytes prefix)
         rocksdb_iter_prev(iterator);
 }
 
-static enum tally_err scan_back_rocksdb(struct store *store, enum store_family family,
-                                        struct bytes prefix, store_visit *visit, void *context,
-                                        struct tally_diag *diag)
+static enum tally_err scan_rocksdb(struct store *store, enum store_family family,
+                                   struct bytes prefix, struct bytes from, bool back,
+                                   store_visit *visit, void *context, struct tally_diag *diag)
 {
     struct store_rocksdb *self = rocks(store);
-    rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
-        self->db, self->verify, self->families[STORE_FIRST_FAMILY + (int)family]);
+    rocksdb_iterator_t *iterator =
+        rocksdb_create_iterator_cf(self->db, back ? self->verify : self->read,
+                                   self->families[STORE_FIRST_FAMILY + family]);
+    void (*advance)(rocksdb_iterator_t *) = back ? rocksdb_iter_prev : rocksdb_iter_next;
+    char *message = NULL;
 
-    seek_end(iterator, prefix);
-    return visit_keys(iterator, rocksdb_iter_prev, prefix, visit, context, diag);
+    if (back)
+        seek_end(iterator, prefix);
+    else
+        rocksdb_iter_seek(iterator, (const char *)from.data, from.size);
+    for (; rocksdb_iter_valid(iterator); advance(iterator)) {
+        size_t key_size = 0, value_size = 0;
+        const char *key = rocksdb_iter_key(iterator, &key_size);
+        const char *value = rocksdb_iter_value(iterator, &value_size);
+
+        if (!bytes_begin_with(bytes_of(key, key_size), prefix)) break;
+        if (!visit(context, bytes_of(key, key_size), bytes_of(value, value_size))) break;
+    }
+    rocksdb_iter_get_error(iterator, &message);
+    rocksdb_iter_destroy(iterator);
+    return take_error(message, "cannot scan the database", diag);
 }
 
 /* Empty the block cache, so that later reads come from disk. */
@@ -463,8 +421,7 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
     struct store_value value;
     struct bytes_reader reader;
     enum tally_err err =
-        get_value(self, STORE_DEFAULT_FAMILY,
-                  bytes_of(hard_state_key, sizeof hard_state_key - 1), &value, diag);
+        get_value(self, STORE_DEFAULT_FAMILY, text_bytes(hard_state_key), &value, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* a new store */
     if (err != TALLY_OK) return err;
@@ -478,19 +435,6 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
         err = fail(diag, TALLY_E_CORRUPT, "the stored Raft term and vote are damaged");
     store_value_free(&value);
     return err;
-}
-
-/* Load the last block index, the hard state and the newest put numbers from the default family.
- * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
-static enum tally_err load_log_state(struct store_rocksdb *self, struct tally_diag *diag)
-{
-    uint64_t last = 0;
-    enum tally_err err =
-        load_number(self, bytes_of(last_key, sizeof last_key - 1), &last, diag);
-
-    self->store.last = last;
-    if (err == TALLY_OK) err = load_hard_state(self, diag);
-    return err == TALLY_OK ? load_puts(self, diag) : err;
 }
 
 /* ---- options, opening and closing ------------------------------------------------------ */
@@ -691,7 +635,6 @@ static const struct store_ops ops = {
     .clear = clear_rocksdb,
     .get = get_rocksdb,
     .scan = scan_rocksdb,
-    .scan_back = scan_back_rocksdb,
     .forget = forget_rocksdb,
     .spare_space = spare_space_rocksdb,
 };
@@ -762,11 +705,15 @@ static enum tally_err open_database(const char *path, enum open_mode mode,
     if (mode != OPEN_CREATE && stat(path, &status) != 0)
         return fail(diag, TALLY_E_NOT_FOUND, "database %s does not exist", path);
     struct store_rocksdb *self = new_store();
+    uint64_t last = 0;
     enum tally_err err;
 
     if (self == NULL) return TALLY_E_NO_MEMORY;
     err = open_families(self, path, mode, diag);
-    if (err == TALLY_OK) err = load_log_state(self, diag);
+    if (err == TALLY_OK) err = load_number(self, text_bytes(last_key), &last, diag);
+    self->store.last = last;
+    if (err == TALLY_OK) err = load_hard_state(self, diag);
+    if (err == TALLY_OK) err = load_puts(self, diag);
     if (err == TALLY_OK) index_buffer_load(self->store.index_buffer, &self->store);
     if (err == TALLY_OK && mode < OPEN_READ) {
         self->store.path = strdup(path);

@@ -266,26 +266,6 @@ static struct mem_item *seek_copy(struct store *store, enum store_family family,
     return copy;
 }
 
-static enum tally_err scan_mem(struct store *store, enum store_family family,
-                               struct bytes prefix, struct bytes from, store_visit *visit,
-                               void *context, struct tally_diag *diag)
-{
-    struct mem_item *item = seek_copy(store, family, from, false);
-
-    (void)diag;
-    while (item != NULL) {
-        const struct bytes key = mem_item_key(item);
-        struct mem_item *next = NULL;
-
-        if (bytes_begin_with(key, prefix) && visit(context, key, mem_item_value(item))) {
-            next = seek_copy(store, family, key, true);
-        }
-        free(item);
-        item = next;
-    }
-    return TALLY_OK;
-}
-
 /* mem_table goes forward only: collect, then visit from the end. */
 static enum tally_err scan_back_mem(struct store *store, enum store_family family,
                                     struct bytes prefix, store_visit *visit, void *context,
@@ -317,6 +297,26 @@ static enum tally_err scan_back_mem(struct store *store, enum store_family famil
     return TALLY_OK;
 }
 
+static enum tally_err scan_mem(struct store *store, enum store_family family,
+                               struct bytes prefix, struct bytes from, bool back,
+                               store_visit *visit, void *context, struct tally_diag *diag)
+{
+    if (back) return scan_back_mem(store, family, prefix, visit, context, diag);
+    struct mem_item *item = seek_copy(store, family, from, false);
+
+    while (item != NULL) {
+        const struct bytes key = mem_item_key(item);
+        struct mem_item *next = NULL;
+
+        if (bytes_begin_with(key, prefix) && visit(context, key, mem_item_value(item))) {
+            next = seek_copy(store, family, key, true);
+        }
+        free(item);
+        item = next;
+    }
+    return TALLY_OK;
+}
+
 static const struct store_ops ops = {
     .close = close_mem,
     .append = append_mem,
@@ -326,7 +326,6 @@ static const struct store_ops ops = {
     .clear = clear_mem,
     .get = get_mem,
     .scan = scan_mem,
-    .scan_back = scan_back_mem,
 };
 
 enum tally_err store_mem_open(struct store **ret_store)

@@ -55,11 +55,11 @@ static enum tally_err get(struct store *store, enum store_family family, struct 
 }
 
 static enum tally_err scan(struct store *store, enum store_family family, struct bytes prefix,
-                           struct bytes from, store_visit *visit, void *context,
+                           struct bytes from, bool back, store_visit *visit, void *context,
                            struct tally_diag *diag)
 {
     counts[READS]++;
-    return real->scan(store, family, prefix, from, visit, context, diag);
+    return real->scan(store, family, prefix, from, back, visit, context, diag);
 }
 
 static enum tally_err put(struct store *store, const struct store_put *puts, size_t count,
