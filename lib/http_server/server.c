@@ -23,13 +23,13 @@
 #include <tally/err.h>
 #include <unistd.h>
 
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/queue.h"
 #include "base/text/address.h"
 #include "base/text/text.h"
-#include "http_server/allocated.h"
 #include "http_server/bearer.h"
 #include "http_server/connections.h"
 #include "http_server/tls.h"

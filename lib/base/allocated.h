@@ -1,6 +1,6 @@
-/* allocated - ALLOCATED as an expression, for libevent callbacks that cannot report failure. */
-#ifndef HTTP_SERVER_ALLOCATED_H
-#define HTTP_SERVER_ALLOCATED_H
+/* allocated - ALLOCATED as an expression, for code that cannot report failure. */
+#ifndef BASE_ALLOCATED_H
+#define BASE_ALLOCATED_H
 
 #include "base/alloc.h"
 
