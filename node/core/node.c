@@ -41,7 +41,7 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
     action->log.b = b;
 }
 
-struct node_message *node_message_new(enum node_message_kind kind)
+struct node_message *node_message_new(enum peer_message_kind kind)
 {
     struct node_message *message = calloc(1, sizeof *message);
 
@@ -60,11 +60,11 @@ void node_send(struct node *node, uint32_t to, struct node_message *message)
 
 void node_message_release(struct node_message *message)
 {
-    if (message->kind == NODE_MESSAGE_FORWARD) {
+    if (message->kind == PEER_MESSAGE_FORWARD) {
         buffer_release(message->payload);
         message->payload = NULL;
     }
-    if (message->kind != NODE_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
+    if (message->kind != PEER_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
     for (size_t i = 0; i < RAFT_BATCH_MAX; i++) {
         buffer_release(message->blocks[i]);
         message->blocks[i] = NULL;
@@ -288,7 +288,7 @@ void node_status(const struct node *node, uint64_t now_ms, struct node_status *r
     };
     memcpy(ret_status->refused, node->refused, sizeof node->refused);
     for (uint32_t i = 0; i < members->count; i++) {
-        const struct publish_member *member = node_member(node, members->ids[i]);
+        const struct ledger_member *member = node_member(node, members->ids[i]);
         uint64_t heard_ms = 0;
 
         ret_status->members[i].id = members->ids[i];
@@ -348,7 +348,7 @@ static char *blocks_text(struct node *node, const struct block_header *header,
 void node_halt_blocks(struct node *node, uint64_t index)
 {
     const struct node_message *message = node->incoming;
-    const struct publish_member *leader;
+    const struct ledger_member *leader;
     struct block_header header;
     struct bytes block;
 
@@ -369,7 +369,7 @@ void node_halt_blocks(struct node *node, uint64_t index)
 
 void node_halt_roots(struct node *node)
 {
-    const struct publish_cosignature *other = publish_divergent(node->publish);
+    const struct peer_cosignature *other = publish_divergent(node->publish);
     char root[65], bytes[2 * sizeof other->bytes + 1];
     char *text;
 
@@ -521,22 +521,24 @@ static void on_message(struct node *node, const struct node_event *event)
     const struct node_message *message = event->message.message;
 
     switch (message->kind) {
-    case NODE_MESSAGE_RAFT:
+    case PEER_MESSAGE_RAFT:
         on_raft_message(node, event->message.from, message);
         return;
-    case NODE_MESSAGE_MEMORY:
+    case PEER_MESSAGE_MEMORY:
         node_on_memory(node, event->message.from, &message->memory);
         return;
-    case NODE_MESSAGE_FORWARD:
+    case PEER_MESSAGE_FORWARD:
         node_on_forward(node, event->message.from, message);
         return;
-    case NODE_MESSAGE_COSIGNATURE:
+    case PEER_MESSAGE_COSIGNATURE:
         if (message->cosignature.member != event->message.from) return;
         node_published(node, publish_add(node->publish, &message->cosignature));
         /* Send the commit index again: the publication policy may need members that received
          * the block after it was committed. */
         if (node_lead_publishes(node)) node->boundary_told = 0;
         return;
+    default:
+        UNREACHABLE("the caller handles the other kinds");
     }
 }
 

@@ -99,21 +99,14 @@ struct node_start {
  *
  * The caller does not pass a PEER_FORWARD_REQUEST to node_step(). It serves the payload like a
  * client's request, and reports the response with NODE_RELAY. */
-enum node_message_kind {
-    NODE_MESSAGE_RAFT,
-    NODE_MESSAGE_COSIGNATURE,
-    NODE_MESSAGE_MEMORY,
-    NODE_MESSAGE_FORWARD,
-};
-
 struct node_message {
-    enum node_message_kind kind;
-    struct raft_message raft;               /* kind RAFT; its entries pointer is not used */
-    struct buffer *blocks[RAFT_BATCH_MAX];  /* RAFT_APPEND: raft.entries_count of them */
-    struct publish_cosignature cosignature; /* kind COSIGNATURE */
-    struct peer_memory memory;              /* kind MEMORY */
-    struct peer_forward forward;            /* kind FORWARD */
-    struct buffer *payload;                 /* kind FORWARD; NULL: none */
+    enum peer_message_kind kind;           /* only those below */
+    struct raft_message raft;              /* kind RAFT; its entries pointer is not used */
+    struct buffer *blocks[RAFT_BATCH_MAX]; /* RAFT_APPEND: raft.entries_count of them */
+    struct peer_cosignature cosignature;   /* kind COSIGNATURE */
+    struct peer_memory memory;             /* kind MEMORY */
+    struct peer_forward forward;           /* kind FORWARD */
+    struct buffer *payload;                /* kind FORWARD; NULL: none */
 };
 
 enum node_event_type {
@@ -186,7 +179,7 @@ struct node_event {
             size_t count;
             uint32_t level; /* feature level of the next record */
         } applied;
-        struct publish_cosignature cosigned; /* NODE_SIGNED */
+        struct peer_cosignature cosigned; /* NODE_SIGNED */
         struct {
             uint32_t to;
             uint64_t first, last; /* what was sent; last < first: failed */
@@ -245,8 +238,7 @@ struct node_action {
     enum node_action_type type;
     union {
         struct {
-            bool hard_state_set;
-            struct store_hard_state hard_state;
+            struct store_hard_state hard_state; /* every write records the commit index */
             uint64_t truncate_from;
             struct buffer **blocks; /* owned array */
             uint64_t first;
@@ -308,7 +300,7 @@ struct node_action {
             uint64_t boundary_ms; /* the time that a wait's `since_ms` is compared with */
         } answer_wait;
         struct {
-            struct publish_member *list; /* owned; all peers, excluding this node */
+            struct ledger_member *list; /* owned; all peers, excluding this node */
             uint32_t count;
         } members;
         struct {
@@ -389,6 +381,6 @@ struct node_log_key {
 };
 void node_log_key(const struct node *node, struct node_log_key *ret_log_key);
 /* Find a member in any Config seen since startup. Returns NULL if there is none. */
-const struct publish_member *node_member(const struct node *node, uint32_t id);
+const struct ledger_member *node_member(const struct node *node, uint32_t id);
 
 #endif

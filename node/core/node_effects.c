@@ -12,7 +12,7 @@
  * ends at the commit index, for the reason given at node_slots_evict(). */
 static void send_raft(struct node *node, const struct raft_message *raft, uint64_t write)
 {
-    struct node_message *message = node_message_new(NODE_MESSAGE_RAFT);
+    struct node_message *message = node_message_new(PEER_MESSAGE_RAFT);
 
     message->raft = *raft;
     message->raft.commit = node_backlog_commit(node, raft->commit);
@@ -43,7 +43,7 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
 
 static void send_cosignature(struct node *node, uint32_t to)
 {
-    struct node_message *message = node_message_new(NODE_MESSAGE_COSIGNATURE);
+    struct node_message *message = node_message_new(PEER_MESSAGE_COSIGNATURE);
 
     message->cosignature = node->signature;
     node_send(node, to, message);
@@ -67,7 +67,7 @@ void node_send_cosignature(struct node *node)
 static void fill_leader(const struct node *node, const struct slot *slot,
                         struct node_action *action)
 {
-    const struct publish_member *leader = NULL;
+    const struct ledger_member *leader = NULL;
     struct block_header header;
 
     if (block_header_decode(buffer_bytes(slot->block), &header, NULL) == TALLY_OK) {

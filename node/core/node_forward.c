@@ -60,7 +60,7 @@ uint64_t node_forward_give_up_ms(const struct node *node)
 void node_forward_send(struct node *node, uint32_t to, struct peer_forward forward,
                        struct buffer *payload)
 {
-    struct node_message *message = node_message_new(NODE_MESSAGE_FORWARD);
+    struct node_message *message = node_message_new(PEER_MESSAGE_FORWARD);
 
     message->forward = forward;
     if (payload != NULL) message->payload = buffer_hold(payload);

@@ -145,11 +145,11 @@ struct node {
     struct ledger_boundary boundary;  /* newest applied one */
     uint64_t sign_asked, signed_size; /* sizes, since the start */
     uint64_t signed_before; /* size cosigned before startup; smaller ones are never signed */
-    struct publish_cosignature signature; /* our newest; size 0: none */
-    uint64_t repeat_at_ms;                /* when to resend it */
+    struct peer_cosignature signature; /* our newest; size 0: none */
+    uint64_t repeat_at_ms;             /* when to resend it */
 
     /* members */
-    struct publish_member *known; /* every member that any Config of the log named */
+    struct ledger_member *known; /* every member that any Config of the log named */
     size_t known_count, known_capacity;
     bool moved; /* a known member has URLs that the network has not been given yet */
     struct node_peer peers[NODE_PEERS_MAX];
@@ -227,7 +227,7 @@ struct node {
 /* node.c */
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type);
 void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64_t b);
-struct node_message *node_message_new(enum node_message_kind kind);
+struct node_message *node_message_new(enum peer_message_kind kind);
 /* Takes ownership of `message`. */
 void node_send(struct node *node, uint32_t to, struct node_message *message);
 /* Halt because signed statements conflict. node_halt_blocks() handles a received
@@ -306,7 +306,7 @@ void node_backlog_note_read(struct node *node);
 /* node_publish.c */
 void node_published(struct node *node, enum publish_result result);
 void node_sign_begin(struct node *node);
-void node_signed(struct node *node, const struct publish_cosignature *signature);
+void node_signed(struct node *node, const struct peer_cosignature *signature);
 void node_repeat_cosignature(struct node *node);
 void node_applied(struct node *node, const struct node_event *event);
 

@@ -28,7 +28,7 @@ enum {
 
 static void send_memory(struct node *node, uint32_t to, const struct peer_memory *memory)
 {
-    struct node_message *message = node_message_new(NODE_MESSAGE_MEMORY);
+    struct node_message *message = node_message_new(PEER_MESSAGE_MEMORY);
 
     message->memory = *memory;
     node_send(node, to, message);
@@ -264,7 +264,6 @@ void node_write_begin(struct node *node)
     if (node->write.in_flight || node->halted) return;
     if (!write_collected(node)) return;
     action = node_action_add(node->out, NODE_WRITE);
-    action->write.hard_state_set = true; /* every write records the commit index */
     action->write.hard_state = hard_state;
     node->write.hard_term = hard_state.term;
     action->write.truncate_from = node->write.truncate_from;

@@ -10,7 +10,7 @@
 #include "base/fail.h"
 #include "core/node_internal.h"
 
-const struct publish_member *node_member(const struct node *node, uint32_t id)
+const struct ledger_member *node_member(const struct node *node, uint32_t id)
 {
     for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id == id) return &node->known[i];
@@ -21,7 +21,7 @@ const struct publish_member *node_member(const struct node *node, uint32_t id)
 /* Remember a member permanently, because its blocks are verified long after it has left. Ids
  * are never reused, so a different key for the same id can only come from a Config that was
  * truncated. Different URLs come from a move. */
-static void know(struct node *node, const struct publish_member *member)
+static void know(struct node *node, const struct ledger_member *member)
 {
     for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id != member->id) continue;
@@ -85,7 +85,7 @@ static void connect(struct node *node)
     action->members.list = calloc(NODE_PEERS_MAX, sizeof *action->members.list);
     ALLOCATED(action->members.list != NULL);
     for (uint32_t i = 0; i < node->peers_count && count < NODE_PEERS_MAX; i++) {
-        const struct publish_member *member = node_member(node, node->peers[i].id);
+        const struct ledger_member *member = node_member(node, node->peers[i].id);
 
         if (member == NULL || member->id == node->config.publish->self) continue;
         action->members.list[count] = *member;

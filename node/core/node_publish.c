@@ -75,7 +75,7 @@ void node_sign_begin(struct node *node)
     node->sign_asked = node->boundary.size;
 }
 
-void node_signed(struct node *node, const struct publish_cosignature *signature)
+void node_signed(struct node *node, const struct peer_cosignature *signature)
 {
     ASSERT(signature->size == node->sign_asked);
     node->signed_size = signature->size;

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/fail.h"
@@ -28,7 +29,7 @@
 
 /* ---- the members and their policy ------------------------------------------------------ */
 
-const struct publish_member *publish_member(const struct publish_config *config, uint32_t id)
+const struct ledger_member *publish_member(const struct publish_config *config, uint32_t id)
 {
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (config->members[i].id == id) return &config->members[i];
@@ -36,39 +37,21 @@ const struct publish_member *publish_member(const struct publish_config *config,
     return NULL;
 }
 
-static void copy_member(const struct ledger_member *from, struct publish_member *to)
-{
-    to->id = from->id;
-    to->voter = from->voter;
-    to->incarnation = from->incarnation;
-    strcpy(to->name, from->name);
-    strcpy(to->peer_url, from->peer_url);
-    strcpy(to->client_url, from->client_url);
-    strcpy(to->site, from->site);
-    memcpy(to->log_key, from->log_key, sizeof to->log_key);
-    memcpy(to->cosign_key, from->cosign_key, sizeof to->cosign_key);
-    memcpy(to->peer_key, from->peer_key, sizeof to->peer_key);
-    memcpy(to->tls_key, from->tls_key, sizeof to->tls_key);
-}
-
 enum tally_err publish_find_self(const struct node_keys *keys, uint32_t join_as,
                                  struct publish_config *config, struct tally_diag *diag)
 {
-    struct node_public own;
-
-    keyfile_node_public(keys, &own);
     for (uint32_t i = 0; i < config->members_count; i++) {
-        const struct publish_member *member = &config->members[i];
+        const struct ledger_member *member = &config->members[i];
 
-        if (strcmp(member->name, own.name) != 0) continue;
-        if (memcmp(member->log_key, own.log, 32) != 0 ||
-            memcmp(member->cosign_key, own.cosign, 32) != 0 ||
-            memcmp(member->peer_key, own.peer, 32) != 0 ||
-            member->incarnation != own.incarnation)
+        if (strcmp(member->name, keys->name) != 0) continue;
+        if (memcmp(member->log_key, keys->log.public_key, 32) != 0 ||
+            memcmp(member->cosign_key, keys->cosign.public_key, 32) != 0 ||
+            memcmp(member->peer_key, keys->peer.public_key, 32) != 0 ||
+            member->incarnation != keys->incarnation)
             return fail(diag, TALLY_E_MISMATCH,
                         "the ledger already has a member named %s with different keys; give "
                         "the new node a new name",
-                        own.name);
+                        keys->name);
         config->self = member->id;
         config->keys = keys;
         return TALLY_OK;
@@ -79,44 +62,31 @@ enum tally_err publish_find_self(const struct node_keys *keys, uint32_t join_as,
         return TALLY_OK;
     }
     return fail(diag, TALLY_E_NOT_FOUND,
-                "the ledger has no member named %s; run `tally cluster add` first", own.name);
-}
-
-/* The publication policy as a trust file: the members' keys, and the Config's own lines. */
-static enum tally_err write_policy(const struct ledger_config *ledger,
-                                   struct publish_config *config, struct tally_diag *diag)
-{
-    struct bytes_writer writer =
-        bytes_writer(config->trust_text, sizeof config->trust_text - 1);
-    enum tally_err err;
-
-    err = trust_put_members(&writer, config->origin, NULL, ledger, ledger->publication, diag);
-    if (err == TALLY_OK) config->trust_text[writer.at] = '\0';
-    return err;
+                "the ledger has no member named %s; run `tally cluster add` first", keys->name);
 }
 
 /* Members and policy of an encoded Config. */
 static enum tally_err decode_config(struct bytes config, struct publish_config *to,
                                     struct tally_diag *diag)
 {
+    struct bytes_writer policy = bytes_writer(to->trust_text, sizeof to->trust_text - 1);
     struct ledger_config ledger;
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
+    struct arena *arena = arena_or_stop();
+    enum tally_err err = ledger_config_decode(config, arena, &ledger, diag);
 
-    if (err != TALLY_OK) return err;
-    err = ledger_config_decode(config, arena, &ledger, diag);
-    if (config.size > sizeof to->bytes) err = TALLY_E_MALFORMED;
-    to->bytes_size = err == TALLY_OK ? (uint32_t)config.size : 0;
-    memcpy(to->bytes, config.data, to->bytes_size);
-    if (err == TALLY_OK) memcpy(to->log_key, ledger.log_key, sizeof to->log_key);
-    ledger_config_digest(config, &to->digest);
-    to->version = err == TALLY_OK ? ledger.version : 0;
-    to->members_count = 0;
-    for (uint32_t i = 0; err == TALLY_OK && i < ledger.members_count; i++) {
-        copy_member(&ledger.members[i], &to->members[to->members_count++]);
-    }
-    if (err == TALLY_OK) err = write_policy(&ledger, to, diag);
     arena_close(arena);
+    if (config.size > sizeof to->bytes) return TALLY_E_MALFORMED;
+    if (err != TALLY_OK) return err;
+    to->bytes_size = (uint32_t)config.size;
+    memcpy(to->bytes, config.data, config.size);
+    memcpy(to->log_key, ledger.log_key, sizeof to->log_key);
+    ledger_config_digest(config, &to->digest);
+    to->version = ledger.version;
+    to->members_count = ledger.members_count;
+    memcpy(to->members, ledger.members, ledger.members_count * sizeof *to->members);
+    /* The publication policy as a trust file: the members' keys, and the Config's own lines. */
+    err = trust_put_members(&policy, to->origin, NULL, &ledger, ledger.publication, diag);
+    to->trust_text[policy.at] = '\0';
     return err;
 }
 
@@ -143,35 +113,23 @@ enum tally_err publish_config_change(const struct publish_config *now, struct by
     return decode_config(config, ret_next, diag);
 }
 
-static enum tally_err follow_proof(const struct publish_config *now, struct bytes proof,
-                                   struct arena *arena, struct publish_config *ret_next,
-                                   struct tally_diag *diag)
-{
-    struct trust *trust = arena_alloc(arena, sizeof *trust);
-    struct ledger_config *config = arena_alloc(arena, sizeof *config);
-    struct bytes encoded;
-    enum tally_err err;
-
-    if (trust == NULL || config == NULL) return TALLY_E_NO_MEMORY;
-    err = trust_parse(now->trust_text, strlen(now->trust_text), trust, diag);
-    if (err == TALLY_OK) err = config_proof_check(trust, proof, arena, &encoded, config, diag);
-    if (err != TALLY_OK) return err;
-    if (config->version != now->version + 1 ||
-        memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0)
-        return fail(diag, TALLY_E_STALE,
-                    "cluster configuration version %llu does not follow version %llu",
-                    (unsigned long long)config->version, (unsigned long long)now->version);
-    return publish_config_change(now, encoded, ret_next, diag);
-}
-
 enum tally_err publish_config_follow(const struct publish_config *now, struct bytes proof,
                                      struct publish_config *ret_next, struct tally_diag *diag)
 {
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
+    struct arena *arena = arena_or_stop();
+    struct trust *trust = allocated(arena_alloc(arena, sizeof *trust));
+    struct ledger_config *config = allocated(arena_alloc(arena, sizeof *config));
+    struct bytes encoded;
+    enum tally_err err = trust_parse(now->trust_text, strlen(now->trust_text), trust, diag);
 
-    if (err != TALLY_OK) return err;
-    err = follow_proof(now, proof, arena, ret_next, diag);
+    if (err == TALLY_OK) err = config_proof_check(trust, proof, arena, &encoded, config, diag);
+    if (err == TALLY_OK &&
+        (config->version != now->version + 1 ||
+         memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0))
+        err = fail(diag, TALLY_E_STALE,
+                   "cluster configuration version %llu does not follow version %llu",
+                   (unsigned long long)config->version, (unsigned long long)now->version);
+    if (err == TALLY_OK) err = publish_config_change(now, encoded, ret_next, diag);
     arena_close(arena);
     return err;
 }
@@ -196,10 +154,8 @@ uint32_t publish_proof_rank(const struct trust *former, struct bytes checkpoint)
 static struct bytes publish_text(const struct publish_config *config, uint64_t size,
                                  const struct tally_hash *root, uint8_t *text_buffer)
 {
-    const struct checkpoint checkpoint = {.origin =
-                                              bytes_of(config->origin, strlen(config->origin)),
-                                          .size = size,
-                                          .root = *root};
+    const struct checkpoint checkpoint = {
+        .origin = text_bytes(config->origin), .size = size, .root = *root};
     struct bytes_writer writer = bytes_writer(text_buffer, CHECKPOINT_TEXT_MAX);
 
     checkpoint_put(&writer, &checkpoint);
@@ -209,7 +165,7 @@ static struct bytes publish_text(const struct publish_config *config, uint64_t s
 
 void publish_cosign(const struct publish_config *config, uint64_t size,
                     const struct tally_hash *root, uint64_t time_ms,
-                    struct publish_cosignature *ret_cosignature)
+                    struct peer_cosignature *ret_cosignature)
 {
     uint8_t text_buffer[CHECKPOINT_TEXT_MAX];
 
@@ -242,7 +198,7 @@ struct candidate {
     uint64_t size; /* 0: the slot is free */
     struct tally_hash root;
     bool given[SIGNERS_MAX]; /* verified; indexed like publish->signers */
-    uint8_t shares[SIGNERS_MAX][PUBLISH_COSIGNATURE_BYTES];
+    uint8_t shares[SIGNERS_MAX][PEER_COSIGNATURE_BYTES];
     uint32_t given_count;
     uint8_t log_key[32];          /* of the newest Config in this tree; zeros: none */
     struct log_signature logs[2]; /* our own key's, and the ledger's */
@@ -253,7 +209,7 @@ struct candidate {
  * the list is full, the oldest are kept because they are needed first, and the last slot holds
  * the newest. */
 struct ahead {
-    struct publish_cosignature items[CANDIDATES];
+    struct peer_cosignature items[CANDIDATES];
     uint32_t count;
 };
 
@@ -287,7 +243,7 @@ struct publish {
     uint64_t published_size;
     struct buffer *change_note; /* see publish_take_change(); NULL: none, or taken */
     uint64_t change_note_size;
-    struct publish_cosignature divergent; /* see publish_divergent() */
+    struct peer_cosignature divergent; /* see publish_divergent() */
 };
 
 /* ---- queries --------------------------------------------------------------------------- */
@@ -358,10 +314,10 @@ const struct buffer *publish_find(const struct publish *publish, uint64_t index,
 
 /* ---- opening, and changes of members --------------------------------------------------- */
 
-_Static_assert(PUBLISH_COSIGNATURE_BYTES == COSIGNATURE_BYTES, "one form of cosignature");
+_Static_assert(PEER_COSIGNATURE_BYTES == COSIGNATURE_BYTES, "one form of cosignature");
 
 static enum tally_err signer_add(struct publish *publish, const struct publish_config *config,
-                                 const struct publish_member *member)
+                                 const struct ledger_member *member)
 {
     struct signer *signer = &publish->signers[publish->signers_count];
     char name[sizeof config->origin + 1 + LIMIT_NAME_SIZE];
@@ -441,7 +397,7 @@ static void move_signers(const struct publish *old, struct publish *publish)
         for (size_t k = 0; k < CANDIDATES; k++) {
             publish->candidates[k].given[position] = old->candidates[k].given[i];
             memcpy(publish->candidates[k].shares[position], old->candidates[k].shares[i],
-                   PUBLISH_COSIGNATURE_BYTES);
+                   PEER_COSIGNATURE_BYTES);
         }
     }
 }
@@ -458,7 +414,7 @@ enum tally_err publish_change(struct publish *publish, const struct publish_conf
     for (uint32_t i = 0; i < config->members_count && err == TALLY_OK; i++)
         err = signer_add(publish, config, &config->members[i]);
     for (uint32_t i = 0; i < old->config.members_count && err == TALLY_OK; i++) {
-        const struct publish_member *member = &old->config.members[i];
+        const struct ledger_member *member = &old->config.members[i];
 
         /* A change removes one member at most. */
         if (publish_position(publish, member->id) < publish->signers_count) continue;
@@ -529,7 +485,7 @@ enum publish_result publish_boundary(struct publish *publish, uint64_t size,
 
     ASSERT(size > 0);
     if (known != NULL && !hash_equal(&known->root, root)) {
-        publish->divergent = (struct publish_cosignature){.size = size, .root = known->root};
+        publish->divergent = (struct peer_cosignature){.size = size, .root = known->root};
         return PUBLISH_DIVERGENT;
     }
     if (size <= publish->applied_size) return PUBLISH_NOTHING; /* repeated after a restart */
@@ -612,7 +568,7 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
     for (uint32_t i = 0; i < publish->signers_count; i++) {
         if (!line_belongs(publish, i, candidate->size) || !candidate->given[i]) continue;
         note_put_line(&writer, &publish->signers[i].vkey, candidate->shares[i],
-                      PUBLISH_COSIGNATURE_BYTES);
+                      PEER_COSIGNATURE_BYTES);
     }
     put_log_line(&writer, &publish->log_vkey, &publish->config.keys->log, text,
                  &candidate->logs[0]);
@@ -620,9 +576,7 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
                                                      candidate->log_key, &ledger) == TALLY_OK)
         put_log_line(&writer, &ledger, &publish->ledger_key, text, &candidate->logs[1]);
     ASSERT(!writer.bad);
-    struct buffer *buffer = buffer_copy(bytes_of(note, writer.at));
-    ALLOCATED(buffer != NULL);
-    return buffer;
+    return allocated(buffer_copy(bytes_of(note, writer.at)));
 }
 
 /* After a new cosignature, publish the candidate if possible, or rebuild its note. */
@@ -687,7 +641,7 @@ enum publish_result publish_let_go(struct publish *publish)
 
 static enum publish_result add_cosignature(struct publish *publish, struct candidate *candidate,
                                            uint32_t position,
-                                           const struct publish_cosignature *cosignature)
+                                           const struct peer_cosignature *cosignature)
 {
     if (!hash_equal(&candidate->root, &cosignature->root)) {
         publish->divergent = *cosignature;
@@ -696,14 +650,14 @@ static enum publish_result add_cosignature(struct publish *publish, struct candi
     if (candidate->given[position]) return PUBLISH_NOTHING;
     candidate->given[position] = true;
     candidate->given_count++;
-    memcpy(candidate->shares[position], cosignature->bytes, PUBLISH_COSIGNATURE_BYTES);
+    memcpy(candidate->shares[position], cosignature->bytes, PEER_COSIGNATURE_BYTES);
     const bool changing = publish->changing;
     const enum publish_result result = candidate_publish(publish, candidate);
     if (changing && !publish->changing) (void)publish_newest(publish);
     return result;
 }
 
-static void keep_for_later(struct ahead *kept, const struct publish_cosignature *cosignature)
+static void keep_for_later(struct ahead *kept, const struct peer_cosignature *cosignature)
 {
     const uint64_t newest = kept->count == 0 ? 0 : kept->items[kept->count - 1].size;
 
@@ -721,7 +675,7 @@ static bool is_ours(const struct publish *publish, const struct signer *signer)
 }
 
 enum publish_result publish_add(struct publish *publish,
-                                const struct publish_cosignature *cosignature)
+                                const struct peer_cosignature *cosignature)
 {
     const uint32_t position = publish_position(publish, cosignature->member);
     uint8_t text_buffer[CHECKPOINT_TEXT_MAX];
@@ -782,7 +736,7 @@ static void extract_cosignatures(struct publish *publish, const struct note *not
                 !note_line_by(&note->lines[line], &publish->signers[i].vkey))
                 continue;
             if (!note_line_signature(&note->lines[line], candidate->shares[i],
-                                     PUBLISH_COSIGNATURE_BYTES))
+                                     PEER_COSIGNATURE_BYTES))
                 continue;
             candidate->given[i] = true;
             candidate->given_count++;
@@ -810,7 +764,7 @@ void publish_restore(struct publish *publish, struct bytes note)
     publish->published_size = candidate->size;
 }
 
-const struct publish_cosignature *publish_divergent(const struct publish *publish)
+const struct peer_cosignature *publish_divergent(const struct publish *publish)
 {
     return &publish->divergent;
 }

@@ -28,31 +28,12 @@
 #include "base/buffer.h"
 #include "base/limits.h"
 #include "crypto/keys/keyfile.h"
+#include "formats/event/ledger_config.h"
+#include "net/peer_codec.h"
 
 enum {
-    PUBLISH_COSIGNATURE_BYTES = 72, /* u64 time || Ed25519 signature */
     /* A Config of LIMIT_MEMBERS with the longest texts. */
     PUBLISH_CONFIG_SIZE_MAX = LIMIT_MEMBERS * 1024 + 8192,
-};
-
-/* One member's statement: every record below `size` is on my disk, I verified every signature
- * and reproduced every decision; the tree has this root. */
-struct publish_cosignature {
-    uint32_t member;
-    uint64_t size;
-    struct tally_hash root;
-    uint8_t bytes[PUBLISH_COSIGNATURE_BYTES];
-};
-
-struct publish_member {
-    uint32_t id;
-    bool voter;
-    char name[LIMIT_NAME_SIZE + 1];
-    char site[LIMIT_NAME_SIZE + 1];
-    uint8_t log_key[32], cosign_key[32], peer_key[32];
-    uint8_t tls_key[32]; /* zeros: none */
-    uint64_t incarnation;
-    char peer_url[LIMIT_URL_SIZE + 1], client_url[LIMIT_URL_SIZE + 1]; /* "" if not set */
 };
 
 /* The membership and this node's identity. publish_config_load() fills it. */
@@ -66,7 +47,7 @@ struct publish_config {
     uint32_t bytes_size;
     uint8_t bytes[PUBLISH_CONFIG_SIZE_MAX]; /* the encoded Config */
     uint32_t members_count;
-    struct publish_member members[LIMIT_MEMBERS];
+    struct ledger_member members[LIMIT_MEMBERS];
     char trust_text[LIMIT_NOTE_SIZE]; /* the publication policy as a trust file */
     const struct node_keys *keys;     /* borrowed; NULL: only verifies */
 };
@@ -111,12 +92,12 @@ TALLY_NODISCARD enum tally_err publish_config_follow(const struct publish_config
  * all of them cosigned. Signatures are not verified again. */
 struct trust;
 uint32_t publish_proof_rank(const struct trust *former, struct bytes checkpoint);
-const struct publish_member *publish_member(const struct publish_config *config, uint32_t id);
+const struct ledger_member *publish_member(const struct publish_config *config, uint32_t id);
 
 /* Cosign (size, root) as of `time_ms`, by our clock. Pure. */
 void publish_cosign(const struct publish_config *config, uint64_t size,
                     const struct tally_hash *root, uint64_t time_ms,
-                    struct publish_cosignature *ret_cosignature);
+                    struct peer_cosignature *ret_cosignature);
 
 /* `config` is copied, its keys are borrowed. Errors: TALLY_E_NO_MEMORY, TALLY_E_MALFORMED (the
  * policy). */
@@ -170,14 +151,14 @@ enum publish_result publish_boundary(struct publish *publish, uint64_t size,
  * members are verified. This node's own is trusted, so it must come from publish_cosign() and
  * never from a message. */
 enum publish_result publish_add(struct publish *publish,
-                                const struct publish_cosignature *cosignature);
+                                const struct peer_cosignature *cosignature);
 /* After publish_boundary(), process the cosignatures that publish_add() kept. Returns
  * PUBLISH_NOTHING if nothing changed. */
 enum publish_result publish_retry(struct publish *publish);
 
 /* Return the cosignature that caused the last PUBLISH_DIVERGENT. Member 0 means the restored
  * checkpoint, which is in the store with its signatures. */
-const struct publish_cosignature *publish_divergent(const struct publish *publish);
+const struct peer_cosignature *publish_divergent(const struct publish *publish);
 
 /* The largest tree of which we have this member's cosignature; 0: none. */
 uint64_t publish_signed_by(const struct publish *publish, uint32_t member);

@@ -74,11 +74,8 @@ static void fill_raft(const struct peer_message *from, struct wire *wire)
     wire->raft.term = raft->term;
     switch (raft->type) {
     case RAFT_VOTE:
-        wire->raft.handover = raft->handover;
-        wire->raft.last_index = raft->last_index;
-        wire->raft.last_term = raft->last_term;
-        return;
     case RAFT_PREVOTE:
+        wire->raft.handover = raft->type == RAFT_VOTE && raft->handover;
         wire->raft.last_index = raft->last_index;
         wire->raft.last_term = raft->last_term;
         return;
@@ -222,70 +219,45 @@ static enum tally_err refuse(struct tally_diag *diag, const char *what)
     return fail(diag, TALLY_E_MALFORMED, "%s", what);
 }
 
-static enum tally_err take_append(const Tally__RaftMessage *from, struct peer_message *to,
-                                  struct tally_diag *diag)
+/* peer_message_decode() refuses the fields that the message's type does not have. */
+static enum tally_err take_raft(const Tally__RaftMessage *from, struct peer_message *to,
+                                struct tally_diag *diag)
 {
+    if (from->type < TALLY__RAFT_TYPE__RAFT_TYPE_PREVOTE ||
+        from->type > TALLY__RAFT_TYPE__RAFT_TYPE_TIMEOUT_NOW)
+        return refuse(diag, "unknown Raft message type");
+    to->kind = PEER_MESSAGE_RAFT;
+    to->raft = (struct raft_message){.type = (enum raft_message_type)from->type,
+                                     .term = from->term,
+                                     .handover = from->handover != 0,
+                                     .last_index = from->last_index,
+                                     .last_term = from->last_term,
+                                     .granted = from->granted != 0,
+                                     .prev_index = from->prev_index,
+                                     .prev_term = from->prev_term,
+                                     .commit = from->commit,
+                                     .rejected = from->rejected != 0,
+                                     .match = from->match,
+                                     .received = from->received,
+                                     .hint_index = from->hint_index,
+                                     .hint_term = from->hint_term,
+                                     .round = from->round,
+                                     .lost = from->lost != 0,
+                                     .wall_ms = from->wall_ms,
+                                     .priority = from->priority,
+                                     .ready = from->ready != 0,
+                                     .successor = from->successor,
+                                     .pinned = from->pinned != 0};
+    if (to->raft.type != RAFT_APPEND) return TALLY_OK;
     if (from->prev_hash.len != sizeof to->raft.prev_hash.bytes)
         return refuse(diag, "prev_hash must be 32 bytes long");
     if (from->n_blocks > RAFT_BATCH_MAX)
         return refuse(diag, "the message contains too many blocks");
-    to->raft.prev_index = from->prev_index;
-    to->raft.prev_term = from->prev_term;
     memcpy(to->raft.prev_hash.bytes, from->prev_hash.data, sizeof to->raft.prev_hash.bytes);
-    to->raft.commit = from->commit;
     to->raft.entries_count = (uint32_t)from->n_blocks;
     for (size_t i = 0; i < from->n_blocks; i++)
         to->blocks[i] = bytes_of(from->blocks[i].data, from->blocks[i].len);
     return TALLY_OK;
-}
-
-static enum tally_err take_raft(const Tally__RaftMessage *from, struct peer_message *to,
-                                struct tally_diag *diag)
-{
-    to->kind = PEER_MESSAGE_RAFT;
-    to->raft.type = (enum raft_message_type)from->type;
-    to->raft.term = from->term;
-    switch (from->type) {
-    case TALLY__RAFT_TYPE__RAFT_TYPE_VOTE:
-        to->raft.handover = from->handover != 0;
-        to->raft.last_index = from->last_index;
-        to->raft.last_term = from->last_term;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_PREVOTE:
-        to->raft.last_index = from->last_index;
-        to->raft.last_term = from->last_term;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_PREVOTE_REPLY:
-    case TALLY__RAFT_TYPE__RAFT_TYPE_VOTE_REPLY:
-        to->raft.granted = from->granted != 0;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_APPEND:
-        return take_append(from, to, diag);
-    case TALLY__RAFT_TYPE__RAFT_TYPE_APPEND_REPLY:
-        to->raft.prev_index = from->prev_index;
-        to->raft.rejected = from->rejected != 0;
-        to->raft.match = from->match;
-        to->raft.received = from->received;
-        to->raft.hint_index = from->hint_index;
-        to->raft.hint_term = from->hint_term;
-        to->raft.round = from->round;
-        to->raft.lost = from->lost != 0;
-        to->raft.wall_ms = from->wall_ms;
-        to->raft.priority = from->priority;
-        to->raft.ready = from->ready != 0;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_HEARTBEAT:
-        to->raft.commit = from->commit;
-        to->raft.round = from->round;
-        to->raft.successor = from->successor;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_TIMEOUT_NOW:
-        to->raft.pinned = from->pinned != 0;
-        return TALLY_OK;
-    case TALLY__RAFT_TYPE__RAFT_TYPE_UNSPECIFIED:
-    default:
-        return refuse(diag, "unknown Raft message type");
-    }
 }
 
 static enum tally_err take_cosignature(const Tally__Cosignature *from, struct peer_message *to,
@@ -412,8 +384,7 @@ enum tally_err peer_message_decode(struct bytes bytes, uint32_t from, uint32_t s
 
     if (err == TALLY_OK) err = take(decoded, &message, diag);
     if (err != TALLY_OK) return err;
-    /* Fields that are invalid for the message type were ignored, so they make our encoding
-     * shorter. */
+    /* fill() omits fields that are invalid for the type, so they make our encoding shorter. */
     fill(&message, &wire);
     if (protobuf_c_message_get_packed_size(&wire.message.base) != bytes.size)
         return refuse(diag, "the message contains a field that is not valid for its type");

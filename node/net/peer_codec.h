@@ -81,6 +81,8 @@ enum peer_message_kind {
 
 enum { PEER_COSIGNATURE_BYTES = 72 }; /* u64 time || Ed25519 signature */
 
+/* One member's statement: every record below `size` is on my disk, I verified every signature
+ * and reproduced every decision; the tree has this root. */
 struct peer_cosignature {
     uint32_t member;
     uint64_t size;

@@ -570,7 +570,7 @@ static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
     enum tally_err err;
 
     for (uint32_t i = 0; i < run->publish.members_count; i++) {
-        const struct publish_member *member = &run->publish.members[i];
+        const struct ledger_member *member = &run->publish.members[i];
 
         if (member->id == run->publish.self) continue;
         others++;

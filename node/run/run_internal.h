@@ -141,7 +141,7 @@ struct run {
         struct trust former; /* the publication policy before it, if rank > 0. Apply thread */
         pthread_mutex_t lock;
         uint32_t met_count; /* members to connect to that our log lacks; under the lock */
-        struct publish_member met[LIMIT_MEMBERS];
+        struct ledger_member met[LIMIT_MEMBERS];
         /* The thread has tried to obtain the proofs of all Configs up to this version. */
         _Atomic uint64_t searched;
     } follow; /* peers/follow.c */
@@ -379,7 +379,7 @@ void run_introduce(struct run *run, uint64_t now_ms);
 /* On the event loop, handle an introduction from member `from`. */
 void run_introduced(struct run *run, uint32_t from, const struct peer_introduction *who);
 /* Get a member's peer address. Returns false if it is unknown. */
-bool run_member_address(const struct run *run, const struct publish_member *member,
+bool run_member_address(const struct run *run, const struct ledger_member *member,
                         struct peer_introduction *ret_peer);
 /* Get a member's client URL. Returns false if it is unknown. Thread-safe. */
 bool run_client_url(struct run *run, uint32_t member, char ret_url[LIMIT_URL_SIZE + 1]);

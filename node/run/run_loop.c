@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
@@ -20,8 +21,6 @@
 /* ---- actions --------------------------------------------------------------------------- */
 
 /* Performing an action never waits for another thread. */
-
-_Static_assert((int)PEER_COSIGNATURE_BYTES == (int)PUBLISH_COSIGNATURE_BYTES, "one form");
 
 enum { LIGHT_MAX = 2, LIGHT_BLOCK_SIZE = 4096 };
 
@@ -38,30 +37,15 @@ bool run_send_peer(struct run *run, uint32_t to, const struct peer_message *mess
 
 void run_send(struct run *run, uint32_t to, const struct node_message *from)
 {
-    struct peer_message message = {0};
+    struct peer_message message = {.kind = from->kind,
+                                   .raft = from->raft,
+                                   .cosignature = from->cosignature,
+                                   .memory = from->memory,
+                                   .forward = from->forward};
 
-    if (from->kind == NODE_MESSAGE_MEMORY) {
-        message.kind = PEER_MESSAGE_MEMORY;
-        message.memory = from->memory;
-    } else if (from->kind == NODE_MESSAGE_FORWARD) {
-        message.kind = PEER_MESSAGE_FORWARD;
-        message.forward = from->forward;
-        if (from->payload != NULL) message.payload = buffer_bytes(from->payload);
-    } else if (from->kind == NODE_MESSAGE_RAFT) {
-        message.kind = PEER_MESSAGE_RAFT;
-        message.raft = from->raft;
-        if (from->raft.type == RAFT_APPEND) {
-            for (uint32_t i = 0; i < from->raft.entries_count; i++) {
-                message.blocks[i] = buffer_bytes(from->blocks[i]);
-            }
-        }
-    } else {
-        message.kind = PEER_MESSAGE_COSIGNATURE;
-        message.cosignature.member = from->cosignature.member;
-        message.cosignature.size = from->cosignature.size;
-        message.cosignature.root = from->cosignature.root;
-        memcpy(message.cosignature.bytes, from->cosignature.bytes, PEER_COSIGNATURE_BYTES);
-    }
+    if (from->payload != NULL) message.payload = buffer_bytes(from->payload);
+    for (uint32_t i = 0; from->raft.type == RAFT_APPEND && i < from->raft.entries_count; i++)
+        message.blocks[i] = buffer_bytes(from->blocks[i]);
     (void)run_send_peer(run, to, &message);
 }
 
@@ -188,67 +172,43 @@ static void perform_all(struct run *run)
 
 /* ---- messages from members ------------------------------------------------------------- */
 
+static void pass_to_node(struct run *run, uint32_t from, const struct peer_message *decoded)
+{
+    struct node_message message = {.kind = decoded->kind,
+                                   .raft = decoded->raft,
+                                   .cosignature = decoded->cosignature,
+                                   .memory = decoded->memory,
+                                   .forward = decoded->forward};
+    struct node_event event = {.type = NODE_MESSAGE, .message = {from, &message}};
+
+    if (decoded->payload.size > 0) message.payload = buffer_copy(decoded->payload);
+    for (uint32_t i = 0; i < decoded->raft.entries_count; i++)
+        message.blocks[i] = allocated(buffer_copy(decoded->blocks[i]));
+    run_step(run, &event);
+    node_message_release(&message);
+}
+
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
                          struct bytes bytes)
 {
     struct run *run = context;
-    struct node_event event = {.type = NODE_MESSAGE};
-    struct node_message *message = NULL;
     struct peer_message decoded;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
 
     (void)channel;
-    if (arena_open(0, &arena) != TALLY_OK) return;
-    message = arena_zalloc(arena, 1, sizeof *message);
-    if (message == NULL || peer_message_decode(bytes, from, run->publish.self, arena, &decoded,
-                                               NULL) != TALLY_OK) {
-        goto out;
-    }
-    switch (decoded.kind) {
-    case PEER_MESSAGE_RAFT:
-        message->kind = NODE_MESSAGE_RAFT;
-        message->raft = decoded.raft;
-        if (decoded.raft.type != RAFT_APPEND) break;
-        for (uint32_t i = 0; i < decoded.raft.entries_count; i++) {
-            message->blocks[i] = buffer_copy(decoded.blocks[i]);
-            ALLOCATED(message->blocks[i] != NULL);
-        }
-        break;
-    case PEER_MESSAGE_COSIGNATURE:
-        message->kind = NODE_MESSAGE_COSIGNATURE;
-        message->cosignature.member = decoded.cosignature.member;
-        message->cosignature.size = decoded.cosignature.size;
-        message->cosignature.root = decoded.cosignature.root;
-        memcpy(message->cosignature.bytes, decoded.cosignature.bytes, PEER_COSIGNATURE_BYTES);
-        break;
-    case PEER_MESSAGE_MEMORY:
-        message->kind = NODE_MESSAGE_MEMORY;
-        message->memory = decoded.memory;
-        break;
-    case PEER_MESSAGE_FORWARD:
-        if (decoded.forward.kind == PEER_FORWARD_REQUEST) {
+    if (peer_message_decode(bytes, from, run->publish.self, arena, &decoded, NULL) ==
+        TALLY_OK) {
+        if (decoded.kind == PEER_MESSAGE_INTRODUCTION)
+            run_introduced(run, from, &decoded.introduction);
+        else if (decoded.kind == PEER_MESSAGE_BLOCK)
+            run_on_block(run, from, &decoded.block);
+        else if (decoded.kind == PEER_MESSAGE_LOG_KEY)
+            run_on_log_key(run, from, &decoded.log_key);
+        else if (decoded.forward.kind == PEER_FORWARD_REQUEST)
             serve_forwarded(run, from, decoded.forward.id, decoded.payload);
-            goto out;
-        }
-        message->kind = NODE_MESSAGE_FORWARD;
-        message->forward = decoded.forward;
-        if (decoded.payload.size > 0) message->payload = buffer_copy(decoded.payload);
-        break;
-    case PEER_MESSAGE_INTRODUCTION:
-        run_introduced(run, from, &decoded.introduction);
-        goto out;
-    case PEER_MESSAGE_BLOCK:
-        run_on_block(run, from, &decoded.block);
-        goto out;
-    case PEER_MESSAGE_LOG_KEY:
-        run_on_log_key(run, from, &decoded.log_key);
-        goto out;
+        else
+            pass_to_node(run, from, &decoded);
     }
-    event.message.from = from;
-    event.message.message = message;
-    run_step(run, &event);
-    node_message_release(message);
-out:
     arena_close(arena);
 }
 

@@ -79,18 +79,18 @@ void message_text(const struct node_message *message, char *text, size_t size)
     };
 
     switch (message->kind) {
-    case NODE_MESSAGE_RAFT:
+    case PEER_MESSAGE_RAFT:
         raft_text(&message->raft, text, size);
         return;
-    case NODE_MESSAGE_COSIGNATURE:
+    case PEER_MESSAGE_COSIGNATURE:
         (void)snprintf(text, size, "cosignature of size %" PRIu64, message->cosignature.size);
         return;
-    case NODE_MESSAGE_FORWARD:
+    case PEER_MESSAGE_FORWARD:
         (void)snprintf(text, size, "%s %" PRIu64 ", block %" PRIu64,
                        forwards[message->forward.kind], message->forward.id,
                        message->forward.index);
         return;
-    case NODE_MESSAGE_MEMORY:
+    default: /* PEER_MESSAGE_MEMORY */
         if (message->memory.answer)
             (void)snprintf(text, size, "of you I remember size %" PRIu64 " and block %" PRIu64,
                            message->memory.signed_size, message->memory.match);

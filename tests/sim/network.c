@@ -11,8 +11,8 @@ static struct node_message *message_copy(const struct node_message *from)
 
     ASSERT(copy != NULL);
     *copy = *from;
-    if (from->kind == NODE_MESSAGE_FORWARD && from->payload != NULL) buffer_hold(copy->payload);
-    if (from->kind == NODE_MESSAGE_RAFT && from->raft.type == RAFT_APPEND) {
+    if (from->kind == PEER_MESSAGE_FORWARD && from->payload != NULL) buffer_hold(copy->payload);
+    if (from->kind == PEER_MESSAGE_RAFT && from->raft.type == RAFT_APPEND) {
         for (uint32_t i = 0; i < RAFT_BATCH_MAX; i++) {
             if (copy->blocks[i] != NULL) buffer_hold(copy->blocks[i]);
         }
@@ -59,7 +59,7 @@ static void trace(const struct world *world, uint32_t from, uint32_t to,
     world_trace(world, "  %u -> %u %s%s", from, to, text, how);
 }
 
-void network_members(struct machine *machine, const struct publish_member *list, uint32_t count)
+void network_members(struct machine *machine, const struct ledger_member *list, uint32_t count)
 {
     machine->peers = 0;
     for (uint32_t i = 0; i < count; i++) machine->peers |= UINT32_C(1) << (list[i].id - 1);
@@ -145,11 +145,11 @@ void network_deliver(struct machine *machine, struct happening *happening)
         return;
     }
     /* The transport names both ends; the rest is what was sent. */
-    if (happening->message->kind == NODE_MESSAGE_RAFT) {
+    if (happening->message->kind == PEER_MESSAGE_RAFT) {
         happening->message->raft.from = happening->from;
         happening->message->raft.to = machine->index + 1;
     }
-    if (happening->message->kind == NODE_MESSAGE_FORWARD &&
+    if (happening->message->kind == PEER_MESSAGE_FORWARD &&
         happening->message->forward.kind == PEER_FORWARD_REQUEST) {
         machine_forwarded(machine, happening->from, happening->message);
         return;

@@ -177,7 +177,7 @@ START_TEST(test_nothing_moves)
     for (size_t i = 0; _i == 1 && i < OLD_MAX; i++) {
         const struct node_message *sent = world->old[i].message;
 
-        if (sent == NULL || sent->kind != NODE_MESSAGE_RAFT) continue;
+        if (sent == NULL || sent->kind != PEER_MESSAGE_RAFT) continue;
         ck_assert(sent->raft.priority == 0 && !sent->raft.ready && !sent->raft.pinned);
     }
     end();

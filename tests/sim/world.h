@@ -244,8 +244,7 @@ void message_text(const struct node_message *message, char *text, size_t size);
 void network_deliver(struct machine *machine, struct happening *happening);
 void network_session(struct machine *machine, uint32_t from);
 /* The machine's node says whom it talks to. */
-void network_members(struct machine *machine, const struct publish_member *list,
-                     uint32_t count);
+void network_members(struct machine *machine, const struct ledger_member *list, uint32_t count);
 void network_reset(struct world *world, uint32_t a, uint32_t b); /* both ends, by index */
 void network_old_again(struct world *world);
 void network_close(struct world *world);

@@ -20,7 +20,7 @@ enum tally_err job_write(struct store *store, const struct node_action *write, b
 {
     struct store_block *blocks = calloc(write->write.blocks_count + 1, sizeof *blocks);
     const struct store_append append = {
-        .hard_state = write->write.hard_state_set ? &write->write.hard_state : NULL,
+        .hard_state = &write->write.hard_state,
         .truncate_from = write->write.truncate_from,
         .blocks = blocks,
         .blocks_count = write->write.blocks_count,
@@ -153,7 +153,7 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
 
     ALLOCATED(message != NULL);
     ASSERT(from <= to && action->type == NODE_READ);
-    message->kind = NODE_MESSAGE_RAFT;
+    message->kind = PEER_MESSAGE_RAFT;
     message->raft = action->read.message;
     if (action->read.answer) err = name_previous(store, from, &message->raft, diag);
     if (count > RAFT_BATCH_MAX) count = RAFT_BATCH_MAX;

@@ -14,7 +14,7 @@ enum { DAY_S = 24 * 60 * 60, SOON_DAYS = 30 };
 
 bool run_names_keys(const struct run *run)
 {
-    const struct publish_member *own = publish_member(&run->publish, run->publish.self);
+    const struct ledger_member *own = publish_member(&run->publish, run->publish.self);
 
     if (own != NULL) return sign_key_given(own->tls_key);
     for (uint32_t i = 0; i < run->publish.members_count; i++)

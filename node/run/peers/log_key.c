@@ -174,7 +174,7 @@ static struct peer_log_key make_question(struct run *run, const uint8_t *public_
 }
 
 /* Send the key to a current member, if its peer key signed the request. */
-static void give(struct run *run, const struct publish_member *requester,
+static void give(struct run *run, const struct ledger_member *requester,
                  const struct peer_log_key *question)
 {
     const struct sign_key *key = find(run, question->public_key);
@@ -209,7 +209,7 @@ static void take(struct run *run, const struct peer_log_key *answer)
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message)
 {
     struct peer_log_key answer = {.kind = PEER_LOG_KEY_HELD};
-    const struct publish_member *member;
+    const struct ledger_member *member;
     struct node_log_key now;
 
     node_log_key(run->node, &now);

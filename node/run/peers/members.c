@@ -23,7 +23,7 @@ static const struct node_config_peer *configured_peer(const struct run *run, con
 }
 
 /* Return a member's peer URL. The configuration file takes precedence over the Config. */
-static const char *peer_url(const struct run *run, const struct publish_member *member)
+static const char *peer_url(const struct run *run, const struct ledger_member *member)
 {
     const struct node_config_peer *configured = configured_peer(run, member->name);
 
@@ -31,7 +31,7 @@ static const char *peer_url(const struct run *run, const struct publish_member *
     return member->peer_url[0] == '\0' ? NULL : member->peer_url;
 }
 
-bool run_member_address(const struct run *run, const struct publish_member *member,
+bool run_member_address(const struct run *run, const struct ledger_member *member,
                         struct peer_introduction *ret_peer)
 {
     const char *url = peer_url(run, member);
@@ -57,7 +57,7 @@ static struct run_peer_slot *slot_of(struct run *run, uint32_t id)
     return NULL;
 }
 
-static void enter(struct run *run, const struct publish_member *member,
+static void enter(struct run *run, const struct ledger_member *member,
                   const struct peer_introduction *peer)
 {
     const struct node_config_peer *configured = configured_peer(run, member->name);
@@ -122,7 +122,7 @@ static void forget_others(struct run *run, const struct node_action *action)
 void run_members(struct run *run, const struct node_action *action)
 {
     for (uint32_t i = 0; i < action->members.count; i++) {
-        const struct publish_member *member = &action->members.list[i];
+        const struct ledger_member *member = &action->members.list[i];
         const struct run_peer_slot *slot = slot_of(run, member->id);
         struct peer_introduction peer, dialled;
         struct tally_diag diag = {{0}};

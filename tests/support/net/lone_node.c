@@ -154,7 +154,7 @@ static void hear(struct lone_node *lone, uint32_t from, const struct node_messag
 void lone_node_hear(struct lone_node *lone, uint32_t from, struct raft_message raft,
                     const struct bytes *block)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_RAFT, .raft = raft};
+    struct node_message message = {.kind = PEER_MESSAGE_RAFT, .raft = raft};
 
     message.raft.from = from;
     message.raft.to = 1;
@@ -170,14 +170,14 @@ void lone_node_hear(struct lone_node *lone, uint32_t from, struct raft_message r
 void lone_node_hear_memory(struct lone_node *lone, uint32_t from,
                            const struct peer_memory *memory)
 {
-    const struct node_message message = {.kind = NODE_MESSAGE_MEMORY, .memory = *memory};
+    const struct node_message message = {.kind = PEER_MESSAGE_MEMORY, .memory = *memory};
 
     hear(lone, from, &message);
 }
 
 void lone_node_remembered(struct lone_node *lone)
 {
-    const struct node_message message = {.kind = NODE_MESSAGE_MEMORY, .memory.answer = true};
+    const struct node_message message = {.kind = PEER_MESSAGE_MEMORY, .memory.answer = true};
 
     hear(lone, 2, &message);
     hear(lone, 3, &message);
@@ -246,7 +246,7 @@ static size_t find(const struct lone_node *lone, enum node_action_type type,
         if (type != NODE_SEND) return i;
         if (to != 0 && action->send.to != to) continue;
         if (message == 0) return i;
-        if (action->send.message->kind == NODE_MESSAGE_RAFT &&
+        if (action->send.message->kind == PEER_MESSAGE_RAFT &&
             action->send.message->raft.type == message)
             return i;
     }
@@ -413,7 +413,7 @@ void lone_node_cosign(struct lone_node *lone, uint32_t from)
 void lone_node_cosign_boundary(struct lone_node *lone, uint32_t from,
                                struct ledger_boundary boundary)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_COSIGNATURE};
+    struct node_message message = {.kind = PEER_MESSAGE_COSIGNATURE};
     struct node_event event = {.type = NODE_MESSAGE};
     struct publish_config *config = malloc(sizeof *config);
 

@@ -174,7 +174,7 @@ END_TEST
 
 START_TEST(a_read_index_announces_the_block)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_FORWARD,
+    struct node_message message = {.kind = PEER_MESSAGE_FORWARD,
                                    .forward = {.kind = PEER_FORWARD_READ, .id = 1}};
     struct node_event event = {.type = NODE_MESSAGE};
 

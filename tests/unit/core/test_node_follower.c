@@ -79,7 +79,7 @@ static size_t sent(enum peer_forward_kind kind, struct peer_forward *ret_last)
         if (lone.kept[i].type != NODE_SEND) continue;
         const struct node_message *message = lone.kept[i].send.message;
 
-        if (message->kind != NODE_MESSAGE_FORWARD || message->forward.kind != kind) continue;
+        if (message->kind != PEER_MESSAGE_FORWARD || message->forward.kind != kind) continue;
         *ret_last = message->forward;
         count++;
     }
@@ -96,7 +96,7 @@ static uint64_t last_id(enum peer_forward_kind kind)
 
 static void hear(uint32_t from, struct peer_forward forward)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_FORWARD, .forward = forward};
+    struct node_message message = {.kind = PEER_MESSAGE_FORWARD, .forward = forward};
     struct node_event event = {.type = NODE_MESSAGE, .message = {from, &message}};
 
     if (forward.kind == PEER_FORWARD_RESPONSE) message.payload = buffer_new(1);

@@ -36,7 +36,7 @@ START_TEST(clocks_of_past_members)
     for (size_t i = 0; i < lone.kept_count; i++) {
         const struct node_action *action = &lone.kept[i];
 
-        if (action->type != NODE_SEND || action->send.message->kind != NODE_MESSAGE_RAFT)
+        if (action->type != NODE_SEND || action->send.message->kind != PEER_MESSAGE_RAFT)
             continue;
         if (action->send.message->raft.type != RAFT_HEARTBEAT) continue;
         if (action->send.message->raft.successor != RAFT_NOBODY) hands_over = true;

@@ -47,16 +47,16 @@ static void end(void)
 }
 
 /* What member `member` says of the tree of `size` records. */
-static struct publish_cosignature say(uint32_t member, uint64_t size, uint64_t root)
+static struct peer_cosignature say(uint32_t member, uint64_t size, uint64_t root)
 {
     const struct tally_hash hash = fixture_hash(root);
-    struct publish_cosignature made;
+    struct peer_cosignature made;
 
     publish_cosign(&configs[member - 1], size, &hash, FIXTURE_TIME_MS, &made);
     return made;
 }
 
-static enum publish_result add(struct publish_cosignature cosignature)
+static enum publish_result add(struct peer_cosignature cosignature)
 {
     return publish_add(publish, &cosignature);
 }
@@ -176,7 +176,7 @@ static const struct {
 
 START_TEST(what_is_no_cosignature)
 {
-    struct publish_cosignature share;
+    struct peer_cosignature share;
 
     begin();
     apply(SIZE, 1);
@@ -285,7 +285,7 @@ static struct bytes make_proof(enum wrong wrong)
     struct record record = {.kind = wrong == NO_CONFIG ? RECORD_TICK : RECORD_CONFIG,
                             .time_ms = FIXTURE_TIME_MS};
     struct receipt_parts parts = {.index = 0};
-    struct publish_cosignature share;
+    struct peer_cosignature share;
     struct tally_hash root;
     struct bytes proof;
 

@@ -56,7 +56,7 @@ static void end(void)
 static enum publish_result cosign(uint32_t member, uint64_t size)
 {
     const struct tally_hash root = fixture_hash(size);
-    struct publish_cosignature cosignature;
+    struct peer_cosignature cosignature;
 
     publish_cosign(&configs[member - 1], size, &root, FIXTURE_TIME_MS, &cosignature);
     return publish_add(publish, &cosignature);

@@ -88,7 +88,7 @@ END_TEST
 /* Another member's cosignature over another tree of a size that we applied. */
 START_TEST(other_root_is_kept)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_COSIGNATURE};
+    struct node_message message = {.kind = PEER_MESSAGE_COSIGNATURE};
     struct node_event event = {.type = NODE_MESSAGE};
     struct publish_config other = {0};
     const struct tally_hash root = {{7}};
