@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -216,15 +217,11 @@ enum tally_err node_open(const struct node_setup *setup, const struct node_start
     node->config = *setup;
     node->now_ms = now_ms;
     node->random = random;
-    node->write.next = 1;
     node->read.sent = node->read.answered = node->forward.id = random / 2;
     node->applied = node->apply_to = start->applied;
     node->size = start->size;
     node->boundary = start->boundary;
     node->signed_before = start->signed_size;
-    node->slots = calloc(RAFT_RING, sizeof *node->slots);
-    node->effects = calloc(1, sizeof *node->effects);
-    if (node->slots == NULL || node->effects == NULL) goto out;
     err = start_raft(node, start, diag);
     if (err == TALLY_OK) err = publish_open(setup->publish, &node->publish, diag);
     if (err != TALLY_OK) goto out;
@@ -253,12 +250,11 @@ void node_close(struct node *node)
         free(node->held[i].message);
     }
     free(node->held);
-    for (size_t i = 0; node->slots != NULL && i < RAFT_RING; i++) {
+    for (size_t i = 0; i < RAFT_RING; i++) {
         buffer_release(node->slots[i].block);
     }
-    free(node->slots);
-    free(node->effects);
-    node_members_close(node);
+    buffer_release(node->pending);
+    free(node->known);
     publish_close(node->publish);
     raft_close(node->raft);
     free(node);
@@ -370,17 +366,16 @@ void node_halt_blocks(struct node *node, uint64_t index)
 void node_halt_roots(struct node *node)
 {
     const struct peer_cosignature *other = publish_divergent(node->publish);
-    char root[65], bytes[2 * sizeof other->bytes + 1];
+    char bytes[2 * sizeof other->bytes + 1];
     char *text;
 
     if (node->halted) return;
     text = malloc(EVIDENCE_SIZE);
     ALLOCATED(text != NULL);
-    bytes_hex(other->root.bytes, sizeof other->root.bytes, root);
     bytes_hex(other->bytes, sizeof other->bytes, bytes);
     (void)snprintf(text, EVIDENCE_SIZE,
                    "size=%" PRIu64 " member=%" PRIu32 "\nother_root=%s\nother_cosignature=%s\n",
-                   other->size, other->member, root, bytes);
+                   other->size, other->member, OUT_HEX(other->root.bytes), bytes);
     halt(node, "another member cosigned a different Merkle root for the same tree size", text);
 }
 

@@ -196,9 +196,9 @@ static void read_begin(struct node *node, struct waiting *waiting)
 
     node_backlog_note_read(node);
     node_feed(node, &event);
-    round = node->effects->read_round;
+    round = node->effects.read_round;
     ASSERT(round != 0);
-    waiting->released = node->effects->rounds_released >= round;
+    waiting->released = node->effects.rounds_released >= round;
     waiting->index = waiting->released ? read_index(node, waiting) : round;
 }
 

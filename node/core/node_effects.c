@@ -63,22 +63,6 @@ void node_send_cosignature(struct node *node)
 
 /* ---- Raft effects ---- */
 
-/* Look up the key of the leader that must have signed the block's header. */
-static void fill_leader(const struct node *node, const struct slot *slot,
-                        struct node_action *action)
-{
-    const struct ledger_member *leader = NULL;
-    struct block_header header;
-
-    if (block_header_decode(buffer_bytes(slot->block), &header, NULL) == TALLY_OK) {
-        leader = node_member(node, header.leader);
-    }
-    action->verify.leader_known = leader != NULL;
-    if (leader != NULL) {
-        memcpy(action->verify.leader_key, leader->peer_key, sizeof action->verify.leader_key);
-    }
-}
-
 /* Begin to verify blocks; our own are verified before they are proposed. */
 static void verify_begin(struct node *node, uint64_t from, uint64_t to)
 {
@@ -93,7 +77,12 @@ static void verify_begin(struct node *node, uint64_t from, uint64_t to)
         action->verify.index = index;
         action->verify.term = slot->term;
         action->verify.block = buffer_hold(slot->block);
-        fill_leader(node, slot, action);
+        /* The leader that the header names must have signed it. */
+        const struct ledger_member *leader = node_member(node, slot->leader);
+
+        action->verify.leader_known = leader != NULL;
+        if (leader != NULL)
+            memcpy(action->verify.leader_key, leader->peer_key, sizeof leader->peer_key);
     }
 }
 
@@ -170,8 +159,8 @@ void node_feed(struct node *node, struct raft_event *event)
     event->now_ms = node->now_ms;
     event->random = node->random;
     event->unfit = node_unfit(node);
-    raft_step(node->raft, event, node->effects);
-    perform(node, node->effects);
+    raft_step(node->raft, event, &node->effects);
+    perform(node, &node->effects);
     node_write_begin(node); /* now, so that later messages of this step are held for it */
 }
 

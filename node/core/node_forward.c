@@ -21,20 +21,11 @@ enum {
     COST_LARGE_MIN = FORWARD_SIZE_MAX / 32,
 };
 
-static bool is_member(const struct node *node, uint32_t id)
-{
-    const struct raft_members *members = raft_members(node->raft);
-
-    for (uint32_t i = 0; i < members->count; i++)
-        if (members->ids[i] == id) return true;
-    return false;
-}
-
 const char *node_forward_obstacle(const struct node *node)
 {
     const uint32_t leader = raft_leader(node->raft), self = node->config.publish->self;
 
-    if (!is_member(node, self))
+    if (node_position(node, self) < 0)
         return "this node was removed from the cluster, or has joined it and is still behind";
     if (leader == RAFT_NOBODY) return "this node has no leader";
     if (leader == self) return "the leader has changed";
@@ -209,7 +200,7 @@ static void on_response(struct node *node, uint32_t from, const struct node_mess
 void node_on_forward(struct node *node, uint32_t from, const struct node_message *message)
 {
     const struct peer_forward *forward = &message->forward;
-    const bool serves = raft_role(node->raft) == RAFT_LEADER && is_member(node, from);
+    const bool serves = raft_role(node->raft) == RAFT_LEADER && node_position(node, from) >= 0;
 
     switch (forward->kind) {
     case PEER_FORWARD_READ:

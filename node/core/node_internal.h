@@ -20,7 +20,8 @@ struct slot {
     uint64_t index; /* 0: empty */
     uint64_t term, time_ms;
     struct tally_hash hash;
-    uint32_t size; /* bytes */
+    uint32_t leader; /* the member that its header names */
+    uint32_t size;   /* bytes */
     enum slot_check check;
     bool boundary;
     struct buffer *block; /* NULL once it is evicted from memory */
@@ -107,7 +108,7 @@ struct node {
     struct raft *raft;
     struct publish *publish;
     struct node_actions *out;            /* output of the current step */
-    struct raft_effects *effects;        /* output of the current Raft step */
+    struct raft_effects effects;         /* output of the current Raft step */
     uint64_t wall_ms, random;            /* from the current event */
     uint64_t now_ms;                     /* monotonic time, excluding paused_ms */
     uint64_t paused_ms;                  /* total time that the process was paused */
@@ -118,7 +119,7 @@ struct node {
     uint64_t refused[ADMISSION_LIMITS]; /* appends since the start */
 
     /* log */
-    struct slot *slots; /* RAFT_RING, by index */
+    struct slot slots[RAFT_RING]; /* by index */
     uint64_t cached_size, cached_from;
     struct {
         uint64_t number; /* of the newest write begun */
@@ -126,8 +127,7 @@ struct node {
         uint64_t began_ms;        /* the one in flight */
         uint64_t last, last_term; /* blocks the write in flight ends with; 0: none */
         uint64_t hard_term;       /* of the hard state that the write in flight has */
-        uint64_t next;            /* number of the write being assembled */
-        bool hard_state_set;      /* it has a hard state, ... */
+        bool hard_state_set;      /* the next write has a hard state, ... */
         uint64_t truncate_from;   /* ... a truncation (0: none), ... */
         uint64_t from, to;        /* ... blocks; to < from: none */
     } write;
@@ -259,7 +259,8 @@ TALLY_NODISCARD enum tally_err node_members_start(struct node *node,
                                                   uint64_t commit,
                                                   struct raft_config_at *ret_configs,
                                                   uint32_t *ret_count, struct tally_diag *diag);
-void node_members_close(struct node *node);
+/* Return the position of a member in raft_members(), or -1 if it is not there. */
+int node_position(const struct node *node, uint32_t id);
 void node_members_applied(struct node *node, const struct ledger_block_result *result);
 bool node_members_due(const struct node *node); /* a leader may propose node->pending */
 

@@ -113,7 +113,7 @@ enum {
 };
 
 /* Put a new block at the end of our log. Its events were verified at ingress. */
-static void propose(struct node *node, enum block_kind kind, bool boundary, struct buffer *body)
+static void propose(struct node *node, enum block_kind kind, bool boundary, struct bytes body)
 {
     const struct publish_config *config = node->config.publish;
     const uint64_t last = raft_last_index(node->raft);
@@ -124,18 +124,18 @@ static void propose(struct node *node, enum block_kind kind, bool boundary, stru
         .leader = config->self,
         .index = last + 1,
         .term = raft_term(node->raft),
-        .body_size = (uint32_t)body->size,
+        .body_size = (uint32_t)body.size,
     };
-    struct buffer *block = buffer_new(BLOCK_HEADER_SIZE + body->size);
+    struct buffer *block = buffer_new(BLOCK_HEADER_SIZE + body.size);
 
     ALLOCATED(block != NULL);
     ASSERT(previous != NULL);
     header.time_ms = node->wall_ms > previous->time_ms ? node->wall_ms : previous->time_ms;
     header.previous = previous->hash;
-    hash_sha256(body->data, body->size, &header.body_hash);
+    hash_sha256(body.data, body.size, &header.body_hash);
     block_sign(&header, &config->keys->peer);
     block_header_encode(&header, block->data);
-    if (body->size > 0) memcpy(block->data + BLOCK_HEADER_SIZE, body->data, body->size);
+    if (body.size > 0) memcpy(block->data + BLOCK_HEADER_SIZE, body.data, body.size);
     if (!node_slot_put(node, header.index, block)) UNREACHABLE("our own header");
     buffer_release(block);
     node_slot(node, header.index)->check = CHECK_OK;
@@ -151,25 +151,16 @@ static void propose(struct node *node, enum block_kind kind, bool boundary, stru
     struct raft_members members;
 
     event.propose.hash = node_slot(node, header.index)->hash;
-    event.propose.size = (uint32_t)(BLOCK_HEADER_SIZE + body->size);
+    event.propose.size = (uint32_t)(BLOCK_HEADER_SIZE + body.size);
     event.propose.term_start = kind == BLOCK_TERM_START;
     if (kind == BLOCK_CONFIG) {
-        if (!node_members_decode(node, buffer_bytes(body), &members)) {
+        if (!node_members_decode(node, body, &members)) {
             UNREACHABLE("apply made this Config");
         }
         event.propose.members = &members;
     }
     node_feed(node, &event);
     node_checks_advance(node);
-}
-
-static void propose_empty(struct node *node, enum block_kind kind, bool boundary)
-{
-    struct buffer *body = buffer_new(0);
-
-    ALLOCATED(body != NULL);
-    propose(node, kind, boundary, body);
-    buffer_release(body);
 }
 
 bool node_lead_publishes(const struct node *node)
@@ -232,15 +223,15 @@ void node_lead(struct node *node)
         node->lead_term = raft_term(node->raft);
         node->term_block = raft_last_index(node->raft) + 1;
         node->announced = node->term_block; /* earlier leaders may have announced the rest */
-        propose_empty(node, BLOCK_TERM_START, true);
+        propose(node, BLOCK_TERM_START, true, (struct bytes){0});
     }
-    if (node_members_due(node)) propose(node, BLOCK_CONFIG, true, node->pending);
+    if (node_members_due(node)) propose(node, BLOCK_CONFIG, true, buffer_bytes(node->pending));
     if (node_log_key_due(node)) {
         /* An unapplied block may contain a membership change, which takes priority. */
         if (node->applied < raft_last_index(node->raft)) return;
         struct buffer *config = node_log_key_config(node);
 
-        propose(node, BLOCK_CONFIG, true, config);
+        propose(node, BLOCK_CONFIG, true, buffer_bytes(config));
         buffer_release(config);
     }
     while (node->queue.count > 0 && raft_may_propose(node->raft, LIMIT_BLOCK_SIZE)) {
@@ -250,7 +241,7 @@ void node_lead(struct node *node)
         struct buffer *body =
             node_client_body(node, raft_last_index(node->raft) + 1, raft_term(node->raft));
 
-        propose(node, BLOCK_EVENTS, boundary, body);
+        propose(node, BLOCK_EVENTS, boundary, buffer_bytes(body));
         buffer_release(body);
     }
     const bool covered = raft_last_index(node->raft) == node->boundary_block;
@@ -258,7 +249,7 @@ void node_lead(struct node *node)
     if (node->queue.count == 0 && !boundary_open(node) && !node->write.in_flight &&
         (node->boundary_wanted || !covered) && boundary_due(node, node->proposed_ms) &&
         raft_may_propose(node->raft, LIMIT_BLOCK_SIZE)) {
-        propose_empty(node, BLOCK_EVENTS, true);
+        propose(node, BLOCK_EVENTS, true, (struct bytes){0});
     }
     tell_boundary(node, raft_last_index(node->raft) > last);
 }
@@ -430,7 +421,7 @@ static void look_at_clocks(struct node *node)
         } else if (!node->clocks[i].wrong_told &&
                    node->now_ms - node->clocks[i].wrong_since_ms > CLOCK_FRESH_MS) {
             node_log(node->out, "peer_clock_wrong", node->clocks[i].id,
-                     (uint64_t)(off_ms < 0 ? -off_ms : off_ms));
+                     (uint64_t)llabs(off_ms));
             node->clocks[i].wrong_told = true;
         }
     }
@@ -450,10 +441,9 @@ static void look_at_clock(struct node *node)
         return;
     }
     node->clock_off_ms = median_off(node);
-    wrong = node->clock_off_ms > most_ms || node->clock_off_ms < -most_ms;
+    wrong = llabs(node->clock_off_ms) > most_ms;
     if (wrong && !node->clock_wrong) {
-        node_log(node->out, "clock_wrong",
-                 (uint64_t)(node->clock_off_ms < 0 ? -node->clock_off_ms : node->clock_off_ms),
+        node_log(node->out, "clock_wrong", (uint64_t)llabs(node->clock_off_ms),
                  node->clock_off_ms < 0);
     }
     node->clock_wrong = wrong;

@@ -117,17 +117,14 @@ void node_memory_tick(struct node *node)
  * member's key could disable the other members repeatedly and at any time. */
 void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *memory)
 {
-    const struct raft_members *members = raft_members(node->raft);
+    const int position = node_position(node, from);
     struct raft_event event = {.type = RAFT_EVENT_REMEMBERED};
-    uint32_t position = 0;
 
     if (!memory->answer) {
         answer_question(node, from);
         return;
     }
-    while (position < members->count && members->ids[position] != from) position++;
-    if (!node->asking || position == members->count || (node->told >> position & 1) != 0)
-        return;
+    if (!node->asking || position < 0 || (node->told >> position & 1) != 0) return;
     node->told |= UINT32_C(1) << position;
     event.lost = find_rollback(node, memory);
     if (event.lost.index > 0) {
@@ -165,6 +162,7 @@ bool node_slot_put(struct node *node, uint64_t index, struct buffer *block)
         .index = index,
         .term = header.term,
         .time_ms = header.time_ms,
+        .leader = header.leader,
         .size = (uint32_t)block->size,
         .boundary = header.boundary,
         .block = buffer_hold(block),
@@ -218,7 +216,7 @@ static bool write_collected(const struct node *node)
 
 uint64_t node_write_newest(const struct node *node)
 {
-    if (write_collected(node)) return node->write.next;
+    if (write_collected(node)) return node->write.number + 1;
     return node->write.in_flight ? node->write.number : 0;
 }
 
@@ -292,7 +290,7 @@ void node_write_begin(struct node *node)
                                                         : log_end(node, node->durable);
     node->write.in_flight = true;
     node->write.began_ms = node->now_ms;
-    node->write.number = node->write.next++;
+    node->write.number++;
     node->write.hard_state_set = false;
     node->write.truncate_from = node->write.from = node->write.to = 0;
 }

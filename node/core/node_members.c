@@ -68,12 +68,13 @@ bool node_members_expect(const struct node *node, struct bytes config)
 
 /* ---- peers ---- */
 
-static bool listed(const uint32_t *ids, uint32_t count, uint32_t id)
+int node_position(const struct node *node, uint32_t id)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        if (ids[i] == id) return true;
-    }
-    return false;
+    const struct raft_members *members = raft_members(node->raft);
+
+    for (uint32_t i = 0; i < members->count; i++)
+        if (members->ids[i] == id) return (int)i;
+    return -1;
 }
 
 /* Give the network the list of peers: the current members and recently removed ones. */
@@ -107,7 +108,7 @@ static bool peers_follow(struct node *node)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         struct node_peer peer = node->peers[i];
 
-        if (listed(members->ids, members->count, peer.id)) {
+        if (node_position(node, peer.id) >= 0) {
             peer.leave_at_ms = 0;
         } else if (peer.leave_at_ms == 0) {
             peer.leave_at_ms = leave_at_ms;
@@ -194,25 +195,16 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     return TALLY_OK;
 }
 
-void node_members_close(struct node *node)
-{
-    buffer_release(node->pending);
-    free(node->known);
-}
-
 /* ---- applied ---- */
 
 void node_members_applied(struct node *node, const struct ledger_block_result *result)
 {
-    struct publish_config *next;
-    struct tally_diag diag = {{0}};
-
     if (result->config.size > 0) {
-        next = malloc(sizeof *next);
-        ALLOCATED(next != NULL);
-        if (publish_config_change(node->config.publish, result->config, next, &diag) !=
+        struct publish_config *next = alloc_or_stop(sizeof *next);
+
+        if (publish_config_change(node->config.publish, result->config, next, NULL) !=
                 TALLY_OK ||
-            publish_change(node->publish, next, result->first_record + 1, &diag) != TALLY_OK) {
+            publish_change(node->publish, next, result->first_record + 1, NULL) != TALLY_OK) {
             UNREACHABLE("apply has checked the Config");
         }
         for (uint32_t i = 0; i < next->members_count; i++) know(node, &next->members[i]);

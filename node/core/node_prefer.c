@@ -22,16 +22,13 @@ enum {
  * member to another position resets its record. */
 static struct contender *contender_of(struct node *node, uint32_t id)
 {
-    const struct raft_members *members = raft_members(node->raft);
+    const int position = node_position(node, id);
 
-    for (uint32_t i = 0; i < members->count; i++) {
-        struct contender *contender = &node->prefer.contenders[i];
+    if (position < 0) return NULL;
+    struct contender *contender = &node->prefer.contenders[position];
 
-        if (members->ids[i] != id) continue;
-        if (contender->id != id) *contender = (struct contender){.id = id};
-        return contender;
-    }
-    return NULL;
+    if (contender->id != id) *contender = (struct contender){.id = id};
+    return contender;
 }
 
 /* Record that a member leads in `term`, or is asked to. Its waiting time starts again. */
