@@ -80,11 +80,10 @@ struct node_start {
     uint64_t applied;                /* block index */
     uint64_t size;                   /* records applied */
     struct ledger_boundary boundary; /* newest applied one */
-    const struct store_block
-        *blocks;             /* from the commit index (or applied, if higher) to the last */
-    size_t blocks_count;     /* >= 1 */
-    struct bytes checkpoint; /* newest published note; empty: none */
-    uint64_t signed_size;    /* largest cosigned tree, from the safety file */
+    struct store_block *blocks;      /* from the commit index (or applied, if higher) on */
+    size_t blocks_count;             /* >= 1 */
+    struct bytes checkpoint;         /* newest published note; empty: none */
+    uint64_t signed_size;            /* largest cosigned tree, from the safety file */
     const struct node_config_block *configs; /* in blocks above `applied`, ascending */
     uint32_t configs_count;
     struct bytes former;    /* the previous Config, encoded; may be empty */

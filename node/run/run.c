@@ -364,7 +364,7 @@ void run_request_drop(struct served_request *request)
 void run_inbox_free(struct inbox *inbox)
 {
     buffer_release(inbox->batch);
-    job_applied_free(&inbox->applied);
+    arena_close(inbox->applied.arena);
     free(inbox);
 }
 
@@ -525,12 +525,9 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         .backlog_size = NODE_BACKLOG_SIZE,
         .read_only = run->read_only,
     };
-    struct store_value checkpoint = {0};
-    struct store_block *blocks = NULL;
     const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     struct node_start start;
-    enum tally_err err = job_start(run->store, run->ledger, &safety_file, arena, &start,
-                                   &blocks, &checkpoint, diag);
+    enum tally_err err = job_start(run->store, run->ledger, &safety_file, arena, &start, diag);
 
     if (err != TALLY_OK) return err;
     if (start.lost.index > 0) {
@@ -543,8 +540,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
                 "why=\"leader_priority needs feature level 6; see 'tally cluster upgrade'\"");
     run->random = secret_random_u64();
     err = node_open(&setup, &start, clock_monotonic_ms(), run->random, &run->node, diag);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     return err;
 }
 

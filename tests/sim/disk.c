@@ -210,7 +210,7 @@ static void do_apply(struct machine *machine, const struct node_action *action)
     event.applied.count = applied.count;
     event.applied.level = applied.level;
     if (!machine_crashes(machine, CRASH_APPLIED)) machine_step(machine, &event);
-    job_applied_free(&applied);
+    arena_close(applied.arena);
 }
 
 static void do_publish(struct machine *machine, const struct node_action *action)

@@ -94,10 +94,8 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
         .cache_size = world->faults.cache_size,
         .backlog_size = world->faults.backlog_size,
     };
-    struct store_block *blocks = NULL;
-    struct store_value checkpoint = {0};
     struct ledger_identity identity;
-    struct node_start start;
+    struct node_start start = {0};
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
 
@@ -111,15 +109,14 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
     }
     if (err == TALLY_OK) {
         err = job_start(machine->store, machine->ledger, &machine->safety_file, arena, &start,
-                        &blocks, &checkpoint, diag);
+                        diag);
     }
     if (err == TALLY_OK) {
         err = node_open(&setup, &start, world->now_ms, world_draw(world, UINT64_MAX),
                         &machine->node, diag);
     }
     arena_close(arena);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     if (err != TALLY_OK) {
         ledger_close(machine->ledger);
         machine->ledger = NULL;

@@ -362,11 +362,9 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
  * valid. */
 static enum tally_err check_signed(struct check *check)
 {
-    struct store_block *blocks = NULL;
-    struct store_value checkpoint = {0};
     struct node_start start;
     enum tally_err err = job_start(check->store, check->ledger, &check->safety_file,
-                                   check->kept, &start, &blocks, &checkpoint, check->diag);
+                                   check->kept, &start, check->diag);
 
     if (err != TALLY_OK) return err;
     check->checked->lost_to = start.lost.index;
@@ -374,8 +372,7 @@ static enum tally_err check_signed(struct check *check)
     err = check_root(check, "this node signed", check->safety_file.signed_size,
                      &check->safety_file.signed_root);
     if (err == TALLY_OK) err = check_checkpoint(check, start.checkpoint);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     return err;
 }
 

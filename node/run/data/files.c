@@ -55,7 +55,7 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
 
         run_space_before_write(run);
         err = job_apply(run->store, run->ledger, from, end, false, &applied, diag);
-        job_applied_free(&applied);
+        arena_close(applied.arena);
         if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* restarts */
         end_if_asked(run);
         if (clock_monotonic_ms() - logged_ms < LOG_EVERY_MS) continue;
@@ -117,9 +117,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct tally_diag *diag)
 {
     const struct safety_file_data safety_file = safety_file_data(run->safety_file);
-    struct store_value checkpoint = {0};
-    struct store_block *blocks = NULL;
-    struct node_start start;
+    struct node_start start = {0};
     bool renewed = false;
     enum tally_err err =
         open_store(run, RUN_PATH(run->config->data, "db"), &safety_file.log, diag);
@@ -137,11 +135,9 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
     if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
     if (err == TALLY_OK) {
-        err = job_start(run->store, run->ledger, &safety_file, arena, &start, &blocks,
-                        &checkpoint, diag);
+        err = job_start(run->store, run->ledger, &safety_file, arena, &start, diag);
     }
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     if (err == TALLY_OK && !run->read_only) {
         err = run_genesis_keep(run->config->data, run->store, diag);
     }

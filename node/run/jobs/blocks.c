@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "run/jobs/jobs.h"
@@ -178,119 +179,55 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
 
 /* ---- applying -------------------------------------------------------------------------- */
 
-static struct bytes copy_bytes(uint8_t *buffer, size_t *at, struct bytes from)
+static void *copy(struct arena *arena, const void *data, size_t size)
 {
-    if (from.size == 0) return from;
-    memcpy(buffer + *at, from.data, from.size);
-    *at += from.size;
-    return bytes_of(buffer + *at - from.size, from.size);
+    return size == 0 ? NULL : memcpy(allocated(arena_alloc(arena, size)), data, size);
 }
 
-/* Configs are rare: in nearly every case there is nothing to copy. */
-static void copy_configs(struct job_applied *applied)
+/* Copy the parts of a result that live in the ledger's arena. */
+static void copy_result(struct ledger_block_result *result, struct arena *arena)
 {
-    size_t size = 0, at = 0;
+    struct ledger_event_result *events =
+        copy(arena, result->events, result->events_count * sizeof *events);
 
-    for (size_t i = 0; i < applied->count; i++) {
-        size += applied->results[i].pending.size + applied->results[i].config.size;
-    }
-    if (size == 0) return;
-    applied->configs = malloc(size);
-    ALLOCATED(applied->configs != NULL);
-    for (size_t i = 0; i < applied->count; i++) {
-        struct ledger_block_result *result = &applied->results[i];
-
-        result->pending = copy_bytes(applied->configs, &at, result->pending);
-        result->config = copy_bytes(applied->configs, &at, result->config);
-    }
-}
-
-/* Copy results that live in the ledger's arena. */
-static void copy_results(struct job_applied *applied)
-{
-    size_t events = 0, rules = 0;
-
-    for (size_t i = 0; i < applied->count; i++) {
-        events += applied->results[i].events_count;
-        for (uint32_t k = 0; k < applied->results[i].events_count; k++) {
-            rules += applied->results[i].events[k].failed_rules_count;
-        }
-    }
-    applied->events = calloc(events + 1, sizeof *applied->events);
-    applied->rules = calloc(rules + 1, sizeof *applied->rules);
-    ALLOCATED(applied->events != NULL && applied->rules != NULL);
-    events = rules = 0;
-    for (size_t i = 0; i < applied->count; i++) {
-        struct ledger_block_result *result = &applied->results[i];
-        struct ledger_event_result *copy = applied->events + events;
-
-        for (uint32_t k = 0; k < result->events_count; k++) {
-            copy[k] = result->events[k];
-            for (uint16_t r = 0; r < copy[k].failed_rules_count; r++) {
-                applied->rules[rules + r] = result->events[k].failed_rules[r];
-            }
-            copy[k].failed_rules = applied->rules + rules;
-            rules += copy[k].failed_rules_count;
-        }
-        result->events = copy;
-        events += result->events_count;
-    }
-}
-
-static enum tally_err apply_range(struct store *store, struct ledger *ledger, uint64_t from,
-                                  uint64_t to, bool verified, struct job_applied *applied,
-                                  struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-    size_t unwritten = 0; /* bytes of blocks; their changes take several times as much memory */
-
-    for (uint64_t index = from; index <= to && err == TALLY_OK; index++) {
-        struct buffer *block = NULL;
-
-        err = store_hold(store, index, &block, diag);
-        if (err != TALLY_OK) break;
-        err = ledger_apply(ledger, buffer_bytes(block), verified,
-                           &applied->results[applied->count], diag);
-        if (err == TALLY_OK) applied->count++;
-        unwritten += block->size;
-        buffer_release(block);
-        if (err != TALLY_OK || unwritten < LIMIT_BLOCK_SIZE) continue;
-        err = ledger_write(ledger, diag);
-        unwritten = 0;
-    }
-    return err;
+    for (uint32_t i = 0; i < result->events_count; i++)
+        events[i].failed_rules = copy(arena, events[i].failed_rules,
+                                      events[i].failed_rules_count * sizeof(uint16_t));
+    result->events = events;
+    result->pending.data = copy(arena, result->pending.data, result->pending.size);
+    result->config.data = copy(arena, result->config.data, result->config.size);
 }
 
 enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t from, uint64_t to,
                          bool verified, struct job_applied *ret_applied,
                          struct tally_diag *diag)
 {
-    struct job_applied applied = {0};
-    enum tally_err err;
+    struct job_applied applied = {.arena = arena_or_stop()};
+    enum tally_err err = TALLY_OK;
+    size_t unwritten = 0; /* bytes of blocks; their changes take several times as much memory */
 
     ASSERT(from <= to);
-    applied.results = calloc((size_t)(to - from + 1), sizeof *applied.results);
-    ALLOCATED(applied.results != NULL);
-    err = apply_range(store, ledger, from, to, verified, &applied, diag);
-    if (err == TALLY_OK) {
-        copy_results(&applied);
-        copy_configs(&applied);
-        err = ledger_flush(ledger, diag);
-    }
-    applied.level = ledger_level(ledger);
-    if (err != TALLY_OK) {
-        job_applied_free(&applied);
-        return err;
-    }
-    *ret_applied = applied;
-    return TALLY_OK;
-}
+    applied.results =
+        allocated(arena_zalloc(applied.arena, to - from + 1, sizeof *applied.results));
+    for (uint64_t index = from; index <= to && err == TALLY_OK; index++) {
+        struct ledger_block_result *result = &applied.results[applied.count++];
+        struct buffer *block = NULL;
 
-void job_applied_free(struct job_applied *applied)
-{
-    free(applied->results);
-    free(applied->events);
-    free(applied->rules);
-    free(applied->configs);
-    *applied = (struct job_applied){0};
+        err = store_hold(store, index, &block, diag);
+        if (err != TALLY_OK) break;
+        err = ledger_apply(ledger, buffer_bytes(block), verified, result, diag);
+        if (err == TALLY_OK) copy_result(result, applied.arena);
+        unwritten += block->size;
+        buffer_release(block);
+        if (err != TALLY_OK || unwritten < LIMIT_BLOCK_SIZE) continue;
+        err = ledger_write(ledger, diag);
+        unwritten = 0;
+    }
+    if (err == TALLY_OK) err = ledger_flush(ledger, diag);
+    applied.level = ledger_level(ledger);
+    if (err == TALLY_OK)
+        *ret_applied = applied;
+    else
+        arena_close(applied.arena);
+    return err;
 }

@@ -85,26 +85,23 @@ TALLY_NODISCARD enum tally_err job_read(struct store *store, const struct node_a
 struct job_applied {
     struct ledger_block_result *results;
     size_t count;
-    struct ledger_event_result *events; /* the results point into these two */
-    uint16_t *rules;
-    uint8_t *configs;
-    uint32_t level; /* feature level of the next record */
+    struct arena *arena; /* holds the results; the caller closes it */
+    uint32_t level;      /* feature level of the next record */
 };
 /* APPLY blocks from..to of the store and flush. Errors: as ledger_apply; the node must stop. */
 TALLY_NODISCARD enum tally_err job_apply(struct store *store, struct ledger *ledger,
                                          uint64_t from, uint64_t to, bool verified,
                                          struct job_applied *ret_applied,
                                          struct tally_diag *diag);
-void job_applied_free(struct job_applied *applied);
 
 /* ---- proofs.c -------------------------------------------------------------------------- */
 
 /* Keep the newest published checkpoint in the store. Errors: as store_put. */
 TALLY_NODISCARD enum tally_err job_keep_checkpoint(struct store *store, struct bytes checkpoint,
                                                    struct tally_diag *diag);
-/* The checkpoint that was kept last. Errors: as store_get. */
-TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store,
-                                              struct store_value *ret_checkpoint);
+/* Read the checkpoint that was kept last into the arena. Errors: as store_get. */
+TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store, struct arena *arena,
+                                              struct bytes *ret_checkpoint);
 /* Return true if the ANSWER_WAIT of a read has a checkpoint of every record in the store. A
  * running APPLY job may have stored a revocation that another client has already seen. */
 bool job_checkpoint_is_current(struct store *store, const struct node_action *read);
@@ -159,14 +156,12 @@ TALLY_NODISCARD enum tally_err job_recovery_trust(struct store *store, struct ar
  * have been rolled back. */
 struct store_hard_state job_hard_state(struct store *store,
                                        const struct safety_file_log *recorded);
-/* Read the input of node_open() from the store and the safety file. The Configs live in
- * `arena`, and the caller frees *ret_blocks and *ret_checkpoint. Errors: TALLY_E_CORRUPT,
- * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Read the input of node_open() from the store and the safety file. After a success the
+ * caller frees its `blocks`; the rest lives in `arena`. Errors: TALLY_E_CORRUPT, TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err job_start(struct store *store, const struct ledger *ledger,
                                          const struct safety_file_data *safety_file,
                                          struct arena *arena, struct node_start *ret_start,
-                                         struct store_block **ret_blocks,
-                                         struct store_value *ret_checkpoint,
                                          struct tally_diag *diag);
 /* Check that the last cosigned tree is a prefix of the stored one, which must have at least as
  * many records. This runs before a process first cosigns, because the database may have been

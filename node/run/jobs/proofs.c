@@ -22,19 +22,22 @@ static const char checkpoint_key[] = "checkpoint"; /* in STORE_META */
 enum tally_err job_keep_checkpoint(struct store *store, struct bytes checkpoint,
                                    struct tally_diag *diag)
 {
-    const struct store_put put = {
-        .family = STORE_META,
-        .key = bytes_of(checkpoint_key, sizeof checkpoint_key - 1),
-        .value = checkpoint,
-    };
+    const struct store_put put = {STORE_META, text_bytes(checkpoint_key), .value = checkpoint};
 
     return store_put(store, &put, 1, diag);
 }
 
-enum tally_err job_checkpoint(struct store *store, struct store_value *ret_checkpoint)
+enum tally_err job_checkpoint(struct store *store, struct arena *arena,
+                              struct bytes *ret_checkpoint)
 {
-    return store_get(store, STORE_META, bytes_of(checkpoint_key, sizeof checkpoint_key - 1),
-                     ret_checkpoint, NULL);
+    struct store_value value;
+    const enum tally_err err =
+        store_get(store, STORE_META, text_bytes(checkpoint_key), &value, NULL);
+
+    if (err != TALLY_OK) return err;
+    *ret_checkpoint = arena_copy(arena, bytes_of(value.data, value.size));
+    store_value_free(&value);
+    return ret_checkpoint->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 bool job_checkpoint_is_current(struct store *store, const struct node_action *read)

@@ -98,8 +98,7 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
 
 enum tally_err job_start(struct store *store, const struct ledger *ledger,
                          const struct safety_file_data *safety_file, struct arena *arena,
-                         struct node_start *ret_start, struct store_block **ret_blocks,
-                         struct store_value *ret_checkpoint, struct tally_diag *diag)
+                         struct node_start *ret_start, struct tally_diag *diag)
 {
     const uint64_t last = store_last(store);
     struct node_start start = {
@@ -110,7 +109,6 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
         .boundary = ledger_boundary(ledger),
     };
     const uint64_t from = min_u64(max_u64(start.hard_state.commit, start.applied), last);
-    struct store_value checkpoint = {0};
     enum tally_err err;
 
     if (start.applied > last || from == 0)
@@ -126,19 +124,11 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
         if (err == TALLY_E_NOT_FOUND) err = TALLY_OK;
     }
     if (err != TALLY_OK) return err;
-    err = store_read(store, from, (size_t)(last - from + 1), SIZE_MAX, ret_blocks,
-                     &start.blocks_count, diag);
-    if (err != TALLY_OK) return err;
-    err = job_checkpoint(store, &checkpoint);
-    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) {
-        free(*ret_blocks);
-        return err;
-    }
-    start.blocks = *ret_blocks;
-    start.checkpoint = bytes_of(checkpoint.data, checkpoint.size);
-    *ret_checkpoint = checkpoint;
+    err = job_checkpoint(store, arena, &start.checkpoint);
+    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) return err;
     *ret_start = start;
-    return TALLY_OK;
+    return store_read(store, from, (size_t)(last - from + 1), SIZE_MAX, &ret_start->blocks,
+                      &ret_start->blocks_count, diag);
 }
 
 enum tally_err job_signed_before(struct store *store,
@@ -252,17 +242,6 @@ enum tally_err job_restore(struct store *store, const struct safety_file_log *re
 
 /* ---- from other members ---------------------------------------------------------------- */
 
-/* Read the predecessor hash in the header of block `index`. */
-static enum tally_err previous_of(struct store *store, uint64_t index,
-                                  struct tally_hash *ret_hash, struct tally_diag *diag)
-{
-    struct block_header header;
-    const enum tally_err err = job_header(store, index, &header, diag);
-
-    if (err == TALLY_OK) *ret_hash = header.previous;
-    return err;
-}
-
 bool job_block_is(struct bytes block, const struct tally_hash *want)
 {
     struct block_header header;
@@ -278,12 +257,13 @@ bool job_block_is(struct bytes block, const struct tally_hash *want)
 static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *ask,
                                  void *context, struct tally_diag *diag)
 {
-    struct tally_hash hash;
-    enum tally_err err = previous_of(store, index + 1, &hash, diag);
+    struct block_header next;
+    enum tally_err err = job_header(store, index + 1, &next, diag);
 
     if (err != TALLY_OK) return err;
-    struct buffer *found = ask(context, index, &hash);
-    if (found != NULL && job_block_is(buffer_bytes(found), &hash)) {
+    struct buffer *found = ask(context, index, &next.previous);
+
+    if (found != NULL && job_block_is(buffer_bytes(found), &next.previous)) {
         const struct store_block block = {index, buffer_bytes(found)};
         err = store_repair(store, &block, diag);
     } else {
@@ -298,11 +278,11 @@ static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *a
 enum tally_err job_repair(struct store *store, uint64_t index, job_ask *ask, void *context,
                           uint64_t *ret_last, struct tally_diag *diag)
 {
-    struct tally_hash hash;
+    struct block_header next;
     uint64_t last = index;
     enum tally_err err;
 
-    while ((err = previous_of(store, last + 1, &hash, diag)) == TALLY_E_CORRUPT) last++;
+    while ((err = job_header(store, last + 1, &next, diag)) == TALLY_E_CORRUPT) last++;
     for (uint64_t at = last; at >= index && err == TALLY_OK; at--)
         err = repair_one(store, at, ask, context, diag);
     *ret_last = last;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "formats/record/batch.h"
 #include "formats/record/body.h"
 #include "ledger/apply/batch_cache.h"
@@ -74,15 +75,6 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
 
 /* ---- a client's batch ------------------------------------------------------------------ */
 
-static void first_results(const struct ledger_event_result *results, uint32_t count,
-                          struct job_ingress *ingress)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        node_answer_fill(&ingress->events[i], &results[i]);
-        if (results[i].index > ingress->index_max) ingress->index_max = results[i].index;
-    }
-}
-
 /* Find the limit that applies to a new batch whose signers are authenticated. */
 static enum tally_err find_admission(struct store *store, const struct rate_limits *limits,
                                      const struct batch *batch, struct arena *arena,
@@ -119,7 +111,10 @@ static enum tally_err ask_ledger(struct store *store, const struct rate_limits *
     if (ingress.known) {
         ingress.events = arena_zalloc(arena, batch->events_count, sizeof *ingress.events);
         if (ingress.events == NULL) return TALLY_E_NO_MEMORY;
-        first_results(results, batch->events_count, &ingress);
+        for (uint32_t i = 0; i < batch->events_count; i++) {
+            node_answer_fill(&ingress.events[i], &results[i]);
+            if (results[i].index > ingress.index_max) ingress.index_max = results[i].index;
+        }
     }
     *ret_ingress = ingress;
     return TALLY_OK;
@@ -130,15 +125,10 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
                            struct batch_cache *batch_cache, struct arena *arena,
                            struct job_ingress *ret_ingress, struct tally_diag *diag)
 {
-    struct arena *own = NULL;
-    enum tally_err err = arena_open(0, &own);
-    struct body_part *part = err == TALLY_OK ? arena_zalloc(own, 1, sizeof *part) : NULL;
+    struct arena *own = arena_or_stop();
+    struct body_part *part = allocated(arena_zalloc(own, 1, sizeof *part));
+    enum tally_err err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
 
-    if (part == NULL) {
-        arena_close(own);
-        return TALLY_E_NO_MEMORY;
-    }
-    err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK)
         err = ask_ledger(store, limits, &part->batch, arena, ret_ingress, diag);

@@ -94,7 +94,7 @@ void serve_status(struct run *run, struct served_request *request)
     struct tally_member_status members[LIMIT_MEMBERS] = {{0}};
     struct rpc_response response = {.kind = RPC_STATUS};
     struct tally_status_result *to = &response.status;
-    struct store_value checkpoint = {0};
+    struct bytes checkpoint;
     struct ledger_identity identity;
     const uint64_t now_ms = clock_wall_ms();
     uint8_t support[SIGN_SIGNATURE_BYTES];
@@ -114,9 +114,8 @@ void serve_status(struct run *run, struct served_request *request)
                                 : status->members[i].heard_ms_ago,
         };
     }
-    if (job_checkpoint(run->store, &checkpoint) == TALLY_OK) {
-        to->checkpoint = (struct tally_bytes){checkpoint.data, checkpoint.size};
-    }
+    if (job_checkpoint(run->store, request->arena, &checkpoint) == TALLY_OK)
+        to->checkpoint = serve_lend(checkpoint);
     to->ledger = run->ledger_name;
     memcpy(to->ledger_id, run->publish.ledger_id.bytes, 32);
     to->origin = run->publish.origin;
@@ -155,7 +154,6 @@ void serve_status(struct run *run, struct served_request *request)
         to->level_support = support_next(run, to->feature_level, support);
     }
     serve_answer(request, &response);
-    store_value_free(&checkpoint);
 }
 
 void serve_transfer(struct run *run, struct served_request *request)

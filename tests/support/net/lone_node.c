@@ -17,8 +17,6 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     struct lone_node *lone = ret_lone;
     const struct safety_file_data safety_file = {.signed_size = signed_size};
     struct ledger_identity identity;
-    struct store_block *blocks = NULL;
-    struct store_value checkpoint = {0};
     struct node_start start;
     enum tally_err err;
 
@@ -41,7 +39,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     if (err == TALLY_OK) err = ledger_open(lone->store, &lone->ledger, NULL);
     if (err == TALLY_OK) {
         err = job_start(lone->store, lone->ledger, &safety_file, lone->fixture.arena, &start,
-                        &blocks, &checkpoint, NULL);
+                        NULL);
     }
     ASSERT(err == TALLY_OK);
     start.signed_size = signed_size;
@@ -55,8 +53,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
 
     err = node_open(&setup, &start, lone->now_ms, 1, &lone->node, NULL);
     ASSERT(err == TALLY_OK);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
 }
 
 void lone_node_open(struct lone_node *ret_lone, uint64_t signed_size)
@@ -284,7 +281,7 @@ static void do_apply(struct lone_node *lone, const struct node_action *action)
     event.applied.count = applied.count;
     event.applied.level = applied.level;
     lone_node_step(lone, &event);
-    job_applied_free(&applied);
+    arena_close(applied.arena);
 }
 
 static void do_job(struct lone_node *lone, const struct node_action *action, bool ok)

@@ -106,7 +106,7 @@ START_TEST(a_proof_does_not_use_a_checkpoint_that_the_store_has_passed)
     ck_assert(job_checkpoint_is_current(lone.store, read));
     ck_assert_int_eq(job_apply(lone.store, lone.ledger, large, large, true, &applied, NULL),
                      TALLY_OK);
-    job_applied_free(&applied);
+    arena_close(applied.arena);
     ck_assert(!job_checkpoint_is_current(lone.store, read));
 }
 END_TEST

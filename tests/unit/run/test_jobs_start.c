@@ -14,8 +14,6 @@ START_TEST(every_config_that_is_not_applied)
 {
     enum { CONFIGS = 300 };
     const struct safety_file_data safety_file = {0};
-    struct store_value checkpoint = {0};
-    struct store_block *blocks = NULL;
     struct tally_diag diag = {""};
     struct arena *arena = NULL;
     struct node_start start;
@@ -29,8 +27,8 @@ START_TEST(every_config_that_is_not_applied)
 
         fixture_store_block(run.store, &run.chain, block);
     }
-    const enum tally_err err = job_start(run.store, run.ledger, &safety_file, arena, &start,
-                                         &blocks, &checkpoint, &diag);
+    const enum tally_err err =
+        job_start(run.store, run.ledger, &safety_file, arena, &start, &diag);
     ck_assert_msg(err == TALLY_OK, "%s: %s", tally_err_text(err), diag.text);
     ck_assert_uint_eq(start.configs_count, CONFIGS);
     for (uint32_t i = 0; i < CONFIGS; i++) {
@@ -39,8 +37,7 @@ START_TEST(every_config_that_is_not_applied)
         ck_assert_uint_eq(start.configs[i].index, i + 2);
         ck_assert(bytes_equal(start.configs[i].config, bytes_of(&body, 1)));
     }
-    store_value_free(&checkpoint);
-    free(blocks);
+    free(start.blocks);
     arena_close(arena);
     ledger_run_close(&run);
 }
@@ -80,8 +77,6 @@ START_TEST(a_removed_leaders_last_block)
                                      .backlog_size = NODE_BACKLOG_SIZE};
     const struct safety_file_data safety_file = {0};
     struct node_actions actions = {0};
-    struct store_value checkpoint = {0};
-    struct store_block *blocks = NULL;
     struct ledger_identity identity;
     struct node *node = NULL;
     struct node_start start;
@@ -102,9 +97,9 @@ START_TEST(a_removed_leaders_last_block)
                      TALLY_OK);
     ck_assert_int_eq(publish_config_load(&identity, &run.fixture.members[0], 9, &publish, NULL),
                      TALLY_OK);
-    ck_assert_int_eq(job_start(run.store, run.ledger, &safety_file, run.fixture.arena, &start,
-                               &blocks, &checkpoint, NULL),
-                     TALLY_OK);
+    ck_assert_int_eq(
+        job_start(run.store, run.ledger, &safety_file, run.fixture.arena, &start, NULL),
+        TALLY_OK);
     ck_assert_int_eq(node_open(&setup, &start, 0, 1, &node, NULL), TALLY_OK);
     node_step(node, &tick, &actions);
     for (size_t i = 0; i < actions.count; i++) {
@@ -116,8 +111,7 @@ START_TEST(a_removed_leaders_last_block)
     ck_assert_uint_eq(known, 1);
     node_actions_free(&actions);
     node_close(node);
-    store_value_free(&checkpoint);
-    free(blocks);
+    free(start.blocks);
     ledger_run_close(&run);
 }
 END_TEST
