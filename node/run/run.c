@@ -26,6 +26,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
 #include "config/node_config.h"
 #include "crypto/secret.h"
 #include "formats/event/level.h"
@@ -88,33 +89,16 @@ static void sign_tree(struct run *run, const struct node_action *action)
     if (err == TALLY_OK)
         err = safety_file_sign(run->safety_file, action->sign.size, &action->sign.root, &diag);
     if (err == TALLY_E_SPLIT_VIEW) {
-        char root[2 * TALLY_HASH_BYTES + 1], evidence[2 * sizeof root];
+        char evidence[2 * OUT_HEX_SIZE];
 
-        bytes_hex(data.signed_root.bytes, TALLY_HASH_BYTES, root);
-        (void)snprintf(evidence, sizeof evidence, "signed_root=%s\n", root);
+        (void)snprintf(evidence, sizeof evidence, "signed_root=%s\n",
+                       OUT_HEX(data.signed_root.bytes));
         run_halt(run, diag.text, evidence);
     }
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
     publish_cosign(&run->publish, action->sign.size, &action->sign.root, action->sign.time_ms,
                    &inbox->event.cosigned);
     run_bring(run, inbox);
-}
-
-static void *writer_main(void *context)
-{
-    struct run *run = context;
-    struct node_action *action;
-
-    while ((action = queue_pop(run->writes, UINT64_MAX)) != NULL) {
-        if (action->type == NODE_WRITE) {
-            write_blocks(run, action);
-        } else {
-            sign_tree(run, action);
-        }
-        node_action_release(action);
-        free(action);
-    }
-    return NULL;
 }
 
 /* ---- the apply thread ------------------------------------------------------------------ */
@@ -124,6 +108,7 @@ static void apply_blocks(struct run *run, const struct node_action *action)
     struct inbox *inbox = run_inbox_new(NODE_APPLIED);
     struct tally_diag diag = {{0}};
 
+    run_space_before_write(run);
     access_applying(run->access);
     enum tally_err err =
         job_apply(run->store, run->ledger, action->apply.from, action->apply.to,
@@ -145,33 +130,18 @@ static void apply_blocks(struct run *run, const struct node_action *action)
     run_bring(run, inbox);
 }
 
-static void *apply_main(void *context)
+static void keep_checkpoint(struct run *run, const struct node_action *action)
 {
-    struct run *run = context;
-    struct node_action *action;
+    const struct bytes checkpoint = buffer_bytes(action->publish.checkpoint);
+    struct tally_diag diag = {{0}};
 
-    while ((action = queue_pop(run->applies, UINT64_MAX)) != NULL) {
-        run_space_before_write(run);
-        if (action->type == NODE_APPLY) {
-            apply_blocks(run, action);
-        } else {
-            struct tally_diag diag = {{0}};
+    run_space_before_write(run);
+    /* A client that reads the checkpoint must also find the proof of its Config. */
+    run_follow_published(run, action->publish.size, checkpoint);
+    if (action->publish.superseded) return;
+    const enum tally_err err = job_keep_checkpoint(run->store, checkpoint, &diag);
 
-            /* A client that reads the checkpoint must also find the proof of its Config. */
-            run_follow_published(run, action->publish.size,
-                                 buffer_bytes(action->publish.checkpoint));
-            const enum tally_err err =
-                action->publish.superseded
-                    ? TALLY_OK
-                    : job_keep_checkpoint(run->store, buffer_bytes(action->publish.checkpoint),
-                                          &diag);
-
-            if (err != TALLY_OK) run_fatal(run, "checkpoint_failed", err, &diag);
-        }
-        node_action_release(action);
-        free(action);
-    }
-    return NULL;
+    if (err != TALLY_OK) run_fatal(run, "checkpoint_failed", err, &diag);
 }
 
 /* ---- workers --------------------------------------------------------------------------- */
@@ -226,6 +196,10 @@ static void read_blocks(struct run *run, const struct node_action *action)
 
 void run_action(struct run *run, struct node_action *action)
 {
+    if (action->type == NODE_WRITE) write_blocks(run, action);
+    if (action->type == NODE_SIGN) sign_tree(run, action);
+    if (action->type == NODE_APPLY) apply_blocks(run, action);
+    if (action->type == NODE_PUBLISH) keep_checkpoint(run, action);
     if (action->type == NODE_VERIFY) verify_block(run, action);
     if (action->type == NODE_READ) read_blocks(run, action);
     if (action->type == NODE_ANSWER_APPEND) serve_append_answer(run, action);
@@ -255,52 +229,55 @@ static void do_work(struct run *run, struct work *work)
     run_action(run, &work->action);
 }
 
-static void serve_class(struct run *run, enum schedule_class which)
+static void *serve_queue(struct run *run, struct queue *queue)
 {
-    struct work *work;
-
-    while ((work = (struct work *)fair_queue_pop(run->requests[which])) != NULL) {
+    for (struct work *work; (work = queue_pop(queue, UINT64_MAX)) != NULL; free(work))
         do_work(run, work);
-        free(work);
-    }
+    return NULL;
 }
 
-static void *worker_main(void *context)
+static void *writer_main(void *run)
 {
-    struct run *run = context;
-    struct work *work;
+    return serve_queue(run, ((struct run *)run)->writes);
+}
 
-    while ((work = queue_pop(run->works, UINT64_MAX)) != NULL) {
+static void *apply_main(void *run)
+{
+    return serve_queue(run, ((struct run *)run)->applies);
+}
+
+static void *worker_main(void *run)
+{
+    return serve_queue(run, ((struct run *)run)->works);
+}
+
+static void *serve_class(struct run *run, enum schedule_class which)
+{
+    /* Queries keep the normal priority, so that they preempt the other classes. */
+    if (which != SCHEDULE_QUERIES) run_step_back();
+    for (void *work; (work = fair_queue_pop(run->requests[which])) != NULL; free(work))
         do_work(run, work);
-        free(work);
-    }
     return NULL;
+}
+
+static void *request_worker_main(void *run)
+{
+    return serve_class(run, SCHEDULE_ASKS);
+}
+
+static void *query_worker_main(void *run)
+{
+    return serve_class(run, SCHEDULE_QUERIES);
+}
+
+static void *reader_main(void *run)
+{
+    return serve_class(run, SCHEDULE_READS);
 }
 
 void run_step_back(void)
 {
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), REQUEST_WORKER_NICE);
-}
-
-static void *request_worker_main(void *context)
-{
-    run_step_back();
-    serve_class(context, SCHEDULE_ASKS);
-    return NULL;
-}
-
-/* These threads keep the normal priority, so that they preempt those of the other classes. */
-static void *query_worker_main(void *context)
-{
-    serve_class(context, SCHEDULE_QUERIES);
-    return NULL;
-}
-
-static void *reader_main(void *context)
-{
-    run_step_back();
-    serve_class(context, SCHEDULE_READS);
-    return NULL;
 }
 
 /* ---- fatal errors ---------------------------------------------------------------------- */
@@ -368,15 +345,6 @@ void run_inbox_free(struct inbox *inbox)
     free(inbox);
 }
 
-struct work *run_work_new(enum work_kind kind)
-{
-    struct work *work = calloc(1, sizeof *work);
-
-    ALLOCATED(work != NULL);
-    work->kind = kind;
-    return work;
-}
-
 /* Return the request that an action answers, or NULL if it is no answer. */
 static struct served_request *request_of(const struct node_action *action)
 {
@@ -413,8 +381,12 @@ static bool enqueue(struct run *run, struct work *work)
     if (work->kind == WORK_BLOCK)
         return fair_queue_push(run->requests[SCHEDULE_READS], work->member, &work->item);
     if (work->kind == WORK_ACTION) {
+        const enum node_action_type type = work->action.type;
+
+        if (type == NODE_WRITE || type == NODE_SIGN) return queue_push(run->writes, work);
+        if (type == NODE_APPLY || type == NODE_PUBLISH) return queue_push(run->applies, work);
         /* No client request delays block verification or the answers to recorded appends. */
-        if (work->action.type != NODE_ANSWER_WAIT) return queue_push(run->works, work);
+        if (type != NODE_ANSWER_WAIT) return queue_push(run->works, work);
         request = request_of(&work->action);
     }
     if (request != NULL) client = request->client;
@@ -427,9 +399,11 @@ static bool enqueue(struct run *run, struct work *work)
                            client_request_source(client), &work->item);
 }
 
-void run_work(struct run *run, struct work *work)
+void run_work(struct run *run, struct work work)
 {
-    if (!enqueue(run, work)) work_drop(work);
+    struct work *queued = memcpy(alloc_or_stop(sizeof work), &work, sizeof work);
+
+    if (!enqueue(run, queued)) work_drop(queued);
 }
 
 /* ---- interruptible sleep --------------------------------------------------------------- */
@@ -494,7 +468,6 @@ static void on_left(void *context, const struct reader *reader)
 static void on_request(void *context, struct client_request *client)
 {
     struct run *run = context;
-    struct work *work;
 
     switch (schedule_arrival(client_request_bytes(client), client_request_held_size(client))) {
     case SCHEDULE_REFUSE:
@@ -506,10 +479,9 @@ static void on_request(void *context, struct client_request *client)
     case SCHEDULE_ENQUEUE:
         break;
     }
-    work = run_work_new(WORK_REQUEST);
-    work->client = client;
-    work->arrived_ms = clock_monotonic_ms();
-    run_work(run, work);
+    run_work(run, (struct work){.kind = WORK_REQUEST,
+                                .client = client,
+                                .arrived_ms = clock_monotonic_ms()});
 }
 
 static enum tally_err open_node(struct run *run, struct arena *arena, struct tally_diag *diag)
@@ -735,7 +707,7 @@ static void stop_threads(struct run *run)
     client_net_stop(run->clients);
     end_sleeps(run);
     join(&run->sleepers);
-    run_follow_stop(run);
+    if (run->follow.started) pthread_join(run->follow.thread, NULL);
     atomic_store(&run->stopping, true);
     for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_close(run->requests[i]);
     for (size_t i = 0; i < COUNT(queues); i++) {
@@ -750,10 +722,7 @@ static void drain_queues(struct run *run)
 
     while (run->inbox != NULL && (inbox = queue_pop(run->inbox, 0)) != NULL) {
         if ((void *)inbox == &run->woken) continue;
-        if (inbox->status || inbox->event.type == NODE_APPEND ||
-            inbox->event.type == NODE_WAIT) {
-            run_request_drop(inbox->request);
-        }
+        run_request_drop(inbox->request);
         run_inbox_free(inbox);
     }
     if (run->bell != NULL) (void)queue_pop(run->bell, 0);
@@ -830,7 +799,9 @@ void run_close(struct run *run)
     ledger_close(run->ledger);
     store_close(run->store);
     if (run->stopped_by != 0) run_log(run, RUN_LOG_INFO, "stopped", "status=0");
-    run_keys_wipe(run);
+    keyfile_node_wipe(&run->keys);
+    secret_wipe(&run->certificate, sizeof run->certificate);
+    secret_wipe(&run->log_key, sizeof run->log_key);
     (void)pthread_cond_destroy(&run->rest.wake);
     (void)pthread_mutex_destroy(&run->rest.lock);
     (void)pthread_mutex_destroy(&run->space.lock);

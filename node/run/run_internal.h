@@ -69,14 +69,14 @@ struct served_request {
 
 enum work_kind { WORK_REQUEST, WORK_STATUS, WORK_ACTION, WORK_BLOCK };
 
-/* For the workers. */
+/* For the writer, the apply thread and the workers. */
 struct work {
     struct fair_item item;
     enum work_kind kind;
     struct client_request *client;  /* REQUEST: a request that has just arrived */
     uint64_t arrived_ms;            /* its arrival time */
     struct served_request *request; /* STATUS */
-    struct node_action action;      /* VERIFY, READ, ANSWER_* */
+    struct node_action action;      /* ACTION */
     uint32_t member;                /* BLOCK: the requesting member */
     uint64_t block;                 /* BLOCK: the requested index */
 };
@@ -184,8 +184,8 @@ struct run {
     atomic_bool resting;   /* the loop thread is idle, so others may take `turn` */
     struct queue *bell;    /* wakes the loop thread; holds one item */
     struct queue *inbox;   /* struct inbox, or &run->woken */
-    struct queue *writes;  /* struct node_action: WRITE, SIGN */
-    struct queue *applies; /* struct node_action: APPLY, PUBLISH */
+    struct queue *writes;  /* struct work: WRITE, SIGN */
+    struct queue *applies; /* struct work: APPLY, PUBLISH */
     struct queue *works;   /* struct work: internal jobs, mainly block verification */
     struct fair_queue *requests[SCHEDULE_CLASSES]; /* struct work: client requests */
     char woken;                                    /* its address marks pending network input */
@@ -285,8 +285,8 @@ void run_inbox_free(struct inbox *inbox);
 /* Discard a request with an empty reply, so that its client tries another node. NULL is
  * accepted. */
 void run_request_drop(struct served_request *request);
-void run_work(struct run *run, struct work *work);
-struct work *run_work_new(enum work_kind kind);
+/* Queue work for the threads that perform its kind. It is dropped if their queue refuses it. */
+void run_work(struct run *run, struct work work);
 
 /* Add the time and randomness to an event, pass it to the node and start its actions. Event
  * loop only. */
@@ -384,10 +384,9 @@ bool run_member_address(const struct run *run, const struct ledger_member *membe
 /* Get a member's client URL. Returns false if it is unknown. Thread-safe. */
 bool run_client_url(struct run *run, uint32_t member, char ret_url[LIMIT_URL_SIZE + 1]);
 
-/* peers/follow.c: start and stop the thread that discovers the current members when all known
+/* peers/follow.c: start the thread that discovers the current members when all known
  * ones have been replaced. */
 void run_follow_start(struct run *run);
-void run_follow_stop(struct run *run);
 /* Ask the members for the id of a node that *config, the Config of its genesis file, does not
  * list, and set config->self. Only a learner gets one, because a voter without data has
  * forgotten its votes. It blocks for seconds. Errors: TALLY_E_NOT_FOUND, TALLY_E_MISMATCH. */
@@ -406,7 +405,6 @@ void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoin
 void run_log_key_load(struct run *run);
 void run_log_key(struct run *run, uint64_t now_ms);
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message);
-void run_keys_wipe(struct run *run); /* wipe all keys in memory */
 
 /* monitor/endpoint.c: on the event loop, open the monitoring endpoint if it is configured, and
  * update its status snapshot ten times a second. A failure to listen is logged and does not
@@ -428,7 +426,7 @@ void run_on_peer_silent(void *context, uint32_t peer);
 void run_on_tls_reason(void *context, const char *reason);
 void run_on_wake(void *context);
 
-/* Perform a worker's action and release it. Thread-safe. */
+/* Perform an action and release it. Any thread may perform those of the workers. */
 void run_action(struct run *run, struct node_action *action);
 
 /* Log the configured names that the ledger lacks (unknown_names.c). Call it at startup. */

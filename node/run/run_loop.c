@@ -49,30 +49,6 @@ void run_send(struct run *run, uint32_t to, const struct node_message *from)
     (void)run_send_peer(run, to, &message);
 }
 
-/* Move an action to a queue of actions. */
-static void hand_over(struct queue *queue, struct node_action *action)
-{
-    struct node_action *copy = malloc(sizeof *copy);
-
-    ALLOCATED(copy != NULL);
-    *copy = *action;
-    action->type = NODE_LOG; /* the copy owns its resources */
-    if (!queue_push(queue, copy)) {
-        /* The queue is closed: the node is stopping and does not need the result. */
-        node_action_release(copy);
-        free(copy);
-    }
-}
-
-static void hand_to_workers(struct run *run, struct node_action *action)
-{
-    struct work *work = run_work_new(WORK_ACTION);
-
-    work->action = *action;
-    action->type = NODE_LOG;
-    run_work(run, work);
-}
-
 /* The level of an event; see docs/reference/log-events.md. */
 static enum run_log_level level_of(const char *name)
 {
@@ -114,25 +90,22 @@ static void log_line(struct run *run, const struct node_action *action)
 static void perform(struct run *run, struct node_action *action)
 {
     switch (action->type) {
-    case NODE_WRITE:
-    case NODE_SIGN:
-        hand_over(run->writes, action);
-        return;
-    case NODE_APPLY:
-    case NODE_PUBLISH:
-        hand_over(run->applies, action);
-        return;
     case NODE_MEMBERS:
         run_members(run, action);
         return;
     case NODE_SEND:
         run_send(run, action->send.to, action->send.message);
         return;
+    case NODE_WRITE:
+    case NODE_SIGN:
+    case NODE_APPLY:
+    case NODE_PUBLISH:
     case NODE_VERIFY:
     case NODE_READ:
     case NODE_ANSWER_APPEND:
     case NODE_ANSWER_WAIT:
-        hand_to_workers(run, action);
+        run_work(run, (struct work){.kind = WORK_ACTION, .action = *action});
+        action->type = NODE_LOG; /* the copy owns its resources */
         return;
     case NODE_LOG:
         log_line(run, action);
@@ -267,11 +240,8 @@ void run_on_tls_reason(void *context, const char *reason)
 static void handle_inbox(struct run *run, struct inbox *inbox)
 {
     if (inbox->status) {
-        struct work *work = run_work_new(WORK_STATUS);
-
         node_status(run->node, clock_monotonic_ms(), &inbox->request->status);
-        work->request = inbox->request;
-        run_work(run, work);
+        run_work(run, (struct work){.kind = WORK_STATUS, .request = inbox->request});
     } else {
         run_step(run, &inbox->event);
     }

@@ -81,11 +81,8 @@ static struct buffer *ask_members(void *context, uint64_t index, const struct ta
 void run_on_block(struct run *run, uint32_t from, const struct peer_block *message)
 {
     if (message->block.size == 0) {
-        struct work *work = run_work_new(WORK_BLOCK);
-
-        work->member = from;
-        work->block = message->index;
-        run_work(run, work);
+        run_work(run,
+                 (struct work){.kind = WORK_BLOCK, .member = from, .block = message->index});
         return;
     }
     pthread_mutex_lock(&run->rest.lock);

@@ -465,8 +465,3 @@ void run_follow_start(struct run *run)
                           pthread_create(&run->follow.thread, NULL, follow_main, run) == 0;
     if (!run->follow.started) run->follow.searched = UINT64_MAX; /* no proof will arrive */
 }
-
-void run_follow_stop(struct run *run)
-{
-    if (run->follow.started) pthread_join(run->follow.thread, NULL);
-}

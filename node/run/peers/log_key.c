@@ -310,10 +310,3 @@ void run_log_key(struct run *run, uint64_t now_ms)
                 (unsigned long long)now.config->version);
     }
 }
-
-void run_keys_wipe(struct run *run)
-{
-    keyfile_node_wipe(&run->keys);
-    secret_wipe(&run->certificate, sizeof run->certificate);
-    secret_wipe(&run->log_key, sizeof run->log_key);
-}
