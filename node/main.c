@@ -141,95 +141,35 @@ static enum tally_err read_config(const char *path, struct config **ret_config,
     return err;
 }
 
-/* Create the data directory from the configuration, as the first start would. */
-static int init_as_configured(const struct options *options)
+static int init(const struct options *options)
 {
     struct config *config = NULL;
-    struct node_config node;
+    struct node_config node = {.data = options->data};
     struct tally_diag diag = {{0}};
-    enum tally_err err = read_config(options->config, &config, &node, &diag);
+    enum tally_err err;
 
-    if (err == TALLY_OK && node.init.location.line == 0)
-        err = fail(&diag, TALLY_E_INVALID,
-                   "configuration file %s has no 'init' section; add one that names the "
-                   "genesis file and the node key",
-                   options->config);
-    if (err == TALLY_OK) err = setup_data(&node, (uint32_t)options->member, &diag);
+    if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
+    if (options->config != NULL) { /* as the first start would */
+        err = read_config(options->config, &config, &node, &diag);
+        if (err == TALLY_OK && node.init.location.line == 0)
+            err = fail(&diag, TALLY_E_INVALID,
+                       "configuration file %s has no 'init' section; add one that names the "
+                       "genesis file and the node key",
+                       options->config);
+        if (err == TALLY_OK) err = setup_data(&node, (uint32_t)options->member, &diag);
+    } else if (options->genesis == NULL || options->key == NULL || options->data == NULL) {
+        return wrong_usage("init requires either --genesis, --key and --data, or --config",
+                           NULL);
+    } else {
+        err = run_init(&node, options->genesis, options->key, (uint32_t)options->member, &diag);
+    }
     if (err == TALLY_OK) printf("%s is ready for `tallyd run`\n", node.data);
     config_close(config);
     return err == TALLY_OK ? 0 : exit_status_of(err, &diag);
 }
 
-static int init(const struct options *options)
+static enum tally_err run_node(const struct node_config *node, struct tally_diag *diag)
 {
-    struct tally_diag diag = {{0}};
-    enum tally_err err;
-
-    if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
-    if (options->config != NULL) return init_as_configured(options);
-    if (options->genesis == NULL || options->key == NULL || options->data == NULL) {
-        return wrong_usage("init requires either --genesis, --key and --data, or --config",
-                           NULL);
-    }
-    err = run_init(options->data, options->genesis, options->key, (uint32_t)options->member,
-                   &(struct node_config){0}, &diag);
-    if (err != TALLY_OK) return exit_status_of(err, &diag);
-    printf("%s is ready for `tallyd run`\n", options->data);
-    return 0;
-}
-
-/* Only the main thread waits for the node's signals. */
-static void wait_for_end(struct run *run, const sigset_t *signals)
-{
-    int got = 0;
-
-    while (sigwait(signals, &got) != 0 || !run_signal(run, got)) {
-    }
-}
-
-static struct rate_limit rate_of(const struct node_config_rate *rate)
-{
-    return (struct rate_limit){(uint32_t)rate->events_per_second.value,
-                               node_config_burst(rate)};
-}
-
-/* The result borrows `overrides`, which the function fills, and the names in `rates`. */
-static struct rate_limits rate_limits_of(const struct node_config_rates *rates,
-                                         struct rate_override overrides[NODE_CONFIG_RATES_MAX])
-{
-    const struct node_config_rate *principals = rates->principals.items;
-
-    for (uint32_t i = 0; i < rates->principals.count; i++)
-        overrides[i] = (struct rate_override){node_config_principal(&principals[i]),
-                                              rate_of(&principals[i])};
-    return (struct rate_limits){rate_of(&rates->others), overrides, rates->principals.count};
-}
-
-static int run_node(const struct node_config *node)
-{
-    struct rate_override overrides[NODE_CONFIG_RATES_MAX];
-    struct run_config config = {
-        .data = node->data,
-        .restart = restart_arguments,
-        .peer_listen = node->peer_listen,
-        .client_listen = node->client_listen,
-        .advertise = node->advertise,
-        .peers = node->peers,
-        .peers_count = node->peers_count,
-        .peer_tls = {.cert = node->tls_peers.cert.text,
-                     .key = node->tls_peers.key.text,
-                     .ca = node->tls_peers.ca.text},
-        .client_tls = {.cert = node->tls_clients.cert.text, .key = node->tls_clients.key.text},
-        .election_ms = node->profile == NODE_PROFILE_WAN ? 1000 : 150,
-        .heartbeat_ms = node->profile == NODE_PROFILE_WAN ? 200 : 30,
-        .future_ms = node->future_ms,
-        .leader_priority = node->leader_priority,
-        .log_level = (enum run_log_level)node->log_level,
-        .watch = node->watch,
-        .rate_limits = rate_limits_of(&node->rate_limits, overrides),
-        .readers = node->readers,
-    };
-    struct tally_diag diag = {{0}};
     struct run *run = NULL;
     sigset_t signals;
     enum tally_err err;
@@ -245,10 +185,12 @@ static int run_node(const struct node_config *node)
     sigaddset(&signals, SIGUSR1);
     sigaddset(&signals, SIGUSR2);
     pthread_sigmask(SIG_BLOCK, &signals, NULL); /* before any thread, so all inherit it */
-    err = run_open(&config, &run, &diag);
-    if (err == TALLY_OK) wait_for_end(run, &signals);
+    err = run_open(node, restart_arguments, &run, diag);
+    /* Only the main thread waits for the node's signals. */
+    for (int got = 0; err == TALLY_OK;)
+        if (sigwait(&signals, &got) == 0 && run_signal(run, got)) break;
     run_close(run);
-    return err == TALLY_OK ? 0 : exit_status_of(err, &diag);
+    return err;
 }
 
 static int setup(const struct options *options)
@@ -288,55 +230,34 @@ static int run_or_print(const struct options *options, bool print, const char *d
     struct node_config node;
     struct tally_diag diag = {{0}};
     enum tally_err err;
-    int status;
 
     if (options->config == NULL) return wrong_usage("--config is required", NULL);
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     is_node = !print;
     err = read_config(options->config, &config, &node, &diag);
     if (err == TALLY_OK && drill_key != NULL) err = run_drill_begin(&node, drill_key, &diag);
-    if (err != TALLY_OK) {
-        status = exit_status_of(err, &diag);
-    } else if (print && node.nowhere != NULL) {
-        tally_diag_set(&diag,
-                       "%s: clients cannot connect to '%s'; set 'advertise' to the address "
-                       "that they should use, such as tls+tcp://n1.example:7500",
-                       options->config, node.nowhere);
-        status = exit_status_of(TALLY_E_INVALID, &diag);
-    } else if (print) {
-        node_config_print(&node, stdout);
-        status = 0;
-    } else {
+    if (err == TALLY_OK && print && node.nowhere != NULL)
+        err = fail(&diag, TALLY_E_INVALID,
+                   "%s: clients cannot connect to '%s'; set 'advertise' to the address "
+                   "that they should use, such as tls+tcp://n1.example:7500",
+                   options->config, node.nowhere);
+    if (err == TALLY_OK && print) node_config_print(&node, stdout);
+    if (err == TALLY_OK && !print) {
         run_memory_budget(node.memory_mib);
         err = setup_data(&node, (uint32_t)options->member, &diag);
-        status = err == TALLY_OK ? run_node(&node) : exit_status_of(err, &diag);
+        if (err == TALLY_OK) err = run_node(&node, &diag);
     }
+    const int status = err == TALLY_OK ? 0 : exit_status_of(err, &diag);
+
     config_close(config);
     run_log_flush();
     return status;
-}
-
-struct checking {
-    bool shown; /* progress is shown only on a terminal */
-    const char *what;
-};
-
-static void check_progress(void *context, const char *what, uint64_t done, uint64_t all)
-{
-    struct checking *checking = context;
-
-    if (!checking->shown) return;
-    if (checking->what != NULL && checking->what != what) fputc('\n', stderr);
-    checking->what = what;
-    fprintf(stderr, "\r%s: %llu of %llu", what, (unsigned long long)done,
-            (unsigned long long)all);
 }
 
 static void print_checked(const struct run_checked *checked, enum tally_err err,
                           const char *why, bool json)
 {
     json_t *object;
-    char *text;
 
     if (!json) {
         printf("%llu blocks (%llu bytes), %llu records, %llu keys\n",
@@ -376,22 +297,18 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
         "lost_to", (json_int_t)checked->lost_to, "ballast", checked->ballast,
         "witness_copies_damaged", (int)checked->safety_file_copies, "halted", checked->halted,
         "recovered", (json_int_t)checked->recovered);
-    text = object == NULL ? NULL : json_dumps(object, JSON_INDENT(2));
-    if (text != NULL) puts(text);
-    free(text);
+    if (object != NULL && json_dumpf(object, stdout, JSON_INDENT(2)) == 0) putchar('\n');
     json_decref(object);
 }
 
 static int check(const struct options *options)
 {
-    struct checking checking = {.shown = isatty(STDERR_FILENO) == 1};
     struct run_checked checked;
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
     if (options->data == NULL) return wrong_usage("check requires --data", NULL);
-    err = run_check(options->data, check_progress, &checking, &checked, &diag);
-    if (checking.what != NULL) fputc('\n', stderr);
+    err = run_check(options->data, &checked, &diag);
     print_checked(&checked, err, diag.text, options->json != 0);
     if (err == TALLY_OK) return 0;
     if (err == TALLY_E_CORRUPT) {

@@ -284,11 +284,10 @@ void run_step_back(void)
 
 void run_again(const struct run *run)
 {
-    if (run->config->restart == NULL) return;
     run_log_flush();
     /* NNG's threads run until the exec, so their descriptors must stay open until then. */
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-    (void)execv("/proc/self/exe", run->config->restart);
+    (void)execv("/proc/self/exe", run->restart);
 }
 
 _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_err err,
@@ -488,8 +487,8 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
 {
     const struct node_setup setup = {
         .publish = &run->publish,
-        .election_ms = run->config->election_ms,
-        .heartbeat_ms = run->config->heartbeat_ms,
+        .election_ms = run->election_ms,
+        .heartbeat_ms = run->config->profile == NODE_PROFILE_WAN ? 200 : 30,
         .leader_priority = run->config->leader_priority,
         .prefer_ms = NODE_PREFER_MS,
         .future_ms = run->config->future_ms,
@@ -521,12 +520,13 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
  * including a later one whose key the configuration file names or peers/follow.c finds. */
 static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
 {
+    const struct node_config_tls *tls = &run->config->tls_peers;
     struct peer_introduction peers[LIMIT_MEMBERS];
     struct peer_net_config config = {
         .self = run->publish.self,
         .incarnation = run->keys.incarnation,
         .listen_url = run->config->peer_listen,
-        .tls = run->config->peer_tls,
+        .tls = {tls->cert.text, tls->key.text, tls->ca.text},
         .peers = peers,
         .wake = run_on_wake,
         .on_message = run_on_peer_message,
@@ -603,21 +603,42 @@ static enum tally_err start_threads(struct run *run)
     return started ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-enum tally_err run_open(const struct run_config *config, struct run **ret_run,
+static struct rate_limit rate_of(const struct node_config_rate *rate)
+{
+    return (struct rate_limit){(uint32_t)rate->events_per_second.value,
+                               node_config_burst(rate)};
+}
+
+static void set_rate_limits(struct run *run, const struct node_config_rates *rates)
+{
+    const struct node_config_rate *principals = rates->principals.items;
+
+    for (uint32_t i = 0; i < rates->principals.count; i++)
+        run->overrides[i] = (struct rate_override){node_config_principal(&principals[i]),
+                                                   rate_of(&principals[i])};
+    run->rate_limits =
+        (struct rate_limits){rate_of(&rates->others), run->overrides, rates->principals.count};
+}
+
+enum tally_err run_open(const struct node_config *config, char **restart, struct run **ret_run,
                         struct tally_diag *diag)
 {
     struct run *run = calloc(1, sizeof *run);
-    struct client_net_config clients = {.listen_url = config->client_listen,
-                                        .tls = config->client_tls,
-                                        .on_request = on_request,
-                                        .on_left = on_left,
-                                        .context = run};
+    struct client_net_config clients = {
+        .listen_url = config->client_listen,
+        .tls = {config->tls_clients.cert.text, config->tls_clients.key.text},
+        .on_request = on_request,
+        .on_left = on_left,
+        .context = run};
     struct arena *arena = NULL;
     uint64_t blocks, records;
     enum tally_err err;
 
     if (run == NULL) return TALLY_E_NO_MEMORY;
     run->config = config;
+    run->restart = restart;
+    run->election_ms = config->profile == NODE_PROFILE_WAN ? 1000 : 150;
+    set_rate_limits(run, &config->rate_limits);
     (void)pthread_mutex_init(&run->directory.lock, NULL);
     (void)pthread_mutex_init(&run->space.lock, NULL);
     (void)pthread_mutex_init(&run->follow.lock, NULL);

@@ -30,39 +30,18 @@
 
 enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR };
 
-/* Borrowed for the life of the run. */
-struct run_config {
-    const char *data; /* directory that run_init made */
-    /* The NULL-terminated arguments for re-executing the program after damage is found or disk
-     * space returns; if NULL, the process exits instead. */
-    char **restart;
-    const char *peer_listen, *client_listen, *advertise;
-    const struct node_config_peer *peers; /* the other members */
-    uint32_t peers_count;
-    struct wire_tls peer_tls, client_tls;
-    uint32_t election_ms, heartbeat_ms, leader_priority;
-    uint64_t future_ms; /* how far a block may be ahead of our clock */
-    enum run_log_level log_level;
-    const char *watch; /* address:port of the monitoring endpoint, or NULL */
-    struct rate_limits rate_limits;
-    struct config_maps readers; /* as in struct node_config */
-};
-
-/* Create the data directory `data` from a sealed or recovered genesis file. The node's key file
+/* Create the data directory from a sealed or recovered genesis file. The node's key file
  * `key_path` is moved into it, so that the key cannot be used for a second directory.
  *   join_as  the member id from `tally cluster add`, or 0 to take it from the genesis or,
  *            failing that, from the running members
- *   node     the configuration, of which only `peers` is used
+ *   node     the configuration, of which only `data` and `peers` are used
  * Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no such member or key
  * file), TALLY_E_MISMATCH (the member has different keys), TALLY_E_SIGNERS, TALLY_E_MALFORMED
  * (genesis), TALLY_E_IO (including too little space). */
-TALLY_NODISCARD enum tally_err run_init(const char *data, const char *genesis_path,
-                                        const char *key_path, uint32_t join_as,
-                                        const struct node_config *node,
-                                        struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err run_init(const struct node_config *node,
+                                        const char *genesis_path, const char *key_path,
+                                        uint32_t join_as, struct tally_diag *diag);
 
-/* Called periodically on the thread that called run_check(). */
-typedef void run_check_progress(void *context, const char *what, uint64_t done, uint64_t all);
 struct run_checked {
     uint64_t blocks, records, keys, bytes; /* checked; `bytes` counts blocks only */
     uint64_t signed_size;        /* records of the largest tree that this node signed */
@@ -74,13 +53,12 @@ struct run_checked {
     bool ballast;                /* the reserved disk space exists */
 };
 /* Check the whole data directory of a stopped node without changing it. `ret_checked` reports
- * the progress even after an error.
+ * the progress even after an error. It is also shown if standard error is a terminal.
  * Errors: TALLY_E_CORRUPT (described in `diag`), TALLY_E_SPLIT_VIEW (signed roots differ, or
  * the node halted), TALLY_E_BUSY (a process is using the directory), TALLY_E_NOT_FOUND (no data
  * directory), TALLY_E_MISMATCH and TALLY_E_WRONG_LEDGER (files of different nodes or ledgers),
  * TALLY_E_MALFORMED (key file), TALLY_E_IO, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err run_check(const char *data, run_check_progress *progress,
-                                         void *context, struct run_checked *ret_checked,
+TALLY_NODISCARD enum tally_err run_check(const char *data, struct run_checked *ret_checked,
                                          struct tally_diag *diag);
 
 /* A summary of the recreated safety file. */
@@ -100,12 +78,13 @@ struct run;
 
 /* Start a node on a data directory, and return while it runs. A damaged database is rebuilt
  * first (run_rebuild). If there is too little space to open the database, the node serves only
- * reads, and restarts itself when space is available.
+ * reads, and restarts itself when space is available. `restart` has the NULL-terminated
+ * arguments for that. It and `config` are borrowed for the life of the run.
  * Errors: TALLY_E_NOT_FOUND (run_init has not completed), TALLY_E_CORRUPT, TALLY_E_INVALID and
  * TALLY_E_MALFORMED (configuration), TALLY_E_WRONG_LEDGER, TALLY_E_MISMATCH (key),
  * TALLY_E_SPLIT_VIEW (the file `halted` exists), TALLY_E_IO (including a port in use). */
-TALLY_NODISCARD enum tally_err run_open(const struct run_config *config, struct run **ret_run,
-                                        struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err run_open(const struct node_config *config, char **restart,
+                                        struct run **ret_run, struct tally_diag *diag);
 /* Handle a signal that the caller received. SIGUSR1 starts a scrub; SIGHUP and SIGUSR2 are only
  * logged. Returns true if the caller must stop the node with run_close(). */
 bool run_signal(struct run *run, int signal);

@@ -124,7 +124,11 @@ struct run_guest {
 };
 
 struct run {
-    const struct run_config *config;
+    const struct node_config *config;
+    char **restart; /* the arguments for run_again() */
+    uint32_t election_ms;
+    struct rate_limits rate_limits;
+    struct rate_override overrides[NODE_CONFIG_RATES_MAX];
     struct publish_config publish; /* as of the start; the loop's node knows later members */
     struct {
         pthread_mutex_t lock;

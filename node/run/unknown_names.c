@@ -8,7 +8,7 @@
 
 static void check_rate_limits(struct run *run)
 {
-    const struct rate_limits *limits = &run->config->rate_limits;
+    const struct rate_limits *limits = &run->rate_limits;
 
     for (uint32_t i = 0; i < limits->overrides_count; i++) {
         char subject[LIMIT_SUBJECT_SIZE + 1];

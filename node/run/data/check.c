@@ -5,8 +5,10 @@
  * families. The tree must have the roots that were signed. */
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/fail.h"
@@ -40,8 +42,7 @@ struct signer {
 
 struct check {
     const char *data;
-    run_check_progress *progress;
-    void *context;
+    const char *shown; /* what the last line of progress was about, or NULL */
     struct run_checked *checked;
     struct arena *arena; /* of one block */
     struct arena *kept;  /* for the whole check */
@@ -54,6 +55,15 @@ struct check {
     size_t signers_count, signers_capacity;
     struct tally_diag *diag;
 };
+
+static void show_progress(struct check *check, const char *what, unsigned long long done,
+                          unsigned long long all)
+{
+    if (isatty(STDERR_FILENO) != 1) return;
+    if (check->shown != NULL && strcmp(check->shown, what) != 0) fputc('\n', stderr);
+    check->shown = what;
+    fprintf(stderr, "\r%s: %llu of %llu", what, done, all);
+}
 
 /* ---- files ---- */
 
@@ -251,7 +261,7 @@ static enum tally_err check_blocks(struct check *check)
         if (err != TALLY_OK) return err;
         from += count;
         if (from / PROGRESS_BLOCKS != (from - count) / PROGRESS_BLOCKS || from > last) {
-            check->progress(check->context, "blocks", from - 1, last);
+            show_progress(check, "blocks", from - 1, last);
         }
     }
     check->checked->blocks = last;
@@ -291,8 +301,8 @@ static enum tally_err end_records(struct check *check, struct records *records)
 
     for (; records->err == TALLY_OK; next_record(records))
         if (*done % PROGRESS_RECORDS == 0 && *done < all)
-            check->progress(check->context, "records", *done, all);
-    if (*done == all) check->progress(check->context, "records", all, all);
+            show_progress(check, "records", *done, all);
+    if (*done == all) show_progress(check, "records", all, all);
     check->checked->records = *done;
     if (records->err != TALLY_E_NOT_FOUND)
         return fail(check->diag, records->err, "%s", records->diag.text);
@@ -376,14 +386,10 @@ static enum tally_err check_signed(struct check *check)
     return err;
 }
 
-enum tally_err run_check(const char *data, run_check_progress *progress, void *context,
-                         struct run_checked *ret_checked, struct tally_diag *diag)
+enum tally_err run_check(const char *data, struct run_checked *ret_checked,
+                         struct tally_diag *diag)
 {
-    struct check check = {.data = data,
-                          .progress = progress,
-                          .context = context,
-                          .checked = ret_checked,
-                          .diag = diag};
+    struct check check = {.data = data, .checked = ret_checked, .diag = diag};
     struct tally_diag halt = {{0}};
     enum tally_err err = sign_init();
 
@@ -398,10 +404,9 @@ enum tally_err run_check(const char *data, run_check_progress *progress, void *c
     if (err == TALLY_OK) err = check_signed(&check);
     if (err == TALLY_OK)
         err = run_recovered_check(data, check.store, &ret_checked->recovered, diag);
-    if (err == TALLY_OK && ret_checked->halted) {
-        err = TALLY_E_SPLIT_VIEW;
-        tally_diag_set(diag, "%s", halt.text);
-    }
+    if (err == TALLY_OK && ret_checked->halted)
+        err = fail(diag, TALLY_E_SPLIT_VIEW, "%s", halt.text);
+    if (check.shown != NULL) fputc('\n', stderr);
     ledger_close(check.ledger);
     store_close(check.store);
     secret_wipe(&check.keys, sizeof check.keys);

@@ -125,16 +125,6 @@ static enum tally_err make_store(const char *data, const struct start_file *file
     return err;
 }
 
-static enum tally_err make_safety_file(const char *data, const struct publish_config *publish,
-                                       const struct node_keys *keys, struct tally_diag *diag)
-{
-    const struct safety_file_data safety_file = {.ledger_id = publish->ledger_id,
-                                                 .node_id = publish->self,
-                                                 .incarnation = keys->incarnation};
-
-    return safety_file_create(RUN_PATH(data, "witness"), &safety_file, diag);
-}
-
 /* The key is moved last, so a directory with a key is complete. Copying it also works across
  * file systems. */
 static enum tally_err move_key(const char *data, const char *key_path, struct tally_diag *diag)
@@ -185,11 +175,11 @@ static enum tally_err load_key(const char *path, struct node_keys *ret_keys,
                 path);
 }
 
-enum tally_err run_init(const char *data, const char *genesis_path, const char *key_path,
-                        uint32_t join_as, const struct node_config *node,
-                        struct tally_diag *diag)
+enum tally_err run_init(const struct node_config *node, const char *genesis_path,
+                        const char *key_path, uint32_t join_as, struct tally_diag *diag)
 {
     static struct publish_config publish; /* large; one run per process */
+    const char *data = node->data;
     struct start_file file = {.path = genesis_path};
     struct arena *arena = NULL;
     struct node_keys keys;
@@ -209,7 +199,11 @@ enum tally_err run_init(const char *data, const char *genesis_path, const char *
     if (err == TALLY_OK) err = make_directory(data, diag);
     if (err == TALLY_OK) err = run_ballast_init(data, diag);
     if (err == TALLY_OK) err = make_store(data, &file, diag);
-    if (err == TALLY_OK) err = make_safety_file(data, &publish, &keys, diag);
+    const struct safety_file_data first = {.ledger_id = publish.ledger_id,
+                                           .node_id = publish.self,
+                                           .incarnation = keys.incarnation};
+
+    if (err == TALLY_OK) err = safety_file_create(RUN_PATH(data, "witness"), &first, diag);
     if (err == TALLY_OK) err = move_key(data, key_path, diag);
     keyfile_node_wipe(&keys);
     arena_close(arena);

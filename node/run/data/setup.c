@@ -216,7 +216,7 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
             "genesis file %s does not exist; `tally setup` creates it from the member lines of "
             "all nodes; copy it to that path and start the node again",
             genesis_path);
-    return run_init(config->data, genesis_path, key, member, config, diag);
+    return run_init(config, genesis_path, key, member, diag);
 }
 
 static bool is_loopback(const char *url)

@@ -248,7 +248,7 @@ void run_log(const struct run *run, enum run_log_level level, const char *event,
     va_list arguments;
     size_t at;
 
-    if (level < run->config->log_level) return;
+    if (level < (enum run_log_level)run->config->log_level) return;
     at = put_begin(line, sizeof line, level);
     at += (size_t)snprintf(line + at, sizeof line - at, "%s %s %s ", levels[level].name,
                            run->keys.name, event);

@@ -73,9 +73,9 @@ void run_certificates(struct run *run)
 
     if (now_s / DAY_S == run->certificates_day) return;
     run->certificates_day = now_s / DAY_S;
-    look(run, run->config->peer_tls.cert, now_s);
-    look(run, run->config->peer_tls.ca, now_s);
-    look(run, run->config->client_tls.cert, now_s);
+    look(run, run->config->tls_peers.cert.text, now_s);
+    look(run, run->config->tls_peers.ca.text, now_s);
+    look(run, run->config->tls_clients.cert.text, now_s);
     for (uint32_t i = 0; i < run->config->readers.count; i++) {
         look_at_readers(run, rules[i].ca.text, EXPIRY_ALL, now_s);
         look_at_readers(run, rules[i].crl.text, EXPIRY_LISTS, now_s);
@@ -121,8 +121,9 @@ void run_expiries(struct run *run, struct expiry ret_expiries[MONITOR_EXPIRIES])
 
 uint64_t run_certificates_end(const struct run *run)
 {
-    const char *const files[] = {run->config->peer_tls.cert, run->config->peer_tls.ca,
-                                 run->config->client_tls.cert};
+    const char *const files[] = {run->config->tls_peers.cert.text,
+                                 run->config->tls_peers.ca.text,
+                                 run->config->tls_clients.cert.text};
     uint64_t first_s = 0, end_s = 0;
 
     for (size_t i = 0; i < COUNT(files); i++) {

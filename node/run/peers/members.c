@@ -243,7 +243,7 @@ static bool is_newcomer(const struct run *run, const struct node_config_peer *pe
 enum tally_err run_guests_configured(struct run *run, struct peer_introduction *peers,
                                      size_t *count, struct tally_diag *diag)
 {
-    const struct run_config *config = run->config;
+    const struct node_config *config = run->config;
 
     for (uint32_t i = 0; i < config->peers_count && *count < LIMIT_MEMBERS; i++) {
         const struct node_config_peer *from = &config->peers[i];

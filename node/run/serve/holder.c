@@ -256,7 +256,7 @@ static void admit(struct holder *holder, struct arrival *arrival)
 static void step(struct holder *holder)
 {
     const struct run *run = holder->run;
-    const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * run->config->election_ms;
+    const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * run->election_ms;
 
     held_step(&holder->held, atomic_load(&run->applied), clock_wall_ms());
     if (clock_monotonic_ms() > atomic_load(&holder->contact_ms) + patience_ms)

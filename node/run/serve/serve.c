@@ -273,7 +273,7 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     struct job_ingress ingress;
     struct inbox *inbox;
     enum tally_err err =
-        job_ingress(run->store, &run->publish.ledger_id, &run->config->rate_limits, batch,
+        job_ingress(run->store, &run->publish.ledger_id, &run->rate_limits, batch,
                     ledger_batch_cache(run->ledger), request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&

@@ -10,7 +10,7 @@
 #include "run/run_internal.h"
 #include "support/check_main.h"
 
-static const struct run_config config = {.log_level = RUN_LOG_DEBUG};
+static const struct node_config config = {.log_level = NODE_LOG_DEBUG};
 static struct run run = {.config = &config, .keys.name = "n1"};
 static char line[256];
 
