@@ -153,7 +153,7 @@ struct node_event {
             struct bytes request; /* the payload for a follower to forward; empty: none */
             uint64_t deadline_ms;
         } append;
-        struct {
+        struct node_wait {
             uint64_t handle;
             enum node_wait_kind kind;
             uint64_t index;            /* PROOF: the record; RECORDS: wait for size > index */

@@ -42,6 +42,7 @@
 #include "run/peers/config_proofs.h"
 #include "run/run.h"
 #include "run/schedule.h"
+#include "run/serve/holder.h"
 #include "run/serve/serve.h"
 #include "store/safety_file.h"
 
@@ -59,12 +60,13 @@ struct served_request {
     struct rpc_request rpc; /* decoded; borrows from the client's bytes and the arena */
     uint64_t arrived_ms;
     bool reading;                    /* waiting until all acknowledged writes are applied */
-    bool needs_leader;               /* status proof: as in struct node_event */
     uint32_t events_count;           /* append */
     struct tally_diag refused;       /* append: why ingress would refuse it */
     struct node_answer_event *known; /* append that was recorded before; in the arena */
     uint32_t leader;                 /* append: the member that it was forwarded to; 0: none */
     struct node_status status;       /* status */
+    struct buffer *question;         /* check to hold: the request without its wait */
+    struct held_yes yes;             /* check to hold */
 };
 
 enum work_kind { WORK_REQUEST, WORK_STATUS, WORK_ACTION, WORK_BLOCK };

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "run/run_internal.h"
@@ -144,18 +145,12 @@ enum {
 
 struct holder {
     struct run *run;
-    struct queue *arrivals; /* struct arrival */
+    struct queue *arrivals; /* struct served_request, with `question` and `yes` */
     atomic_uint_least64_t contact_ms;
     pthread_t thread;
     bool started;
     struct held held;    /* the thread's */
     struct arena *arena; /* the thread's, for one evaluation */
-};
-
-struct arrival {
-    struct served_request *request;
-    struct buffer *question;
-    struct held_yes yes;
 };
 
 /* ---- responses ---- */
@@ -237,20 +232,14 @@ static uint64_t now_ms(void *context)
     return clock_monotonic_ms();
 }
 
-static void arrival_free(struct arrival *arrival)
+static void admit(struct holder *holder, struct served_request *request)
 {
-    buffer_release(arrival->question);
-    free(arrival);
-}
+    struct buffer *question = request->question;
 
-static void admit(struct holder *holder, struct arrival *arrival)
-{
-    struct served_request *request = arrival->request;
-
-    if (!held_add(&holder->held, request, buffer_bytes(arrival->question), arrival->yes,
+    if (!held_add(&holder->held, request, buffer_bytes(question), request->yes,
                   request->arrived_ms + request->rpc.hold_ms))
         respond(holder, request);
-    arrival_free(arrival);
+    buffer_release(question);
 }
 
 static void step(struct holder *holder)
@@ -269,7 +258,7 @@ static void *holder_main(void *context)
     uint64_t step_ms = 0;
 
     for (;;) {
-        struct arrival *arrival =
+        struct served_request *arrival =
             queue_pop(holder->arrivals, holder->held.count == 0 ? UINT64_MAX : STEP_MS);
 
         if (arrival != NULL)
@@ -286,32 +275,22 @@ static void *holder_main(void *context)
 
 /* ---- other threads ---- */
 
-/* The question of an arrival is the whole request without its wait. */
-static bool pass_on(struct holder *holder, struct served_request *request, struct held_yes yes)
-{
-    const struct rpc_request question = {.kind = RPC_CHECK, .question = request->rpc.question};
-    struct arrival *arrival = malloc(sizeof *arrival);
-
-    ALLOCATED(arrival != NULL);
-    *arrival = (struct arrival){.request = request, .yes = yes};
-    if (rpc_request_encode(&question, &arrival->question, NULL) == TALLY_OK &&
-        queue_push(holder->arrivals, arrival))
-        return true;
-    arrival_free(arrival);
-    return false;
-}
-
 void holder_serve(struct holder *holder, struct served_request *request)
 {
-    struct held_yes yes = {.applied = atomic_load(&holder->run->applied)};
-    struct arena *arena = NULL; /* not the request's, which would keep the memory */
-    const bool holds = client_request_bytes(request->client).size <= SCHEDULE_QUERY_SIZE_MAX &&
-                       !client_request_injected(request->client) &&
-                       arena_open(0, &arena) == TALLY_OK &&
-                       evaluates_to_yes(holder->run, request, arena, &yes.changes_ms);
+    const struct rpc_request question = {.kind = RPC_CHECK, .question = request->rpc.question};
+    struct arena *arena = arena_or_stop(); /* not the request's, which would keep the memory */
+
+    request->yes.applied = atomic_load(&holder->run->applied);
+    const bool holds =
+        client_request_bytes(request->client).size <= SCHEDULE_QUERY_SIZE_MAX &&
+        !client_request_injected(request->client) &&
+        evaluates_to_yes(holder->run, request, arena, &request->yes.changes_ms) &&
+        rpc_request_encode(&question, &request->question, NULL) == TALLY_OK;
 
     arena_close(arena);
-    if (!holds || !pass_on(holder, request, yes)) respond(holder, request);
+    if (holds && queue_push(holder->arrivals, request)) return;
+    buffer_release(request->question);
+    respond(holder, request);
 }
 
 void holder_in_contact(struct holder *holder, uint64_t at_ms)

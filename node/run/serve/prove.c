@@ -35,9 +35,11 @@ void serve_prove(struct run *run, struct served_request *request)
     }
     const uint64_t there = size - 1 - prove->index; /* records after the first */
     const uint64_t last = prove->index + (prove->count - 1 < there ? prove->count - 1 : there);
+    const struct node_wait wait = {.kind = NODE_WAIT_PROOF,
+                                   .index = prove->since > last ? prove->since - 1 : last,
+                                   .cosignatures_min = prove->cosignatures_min};
 
-    serve_wait(run, request, NODE_WAIT_PROOF, prove->since > last ? prove->since - 1 : last,
-               prove->cosignatures_min, prove->wait_ms);
+    serve_wait(run, request, wait, prove->wait_ms);
 }
 
 /* Read the receipts and the consistency proof. */
@@ -104,9 +106,13 @@ static void wait_for_newer(struct run *run, struct served_request *request, uint
 
     /* Without a leader, a follower may return an older checkpoint only if the client accepts
      * stale data and the answer has not changed since. */
-    request->needs_leader = request->rpc.fresh || age_ms == 0;
-    serve_wait_young(run, request, NODE_WAIT_PROOF, index, request->rpc.cosignatures_min,
-                     now_ms > age_ms ? now_ms - age_ms : 0, PROVE_STATUS_PROOF_MS);
+    const struct node_wait wait = {.needs_leader = request->rpc.fresh || age_ms == 0,
+                                   .kind = NODE_WAIT_PROOF,
+                                   .index = index,
+                                   .cosignatures_min = request->rpc.cosignatures_min,
+                                   .since_ms = now_ms > age_ms ? now_ms - age_ms : 0};
+
+    serve_wait(run, request, wait, PROVE_STATUS_PROOF_MS);
 }
 
 void serve_prove_status_proof(struct run *run, struct served_request *request)

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -91,27 +92,16 @@ void serve_busy(struct client_request *client)
     buffer_release(bytes);
 }
 
-void serve_wait(struct run *run, struct served_request *request, enum node_wait_kind kind,
-                uint64_t index, uint32_t cosignatures_min, uint32_t wait_ms)
-{
-    serve_wait_young(run, request, kind, index, cosignatures_min, 0, wait_ms);
-}
-
-void serve_wait_young(struct run *run, struct served_request *request, enum node_wait_kind kind,
-                      uint64_t index, uint32_t cosignatures_min, uint64_t since_ms,
-                      uint32_t wait_ms)
+void serve_wait(struct run *run, struct served_request *request, struct node_wait wait,
+                uint32_t wait_ms)
 {
     struct inbox *inbox = run_inbox_new(NODE_WAIT);
 
+    wait.handle = (uint64_t)(uintptr_t)request;
+    wait.store_only = request->rpc.kind == RPC_CHECK;
+    wait.deadline_ms = request->arrived_ms + wait_ms;
     inbox->request = request;
-    inbox->event.wait.handle = (uint64_t)(uintptr_t)request;
-    inbox->event.wait.kind = kind;
-    inbox->event.wait.index = index;
-    inbox->event.wait.cosignatures_min = cosignatures_min;
-    inbox->event.wait.since_ms = since_ms;
-    inbox->event.wait.needs_leader = request->needs_leader;
-    inbox->event.wait.store_only = request->rpc.kind == RPC_CHECK;
-    inbox->event.wait.deadline_ms = request->arrived_ms + wait_ms;
+    inbox->event.wait = wait;
     run_post(run, inbox);
 }
 
@@ -168,7 +158,9 @@ static void serve_append_known(struct run *run, struct served_request *request,
     if (request->rpc.append.ack == TALLY_ACK_COMMITTED)
         answer_append(run, request, request->known, request->events_count, (struct bytes){0});
     else
-        serve_wait(run, request, NODE_WAIT_PROOF, index_max, 0, request->rpc.append.timeout_ms);
+        serve_wait(run, request,
+                   (struct node_wait){.kind = NODE_WAIT_PROOF, .index = index_max},
+                   request->rpc.append.timeout_ms);
 }
 
 /* ---- forwarded appends, on the leader ---- */
@@ -306,15 +298,6 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     run_post(run, inbox);
 }
 
-static void serve_append(struct run *run, struct served_request *request)
-{
-    struct buffer *batch = buffer_copy(request->rpc.append.batch);
-
-    ALLOCATED(batch != NULL);
-    serve_batch(run, request, batch);
-    buffer_release(batch);
-}
-
 void serve_append_answer(struct run *run, const struct node_action *action)
 {
     struct served_request *request =
@@ -359,11 +342,10 @@ void serve_append_answer(struct run *run, const struct node_action *action)
 
 /* ---- records, keys and subjects ---- */
 
-static void serve_get(struct run *run, struct served_request *request)
+static enum tally_err read_record(struct run *run, struct served_request *request,
+                                  struct rpc_response *response, struct tally_diag *diag)
 {
     const struct rpc_get *get = &request->rpc.get;
-    struct rpc_response response = {.kind = RPC_GET};
-    struct tally_diag diag = {{0}};
     struct ledger_leaf leaf = {.block = 0};
     uint64_t index = get->index;
     enum tally_err err = TALLY_OK;
@@ -372,14 +354,13 @@ static void serve_get(struct run *run, struct served_request *request)
         struct tally_hash hash;
 
         memcpy(hash.bytes, get->event_hash, sizeof hash.bytes);
-        err = ledger_read_event_index(run->store, &hash, &index, &diag);
+        err = ledger_read_event_index(run->store, &hash, &index, diag);
     }
-    if (err == TALLY_OK)
-        err = ledger_read_leaf(run->store, index, request->arena, &leaf, &diag);
-    if (err == TALLY_OK) err = ledger_read_size(run->store, &response.get.size, &diag);
-    response.get.index = index;
-    response.get.record = serve_lend(leaf.record);
-    conclude(run, request, err, &response, &diag);
+    if (err == TALLY_OK) err = ledger_read_leaf(run->store, index, request->arena, &leaf, diag);
+    if (err == TALLY_OK) err = ledger_read_size(run->store, &response->get.size, diag);
+    response->get.index = index;
+    response->get.record = serve_lend(leaf.record);
+    return err;
 }
 
 /* The records of a query, as many as fit. */
@@ -422,30 +403,26 @@ static void serve_log(struct run *run, struct served_request *request, bool wait
     struct rpc_response response = {.kind = RPC_LOG};
     struct tally_diag diag = {{0}};
     const enum tally_err err = read_log(run, request, &response.log, &diag);
+    const struct node_wait wait = {.kind = NODE_WAIT_RECORDS,
+                                   .index = max_u64(response.log.next, response.log.size)};
 
     if (err == TALLY_OK && response.log.records_count == 0 && query->wait_ms > 0 && !waited)
-        serve_wait(run, request, NODE_WAIT_RECORDS,
-                   max_u64(response.log.next, response.log.size), 0, query->wait_ms);
+        serve_wait(run, request, wait, query->wait_ms);
     else
         conclude(run, request, err, &response, &diag);
 }
 
-static void serve_key(struct run *run, struct served_request *request)
+static enum tally_err read_key(struct run *run, struct served_request *request,
+                               struct rpc_response *response, struct tally_diag *diag)
 {
-    struct rpc_response response = {.kind = RPC_KEY};
-    struct tally_diag diag = {{0}};
-    struct ledger_key key;
-    enum tally_err err = ledger_read_key(run->store, request->rpc.key_id, &key, &diag);
+    struct ledger_key *key = allocated(arena_alloc(request->arena, sizeof *key));
+    const enum tally_err err = ledger_read_key(run->store, request->rpc.key_id, key, diag);
 
-    if (err == TALLY_E_NOT_FOUND) err = TALLY_E_UNKNOWN_KEY;
-    if (err != TALLY_OK) {
-        serve_error(run, request, err, &diag);
-        return;
-    }
-    response.key.encoded_key = (struct tally_bytes){key.public_key.data, key.public_key.size};
-    response.key.principal = key.principal;
-    response.key.revoked = key.revoked;
-    serve_answer(request, &response);
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_UNKNOWN_KEY : err;
+    response->key.encoded_key = serve_lend(pubkey_bytes(&key->public_key));
+    response->key.principal = key->principal;
+    response->key.revoked = key->revoked;
+    return TALLY_OK;
 }
 
 enum tally_err serve_find_subject(struct run *run, struct served_request *request,
@@ -466,18 +443,6 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
                               &response->subject, diag);
 }
 
-static void serve_subject(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = RPC_SUBJECT};
-    struct tally_diag diag = {{0}};
-
-    if (request->rpc.proof)
-        serve_prove_status_proof(run, request);
-    else
-        conclude(run, request, serve_find_subject(run, request, &response, &diag), &response,
-                 &diag);
-}
-
 /* ---- dry runs ---- */
 
 /* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
@@ -491,45 +456,20 @@ static bool expired(void *deadline_ms)
     return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
 }
 
-/* Returns NULL if the search fails, because the decision is still useful. */
-static const struct tally_effects *find_effects(struct run *run, struct served_request *request,
-                                                struct tally_diag *diag)
+static enum tally_err dry_run(struct run *run, struct served_request *request,
+                              struct rpc_response *response, struct tally_diag *diag)
 {
-    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
-    const struct ledger_effects_options options = {.answer_reads =
-                                                       ledger_answer_reads(run->ledger),
-                                                   .expired = expired,
-                                                   .context = &deadline_ms};
-    struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
-
-    if (effects == NULL) return NULL;
-    const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
-                                              &options, request->arena, effects, diag);
-
-    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
-    return err == TALLY_OK ? effects : NULL;
-}
-
-static void serve_ask(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = request->rpc.kind};
     struct ledger_event_result result = {0};
-    struct tally_diag diag = {{0}};
     uint64_t deadline_ms = clock_monotonic_ms() + REMARKS_MS;
     const struct ledger_effects_options options = {.answer_reads =
                                                        ledger_answer_reads(run->ledger),
                                                    .expired = expired,
                                                    .context = &deadline_ms};
-    const enum tally_err err =
-        ledger_ask(run->store, request->rpc.event, clock_wall_ms(), &options, request->arena,
-                   &result, &response.ask.slip, &diag);
+    enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(), &options,
+                                    request->arena, &result, &response->ask.slip, diag);
 
-    if (err != TALLY_OK) {
-        serve_error(run, request, err, &diag);
-        return;
-    }
-    if (response.kind == RPC_EFFECTS) response.ask.effects = find_effects(run, request, &diag);
-    response.ask.outcome = (struct tally_outcome){
+    if (err != TALLY_OK) return err;
+    response->ask.outcome = (struct tally_outcome){
         .index = result.index,
         .time_ms = result.time_ms,
         .allowed = result.allowed,
@@ -538,25 +478,41 @@ static void serve_ask(struct run *run, struct served_request *request)
         .failed_rules_count = result.failed_rules_count,
         .policy_version = result.policy_version,
     };
-    response.ask.why = result.why;
-    response.ask.remarks = result.remarks;
-    response.ask.remarks_count = result.remarks_count;
-    serve_answer(request, &response);
+    response->ask.why = result.why;
+    response->ask.remarks = result.remarks;
+    response->ask.remarks_count = result.remarks_count;
+    if (response->kind != RPC_EFFECTS) return TALLY_OK;
+    struct tally_effects *effects = allocated(arena_alloc(request->arena, sizeof *effects));
+
+    deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
+    err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(), &options,
+                         request->arena, effects, diag);
+    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    if (err == TALLY_OK) response->ask.effects = effects;
+    return TALLY_OK; /* the decision is useful even if the search has failed */
 }
 
 /* ---- answers and lists ---- */
 
-/* Serves eligibility, serving, approval and validity queries from the applied state and the
- * node's clock. */
-
-static enum tally_err read_answer(struct store *store, const struct served_request *request,
+/* Reads a response that needs only the applied state and the node's clock. */
+static enum tally_err read_answer(struct run *run, struct served_request *request,
                                   struct rpc_response *response, struct tally_diag *diag)
 {
+    struct store *store = run->store;
     const struct rpc_request *rpc = &request->rpc;
     struct arena *arena = request->arena;
     const uint64_t now_ms = clock_wall_ms();
 
     switch (rpc->kind) {
+    case RPC_GET:
+        return read_record(run, request, response, diag);
+    case RPC_KEY:
+        return read_key(run, request, response, diag);
+    case RPC_SUBJECT:
+        return serve_find_subject(run, request, response, diag);
+    case RPC_ASK:
+    case RPC_EFFECTS:
+        return dry_run(run, request, response, diag);
     case RPC_CHECK:
         return ledger_check(store, arena, &rpc->question, now_ms, &response->answer, diag);
     case RPC_SERVING:
@@ -565,76 +521,48 @@ static enum tally_err read_answer(struct store *store, const struct served_reque
         return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
     case RPC_VALIDITY:
         return ledger_validity(store, arena, &rpc->validity, now_ms, &response->validity, diag);
-    default:
+    case RPC_APPROVALS:
         return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
                                 diag);
+    default:
+        UNREACHABLE("dispatch() serves the other kinds");
     }
-}
-
-static void serve_answer_or_list(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = request->rpc.kind};
-    struct tally_diag diag = {{0}};
-
-    if (response.kind == RPC_CHECK && request->rpc.question.check.proof)
-        serve_prove_status_proof(run, request);
-    else if (request->rpc.hold_ms > 0)
-        holder_serve(run->holder, request);
-    else
-        conclude(run, request, read_answer(run->store, request, &response, &diag), &response,
-                 &diag);
 }
 
 /* ---- arrival ---- */
 
 static void dispatch(struct run *run, struct served_request *request)
 {
-    struct inbox *inbox;
+    const struct rpc_request *rpc = &request->rpc;
+    struct rpc_response response = {.kind = rpc->kind};
+    struct tally_diag diag = {{0}};
 
-    switch (request->rpc.kind) {
-    case RPC_NONE:
-        UNREACHABLE("a decoded request has a kind");
-    case RPC_APPEND:
-        serve_append(run, request);
-        return;
-    case RPC_GET:
-        serve_get(run, request);
-        return;
-    case RPC_LOG:
+    if (rpc->kind == RPC_APPEND) {
+        struct buffer *batch = allocated(buffer_copy(rpc->append.batch));
+
+        serve_batch(run, request, batch);
+        buffer_release(batch);
+    } else if (rpc->kind == RPC_LOG) {
         serve_log(run, request, false);
-        return;
-    case RPC_PROVE:
+    } else if (rpc->kind == RPC_PROVE) {
         serve_prove(run, request);
-        return;
-    case RPC_KEY:
-        serve_key(run, request);
-        return;
-    case RPC_SUBJECT:
-        serve_subject(run, request);
-        return;
-    case RPC_TRANSFER:
+    } else if (rpc->kind == RPC_TRANSFER) {
         serve_transfer(run, request);
-        return;
-    case RPC_CHECK:
-    case RPC_LIVE:
-    case RPC_SERVING:
-    case RPC_APPROVALS:
-    case RPC_VALIDITY:
-        serve_answer_or_list(run, request);
-        return;
-    case RPC_ASK:
-    case RPC_EFFECTS:
-        serve_ask(run, request);
-        return;
-    case RPC_CONFIGS:
+    } else if (rpc->kind == RPC_CONFIGS) {
         serve_configs(run, request);
-        return;
-    case RPC_STATUS:
-        inbox = run_inbox_new(NODE_TICK);
+    } else if (rpc->kind == RPC_STATUS) {
+        struct inbox *inbox = run_inbox_new(NODE_TICK);
+
         inbox->status = true;
         inbox->request = request;
         run_post(run, inbox);
-        return;
+    } else if ((rpc->kind == RPC_SUBJECT && rpc->proof) ||
+               (rpc->kind == RPC_CHECK && rpc->question.check.proof)) {
+        serve_prove_status_proof(run, request);
+    } else if (rpc->kind == RPC_CHECK && rpc->hold_ms > 0) {
+        holder_serve(run->holder, request);
+    } else {
+        conclude(run, request, read_answer(run, request, &response, &diag), &response, &diag);
     }
 }
 
@@ -647,9 +575,8 @@ void serve_request(struct run *run, struct client_request *client)
     request->client = client;
     request->access = run->access;
     request->arrived_ms = clock_monotonic_ms();
-    enum tally_err err = arena_open(0, &request->arena);
-    ALLOCATED(err == TALLY_OK);
-    err =
+    request->arena = arena_or_stop();
+    enum tally_err err =
         rpc_request_decode(client_request_bytes(client), request->arena, &request->rpc, &diag);
     const enum rpc_kind kind = err == TALLY_OK ? request->rpc.kind : RPC_NONE;
 
@@ -660,7 +587,7 @@ void serve_request(struct run *run, struct client_request *client)
     if (err != TALLY_OK)
         serve_error(run, request, err, &diag);
     else if (request->reading)
-        serve_wait(run, request, NODE_WAIT_READ, 0, 0, READ_MS);
+        serve_wait(run, request, (struct node_wait){.kind = NODE_WAIT_READ}, READ_MS);
     else
         dispatch(run, request);
 }

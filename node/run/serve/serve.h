@@ -28,14 +28,10 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
 void serve_error(struct run *run, struct served_request *request, enum tally_err err,
                  const struct tally_diag *diag);
 struct tally_bytes serve_lend(struct bytes bytes);
-/* Have the node wait for something on the request's behalf. */
-void serve_wait(struct run *run, struct served_request *request, enum node_wait_kind kind,
-                uint64_t index, uint32_t cosignatures_min, uint32_t wait_ms);
-/* Like serve_wait(), but a leader waits for a checkpoint whose newest record is not older than
- * `since_ms`. So does a follower if `request->needs_leader` is set. */
-void serve_wait_young(struct run *run, struct served_request *request, enum node_wait_kind kind,
-                      uint64_t index, uint32_t cosignatures_min, uint64_t since_ms,
-                      uint32_t wait_ms);
+/* Have the node wait for something on the request's behalf, until `wait_ms` after its arrival.
+ * This sets the wait's `handle`, `store_only` and `deadline_ms`. */
+void serve_wait(struct run *run, struct served_request *request, struct node_wait wait,
+                uint32_t wait_ms);
 /* Requests for receipts and for answers with a proof, before and after the wait for a
  * checkpoint. */
 void serve_prove(struct run *run, struct served_request *request);
