@@ -17,6 +17,7 @@
 #include <tally/client.h>
 #include <time.h>
 
+#include "base/count.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "crypto/hash.h"
@@ -126,13 +127,6 @@ static bool add_lists(struct reader_rule *rule, STACK_OF(X509_INFO) * issuers,
     return found && good;
 }
 
-/* Return a copy that shares the store. Release each copy once. */
-static struct reader_rule reader_rule_hold(const struct reader_rule *rule)
-{
-    if (rule->store != NULL) (void)X509_STORE_up_ref(rule->store);
-    return *rule;
-}
-
 /* A zeroed rule is accepted. */
 static void reader_rule_release(struct reader_rule *rule)
 {
@@ -228,14 +222,8 @@ static uint64_t end_of(STACK_OF(X509) * chain)
 {
     uint64_t first_s = UINT64_MAX;
 
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        struct tm end;
-
-        if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &end) != 1) return 0;
-        const uint64_t end_s = (uint64_t)timegm(&end);
-
-        if (end_s < first_s) first_s = end_s;
-    }
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        first_s = min_u64(first_s, expiry_of_certificate(sk_X509_value(chain, i)).end_s);
     return first_s;
 }
 
@@ -674,7 +662,8 @@ static void apply_rule(struct readers *readers, const struct reader_rule *shared
                        const struct reader *reader, uint64_t now_s, struct finding *finding)
 {
     pthread_mutex_lock(&readers->lock);
-    struct reader_rule rule = reader_rule_hold(shared);
+    struct reader_rule rule = *shared;
+    if (rule.store != NULL) (void)X509_STORE_up_ref(rule.store);
     pthread_mutex_unlock(&readers->lock);
     const enum reader_access access =
         strcmp(rule.config->access.text, "full") == 0 ? READER_FULL : READER_GATE;

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "formats/event/level.h"
 #include "run/data/recovered.h"
@@ -66,19 +67,6 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
     return err;
 }
 
-static enum tally_err restore_blocks(struct run *run, const struct safety_file_log *recorded,
-                                     struct tally_diag *diag)
-{
-    size_t count = 0;
-    const enum tally_err err =
-        job_restore(run->store, recorded, safety_file_carried(run->safety_file), &count, diag);
-
-    if (err == TALLY_OK && count > 0)
-        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
-                (unsigned long long)recorded->last_index);
-    return err;
-}
-
 bool run_open_if_torn(const char *path, const struct safety_file_log *recorded,
                       struct safety_file_blocks carried, struct store **ret_store)
 {
@@ -118,13 +106,19 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
 {
     const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     struct node_start start = {0};
+    size_t restored = 0;
     bool renewed = false;
     enum tally_err err =
         open_store(run, RUN_PATH(run->config->data, "db"), &safety_file.log, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* the key implies a database */
     if (err == TALLY_OK && !run->read_only) run_space_spare(run);
-    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &safety_file.log, diag);
+    if (err == TALLY_OK && !run->read_only)
+        err = job_restore(run->store, &safety_file.log, safety_file_carried(run->safety_file),
+                          &restored, diag);
+    if (err == TALLY_OK && restored > 0)
+        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", restored,
+                (unsigned long long)safety_file.log.last_index);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)
         run_log(run, RUN_LOG_INFO, "state_renewed",
@@ -245,12 +239,11 @@ enum tally_err run_halt_keep(const char *data, const char *why, const char *evid
 /* Only data/recovered.c writes this key into the evidence. */
 static bool is_by_recovery(const char *path)
 {
-    static const char key[] = "\nrecovery_size=";
     uint8_t *text = NULL;
     size_t size = 0;
 
     if (file_read(path, HALT_FILE_MAX, &text, &size, NULL) != TALLY_OK) return false;
-    const bool found = memmem(text, size, key, strlen(key)) != NULL;
+    const bool found = bytes_contain(bytes_of(text, size), "\nrecovery_size=");
 
     free(text);
     return found;
@@ -258,10 +251,9 @@ static bool is_by_recovery(const char *path)
 
 enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 {
-    struct stat status;
     const char *path = RUN_PATH(data, halt_name);
 
-    if (lstat(path, &status) == 0) {
+    if (disk_exists(path)) {
         if (is_by_recovery(path))
             return fail(diag, TALLY_E_SPLIT_VIEW,
                         "the root keys recovered the ledger without this node; "

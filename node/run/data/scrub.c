@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -123,8 +124,7 @@ static void check(struct run *run, enum tally_err err, const struct tally_diag *
 static bool rest_after(struct run *run, uint64_t size)
 {
     const uint64_t worked_us = clock_monotonic_us() - run->scrubbed.rested_us;
-    const uint64_t by_size = size / RATE_PER_MS, by_time = worked_us * RESTS / 1000;
-    const uint64_t ms = by_size > by_time ? by_size : by_time;
+    const uint64_t ms = max_u64(size / RATE_PER_MS, worked_us * RESTS / 1000);
     const bool goes_on = run_rest(run, atomic_load(&run->scrubbed.hurry) ? 0 : ms);
 
     run->scrubbed.rested_us = clock_monotonic_us();

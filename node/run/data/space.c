@@ -11,6 +11,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/os/file.h"
 #include "crypto/secret.h"
 #include "ledger/state_tree/keeper.h"
 #include "run/memory.h"
@@ -57,20 +58,14 @@ bool run_ballast_whole(const char *data)
  * compress it. */
 static bool fill(int fd)
 {
-    uint64_t *chunk = malloc(CHUNK_SIZE);
+    uint8_t *chunk = malloc(CHUNK_SIZE);
     bool good = chunk != NULL;
 
-    for (size_t i = 0; good && i < CHUNK_SIZE / sizeof *chunk; i++) {
-        chunk[i] = secret_random_u64();
-    }
-    for (uint64_t done = 0; good && done < SPACE_BALLAST_SIZE;) {
-        const ssize_t wrote = pwrite(fd, chunk, CHUNK_SIZE, (off_t)done);
-
-        good = wrote > 0;
-        if (good) done += (uint64_t)wrote;
-    }
+    if (good) secret_random(chunk, CHUNK_SIZE);
+    for (uint64_t done = 0; good && done < SPACE_BALLAST_SIZE; done += CHUNK_SIZE)
+        good = file_write_on(fd, bytes_of(chunk, CHUNK_SIZE));
     free(chunk);
-    return good && ftruncate(fd, (off_t)SPACE_BALLAST_SIZE) == 0 && fsync(fd) == 0;
+    return good && fsync(fd) == 0;
 }
 
 static enum tally_err make(const char *data, struct tally_diag *diag)
@@ -135,10 +130,11 @@ enum tally_err run_space_for_copy(const char *data, struct tally_diag *diag)
     return too_little(data, available, needed, "rebuilding the database", diag);
 }
 
-static void log_released(const struct run *run, uint64_t available)
+static void log_shortage(const struct run *run, const char *event, uint64_t available,
+                         uint64_t needed)
 {
-    run_log(run, RUN_LOG_WARNING, "ballast_released", "available=%lluMiB needed=%lluMiB",
-            mib(available), mib(SPACE_WHOLE_SIZE));
+    run_log(run, RUN_LOG_WARNING, event, "available=%lluMiB needed=%lluMiB", mib(available),
+            mib(needed));
 }
 
 /* Recreate the reserve. Call it on the space thread, or before that thread starts. */
@@ -180,12 +176,12 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
         return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
     if (run->read_only) {
-        run_log(run, RUN_LOG_WARNING, "read_only", "available=%lluMiB needed=%lluMiB",
-                mib(available), mib(space->ballast ? SPACE_GOOD_FROM : SPACE_WHOLE_SIZE));
+        log_shortage(run, "read_only", available,
+                     space->ballast ? SPACE_GOOD_FROM : SPACE_WHOLE_SIZE);
     }
     if (act == SPACE_RELEASE && release(data)) {
         space->ballast = false;
-        log_released(run, available);
+        log_shortage(run, "ballast_released", available, SPACE_WHOLE_SIZE);
     }
     if (act == SPACE_RESTORE && restore(run)) {
         space->ballast = true;
@@ -208,8 +204,7 @@ static void report_state(struct run *run, enum space_state before, uint64_t avai
     inbox->event.space = now;
     run_post(run, inbox);
     if (now == SPACE_LOW) {
-        run_log(run, RUN_LOG_WARNING, "space_low", "available=%lluMiB needed=%lluMiB",
-                mib(available), mib(SPACE_GOOD_FROM));
+        log_shortage(run, "space_low", available, SPACE_GOOD_FROM);
     } else if (now == SPACE_GOOD) {
         run_log(run, RUN_LOG_INFO, "space_good", "available=%lluMiB", mib(available));
     }
@@ -221,8 +216,7 @@ static _Noreturn void end_writing(const struct run *run, uint64_t available)
 {
     struct tally_diag diag;
 
-    run_log(run, RUN_LOG_WARNING, "space_gone", "available=%lluMiB needed=%lluMiB",
-            mib(available), mib(SPACE_WHOLE_SIZE));
+    log_shortage(run, "space_gone", available, SPACE_WHOLE_SIZE);
     run_again(run);
     tally_diag_set(&diag, "the disk is full, and the node could not restart itself as "
                           "read-only; free some space and start it");
@@ -252,7 +246,7 @@ static enum space_act look(struct run *run)
     }
     if (act == SPACE_RELEASE && release(run->config->data)) {
         run->space.now.ballast = false;
-        log_released(run, available);
+        log_shortage(run, "ballast_released", available, SPACE_WHOLE_SIZE);
     }
     if (act == SPACE_END) end_writing(run, available);
     if (run->space.now.state != before) run_space_spare(run);

@@ -15,6 +15,7 @@
 #include "crypto/secret.h"
 #include "formats/record/genesis.h"
 #include "formats/record/record.h"
+#include "ledger/read/read.h"
 #include "run/run_internal.h"
 
 enum {
@@ -67,16 +68,11 @@ static void load_file(struct run *run)
 static void load_genesis(struct run *run)
 {
     struct sign_key key, *keys = run->log_key.keys;
-    struct ledger_leaf leaf = {.block = 0};
     struct arena *arena = NULL;
-    struct record record;
     struct event event;
 
     if (run->log_key.count == RUN_LOG_KEYS_MAX || arena_open(0, &arena) != TALLY_OK) return;
-    if (ledger_read_leaf(run->store, 0, arena, &leaf, NULL) == TALLY_OK &&
-        record_decode(leaf.record, arena, &record, NULL) == TALLY_OK &&
-        record.kind == RECORD_EVENT &&
-        event_decode(record.event.event, arena, &event, NULL) == TALLY_OK &&
+    if (ledger_read_event(run->store, 0, arena, &event, NULL) == TALLY_OK &&
         event.type == EVENT_LEDGER_GENESIS &&
         genesis_key_open(event.genesis.sealed_log_key, &run->keys.log, run->publish.log_key,
                          &key)) {
