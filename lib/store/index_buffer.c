@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/arena.h"
 #include "store/store_internal.h"
 
@@ -127,8 +128,7 @@ bool index_buffer_get(struct index_buffer *index_buffer, struct bytes key,
     for (size_t i = bin->count; i-- > 0;) {
         if (bin->tags[i] != tag || memcmp(bin->entries[i].key, key.data, key.size) != 0)
             continue;
-        value = malloc(STORE_INDEX_BUFFER_VALUE_SIZE);
-        ALLOCATED(value != NULL);
+        value = alloc_or_stop(STORE_INDEX_BUFFER_VALUE_SIZE);
         memcpy(value, bin->entries[i].value, STORE_INDEX_BUFFER_VALUE_SIZE);
         break;
     }
@@ -178,10 +178,7 @@ static bool is_buffered_index_key(const struct store_put *put)
 
 static void *take(struct index_buffer *index_buffer, size_t size)
 {
-    void *memory = arena_alloc(index_buffer->arena, size);
-
-    ALLOCATED(memory != NULL);
-    return memory;
+    return allocated(arena_alloc(index_buffer->arena, size));
 }
 
 static struct bytes make_heap(struct index_buffer *index_buffer, const struct store_put *puts,

@@ -12,9 +12,8 @@ struct position {
 
 struct mem_item *mem_item_new(struct bytes key, struct bytes value)
 {
-    struct mem_item *item = malloc(sizeof *item + key.size + value.size);
+    struct mem_item *item = alloc_or_stop(sizeof *item + key.size + value.size);
 
-    ALLOCATED(item != NULL);
     item->key_size = key.size;
     item->value_size = value.size;
     memcpy(item->data, key.data, key.size);
@@ -110,9 +109,8 @@ struct mem_item *mem_table_seek_back(const struct mem_table *table, struct bytes
 /* Insert an empty leaf at index `at` of the directory. */
 static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
 {
-    struct mem_leaf *leaf = malloc(sizeof *leaf);
+    struct mem_leaf *leaf = alloc_or_stop(sizeof *leaf);
 
-    ALLOCATED(leaf != NULL);
     leaf->count = 0;
     ALLOCATED(ARRAY_RESERVE(table->leaves, table->capacity, table->count + 1));
     memmove(&table->leaves[at + 1], &table->leaves[at], (table->count - at) * sizeof(void *));

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -44,9 +45,8 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
 
 struct node_message *node_message_new(enum peer_message_kind kind)
 {
-    struct node_message *message = calloc(1, sizeof *message);
+    struct node_message *message = allocated(calloc(1, sizeof *message));
 
-    ALLOCATED(message != NULL);
     message->kind = kind;
     return message;
 }
@@ -324,9 +324,8 @@ static char *blocks_text(struct node *node, const struct block_header *header,
 {
     const struct slot *slot = node_slot(node, header->index);
     char ours[HEADER_HEX] = "in the database", hash[65] = "", theirs[HEADER_HEX];
-    char *text = malloc(EVIDENCE_SIZE);
+    char *text = alloc_or_stop(EVIDENCE_SIZE);
 
-    ALLOCATED(text != NULL);
     if (slot != NULL) bytes_hex(slot->hash.bytes, sizeof slot->hash.bytes, hash);
     if (slot != NULL && slot->block != NULL) {
         bytes_hex(slot->block->data, BLOCK_HEADER_SIZE, ours);
@@ -370,8 +369,7 @@ void node_halt_roots(struct node *node)
     char *text;
 
     if (node->halted) return;
-    text = malloc(EVIDENCE_SIZE);
-    ALLOCATED(text != NULL);
+    text = alloc_or_stop(EVIDENCE_SIZE);
     bytes_hex(other->bytes, sizeof other->bytes, bytes);
     (void)snprintf(text, EVIDENCE_SIZE,
                    "size=%" PRIu64 " member=%" PRIu32 "\nother_root=%s\nother_cosignature=%s\n",

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "core/node_internal.h"
@@ -509,10 +510,9 @@ size_t node_client_queued_size(const struct node *node)
 struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term)
 {
     size_t count = 0, events = 0, size = 0, kept = 0;
-    struct bytes *batches = calloc(node->queue.count + 1, sizeof *batches);
+    struct bytes *batches = allocated(calloc(node->queue.count + 1, sizeof *batches));
     struct buffer *body;
 
-    ALLOCATED(batches != NULL);
     ASSERT(node->proposed.count == 0 ||
            node->proposed.items[node->proposed.count - 1].block < block);
     for (size_t i = 0; i < node->queue.count; i++) {
@@ -530,8 +530,7 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
         events += next.events_count;
     }
     node->queue.count = kept;
-    body = buffer_new(size);
-    ALLOCATED(body != NULL);
+    body = allocated(buffer_new(size));
     block_body_put(batches, count, body->data, size);
     for (size_t i = node->proposed.count - count; i < node->proposed.count; i++) {
         struct pending *moved = &node->proposed.items[i];
@@ -565,8 +564,7 @@ void node_answer_fill(struct node_answer_event *to, const struct ledger_event_re
 static enum tally_err copy_results(struct pending *pending,
                                    const struct ledger_event_result *events)
 {
-    pending->events = calloc(pending->events_count, sizeof *pending->events);
-    ALLOCATED(pending->events != NULL);
+    pending->events = allocated(calloc(pending->events_count, sizeof *pending->events));
     for (uint32_t i = 0; i < pending->events_count; i++) {
         if (events[i].outcome == LEDGER_CONFLICT) return TALLY_E_CONFLICT;
         if (events[i].outcome == LEDGER_VOID) return TALLY_E_SIGNERS;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/event/level.h"
@@ -80,9 +81,8 @@ void node_forward_commit(struct node *node)
 
 static void send_request(struct node *node, uint64_t id, struct bytes request)
 {
-    struct buffer *payload = buffer_copy(request);
+    struct buffer *payload = allocated(buffer_copy(request));
 
-    ALLOCATED(payload != NULL);
     node_forward_send(node, raft_leader(node->raft),
                       (struct peer_forward){.kind = PEER_FORWARD_REQUEST, .id = id}, payload);
     buffer_release(payload);

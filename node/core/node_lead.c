@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
@@ -126,9 +127,8 @@ static void propose(struct node *node, enum block_kind kind, bool boundary, stru
         .term = raft_term(node->raft),
         .body_size = (uint32_t)body.size,
     };
-    struct buffer *block = buffer_new(BLOCK_HEADER_SIZE + body.size);
+    struct buffer *block = allocated(buffer_new(BLOCK_HEADER_SIZE + body.size));
 
-    ALLOCATED(block != NULL);
     ASSERT(previous != NULL);
     header.time_ms = node->wall_ms > previous->time_ms ? node->wall_ms : previous->time_ms;
     header.previous = previous->hash;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "core/node_internal.h"
@@ -269,8 +270,7 @@ void node_write_begin(struct node *node)
     node->write.last = node->write.last_term = 0;
     if (node->write.from > 0) {
         count = (size_t)(node->write.to - node->write.from + 1);
-        action->write.blocks = calloc(count, sizeof *action->write.blocks);
-        ALLOCATED(action->write.blocks != NULL);
+        action->write.blocks = allocated(calloc(count, sizeof *action->write.blocks));
         for (size_t i = 0; i < count; i++) {
             const struct slot *slot = node_slot(node, node->write.from + i);
 

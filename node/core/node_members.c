@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
@@ -47,10 +48,9 @@ static void members_of(const struct publish_config *config, struct raft_members 
 bool node_members_decode(struct node *node, struct bytes config,
                          struct raft_members *ret_members)
 {
-    struct publish_config *next = malloc(sizeof *next); /* too large for the stack */
+    struct publish_config *next = alloc_or_stop(sizeof *next); /* too large for the stack */
     enum tally_err err;
 
-    ALLOCATED(next != NULL);
     err = publish_config_change(node->config.publish, config, next, NULL);
     if (err == TALLY_OK) {
         members_of(next, ret_members);
@@ -83,8 +83,7 @@ static void connect(struct node *node)
     struct node_action *action = node_action_add(node->out, NODE_MEMBERS);
     uint32_t count = 0;
 
-    action->members.list = calloc(NODE_PEERS_MAX, sizeof *action->members.list);
-    ALLOCATED(action->members.list != NULL);
+    action->members.list = allocated(calloc(NODE_PEERS_MAX, sizeof *action->members.list));
     for (uint32_t i = 0; i < node->peers_count && count < NODE_PEERS_MAX; i++) {
         const struct ledger_member *member = node_member(node, node->peers[i].id);
 
@@ -188,8 +187,7 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     }
     *ret_count = count;
     if (start->pending.size > 0) {
-        node->pending = buffer_copy(start->pending);
-        ALLOCATED(node->pending != NULL);
+        node->pending = allocated(buffer_copy(start->pending));
         node->pending_index = start->pending_index;
     }
     return TALLY_OK;
@@ -216,8 +214,7 @@ void node_members_applied(struct node *node, const struct ledger_block_result *r
     }
     if (result->pending.size > 0) {
         buffer_release(node->pending);
-        node->pending = buffer_copy(result->pending);
-        ALLOCATED(node->pending != NULL);
+        node->pending = allocated(buffer_copy(result->pending));
         node->pending_index = result->pending_index;
     }
 }

@@ -6,6 +6,7 @@
  * acknowledgement, so the newest one is repeated. */
 #include <string.h>
 
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/event/ledger_config.h"
@@ -167,10 +168,9 @@ static struct buffer *config_naming(const struct node *node, const uint8_t *log_
     const struct bytes bytes = bytes_of(config->bytes, config->bytes_size);
     struct buffer *made = NULL;
     struct ledger_config *now;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
 
     *ret_names = false;
-    if (arena_open(0, &arena) != TALLY_OK) return NULL;
     now = arena_alloc(arena, sizeof *now);
     if (now != NULL && ledger_config_decode(bytes, arena, now, NULL) == TALLY_OK) {
         if (log_key != NULL)

@@ -759,8 +759,7 @@ void publish_restore(struct publish *publish, struct bytes note)
     }
     candidate = candidate_new(publish, found.checkpoint.size, &found.checkpoint.root);
     extract_cosignatures(publish, &parsed, candidate);
-    candidate->note = buffer_copy(note);
-    ALLOCATED(candidate->note != NULL);
+    candidate->note = allocated(buffer_copy(note));
     publish->published_size = candidate->size;
 }
 

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
@@ -322,9 +323,8 @@ _Noreturn void run_halt(const struct run *run, const char *why, const char *evid
 
 struct inbox *run_inbox_new(enum node_event_type type)
 {
-    struct inbox *inbox = calloc(1, sizeof *inbox);
+    struct inbox *inbox = allocated(calloc(1, sizeof *inbox));
 
-    ALLOCATED(inbox != NULL);
     inbox->event.type = type;
     return inbox;
 }

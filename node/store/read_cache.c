@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "crypto/hash.h"
 #include "store/store_internal.h"
 
@@ -35,9 +36,8 @@ struct read_cache {
 
 struct read_cache *read_cache_open(void)
 {
-    struct read_cache *cache = calloc(1, sizeof *cache);
+    struct read_cache *cache = allocated(calloc(1, sizeof *cache));
 
-    ALLOCATED(cache != NULL);
     pthread_mutex_init(&cache->lock, NULL);
     cache->epoch = 1;
     return cache;

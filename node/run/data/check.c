@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
@@ -314,13 +315,11 @@ static enum tally_err end_records(struct check *check, struct records *records)
 
 static enum tally_err check_blocks_and_records(struct check *check)
 {
-    struct records records = {.store = check->store};
+    struct records records = {.store = check->store, .arena = arena_or_stop()};
     pthread_t thread;
-    enum tally_err err = arena_open(0, &records.arena);
-
-    if (err != TALLY_OK) return err;
     const bool beside = pthread_create(&thread, NULL, begin_records, &records) == 0;
-    err = check_blocks(check);
+    enum tally_err err = check_blocks(check);
+
     atomic_store(&records.enough, true);
     if (beside) (void)pthread_join(thread, NULL);
     if (err == TALLY_OK) err = end_records(check, &records);

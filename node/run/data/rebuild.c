@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "run/data/recovered.h"
@@ -217,17 +218,14 @@ static enum tally_err reconstruct_safety_file(const char *data, const struct nod
     static struct publish_config publish; /* large; one recovery per process */
     struct ledger_identity identity;
     struct store *store = NULL;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
     struct safety_file_blocks carried = {0};
     size_t restored = 0;
     const char *path = RUN_PATH(data, "witness"), *db = RUN_PATH(data, "db");
-    enum tally_err err = arena_open(0, &arena);
 
-    if (err == TALLY_OK)
-        *ret_safety_file = safety_file_remains(path, keys->incarnation, arena, &carried);
-    if (err == TALLY_OK)
-        err = carried.count > 0 ? store_rocksdb_open(db, &store, diag)
-                                : store_rocksdb_open_read_only(db, &store, diag);
+    *ret_safety_file = safety_file_remains(path, keys->incarnation, arena, &carried);
+    enum tally_err err = carried.count > 0 ? store_rocksdb_open(db, &store, diag)
+                                           : store_rocksdb_open_read_only(db, &store, diag);
     if (err == TALLY_OK)
         err = job_restore(store, &ret_safety_file->log, carried, &restored, diag);
     if (err == TALLY_OK) err = ledger_read_identity(store, arena, &identity, diag);

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "client/perform.h"
 #include "client/reach.h"
@@ -238,9 +239,8 @@ static _Noreturn void halt_as_former_member(const struct run *run,
 static bool is_replaced(const struct run *run, struct bytes proof,
                         struct recovery *ret_recovery)
 {
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
 
-    if (arena_open(0, &arena) != TALLY_OK) return false;
     struct trust *known = arena_zalloc(arena, 1, sizeof *known);
     const bool replaced =
         known != NULL && job_recovery_trust(run->store, arena, known, NULL) == TALLY_OK &&

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -297,10 +298,9 @@ static enum outcome pass(struct run *run, struct arena *arena)
 void *run_scrub_main(void *context)
 {
     struct run *run = context;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
     enum outcome outcome;
 
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
     run_step_back();
     do {
         run_certificates(run);

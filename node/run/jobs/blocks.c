@@ -19,7 +19,8 @@
 enum tally_err job_write(struct store *store, const struct node_action *write, bool carried,
                          struct tally_diag *diag)
 {
-    struct store_block *blocks = calloc(write->write.blocks_count + 1, sizeof *blocks);
+    struct store_block *blocks =
+        allocated(calloc(write->write.blocks_count + 1, sizeof *blocks));
     const struct store_append append = {
         .hard_state = &write->write.hard_state,
         .truncate_from = write->write.truncate_from,
@@ -29,7 +30,6 @@ enum tally_err job_write(struct store *store, const struct node_action *write, b
     };
     enum tally_err err;
 
-    ALLOCATED(blocks != NULL);
     for (size_t i = 0; i < write->write.blocks_count; i++) {
         blocks[i] =
             (struct store_block){write->write.first + i, buffer_bytes(write->write.blocks[i])};
@@ -147,12 +147,11 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
                         struct tally_diag *diag)
 {
     const uint64_t from = action->read.from, to = action->read.to;
-    struct node_message *message = calloc(1, sizeof *message);
+    struct node_message *message = allocated(calloc(1, sizeof *message));
     struct store_block *blocks = NULL;
     size_t count = (size_t)(to - from + 1);
     enum tally_err err = TALLY_OK;
 
-    ALLOCATED(message != NULL);
     ASSERT(from <= to && action->type == NODE_READ);
     message->kind = PEER_MESSAGE_RAFT;
     message->raft = action->read.message;
@@ -167,8 +166,7 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
     }
     *ret_size = 0;
     for (size_t i = 0; i < count; i++) {
-        message->blocks[i] = buffer_copy(blocks[i].data);
-        ALLOCATED(message->blocks[i] != NULL);
+        message->blocks[i] = allocated(buffer_copy(blocks[i].data));
         *ret_size += blocks[i].data.size;
     }
     message->raft.entries_count = (uint32_t)count;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "crypto/hash.h"
 
 enum {
@@ -27,9 +28,8 @@ struct proof_cache {
 
 struct proof_cache *proof_cache_open(void)
 {
-    struct proof_cache *cache = calloc(1, sizeof *cache);
+    struct proof_cache *cache = allocated(calloc(1, sizeof *cache));
 
-    ALLOCATED(cache != NULL);
     pthread_mutex_init(&cache->lock, NULL);
     return cache;
 }
@@ -95,8 +95,7 @@ void proof_cache_share(struct proof_cache *cache, struct bytes checkpoint, uint6
         if (cache->shared != NULL && !bytes_equal(buffer_bytes(cache->shared), checkpoint))
             drop_files(cache);
         buffer_release(cache->shared);
-        cache->shared = buffer_copy(checkpoint);
-        ALLOCATED(cache->shared != NULL);
+        cache->shared = allocated(buffer_copy(checkpoint));
         cache->shared_until_ms = now_ms + PROOF_CACHE_SHARED_MS;
     }
     pthread_mutex_unlock(&cache->lock);

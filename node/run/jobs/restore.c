@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
@@ -221,10 +222,9 @@ enum tally_err job_restore(struct store *store, const struct safety_file_log *re
                            struct safety_file_blocks carried, size_t *ret_restored,
                            struct tally_diag *diag)
 {
-    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
+    struct chained *chain = allocated(calloc(carried.count + 1, sizeof *chain));
     enum tally_err err = TALLY_OK;
 
-    ALLOCATED(chain != NULL);
     size_t count = find_chain(carried, recorded->last_hash, chain);
     if (!continues_log(store, chain, count)) count = 0;
     for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {

@@ -26,13 +26,11 @@ static bool faultless(const struct body *body)
 static bool verify_events(const struct tally_hash *ledger_id, struct buffer *block,
                           struct batch_cache *batch_cache, struct tally_diag *diag)
 {
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
     struct body body = {0};
-    enum tally_err err = arena_open(0, &arena);
+    enum tally_err err =
+        body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body, diag);
 
-    if (err == TALLY_OK)
-        err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body,
-                          diag);
     if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, diag);
     ALLOCATED(err != TALLY_E_NO_MEMORY);
     if (err != TALLY_OK || !faultless(&body)) {

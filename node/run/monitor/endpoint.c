@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -226,8 +227,7 @@ void run_monitor_open(struct run *run)
     enum tally_err err;
 
     if (address == NULL) return;
-    watch = calloc(1, sizeof *watch);
-    ALLOCATED(watch != NULL);
+    watch = allocated(calloc(1, sizeof *watch));
     (void)pthread_mutex_init(&watch->lock, NULL);
     watch->started_ms = clock_wall_ms() - (clock_monotonic_ms() - run->started_ms);
     run->watch = watch;

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
@@ -61,9 +62,8 @@ uint64_t run_follow_version(struct run *run)
 {
     struct ledger_identity identity;
     struct ledger_config config = {.version = 0};
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
 
-    if (arena_open(0, &arena) != TALLY_OK) return 0;
     if (ledger_read_identity(run->store, arena, &identity, NULL) != TALLY_OK ||
         ledger_config_decode(identity.config, arena, &config, NULL) != TALLY_OK)
         config.version = 0;
@@ -318,10 +318,9 @@ static void begin_with_own(struct follower *follower, bool former)
 {
     struct run *run = follower->run;
     struct ledger_identity identity;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
     struct bytes before;
 
-    if (arena_open(0, &arena) != TALLY_OK) return;
     if (ledger_read_identity(run->store, arena, &identity, NULL) == TALLY_OK) {
         if (former && ledger_read_former(run->store, arena, &before, NULL) == TALLY_OK)
             identity.config = before;

@@ -42,8 +42,7 @@ static struct held_group *group_of(struct held *held, struct bytes question,
     for (; group != NULL; group = group->next)
         if (bytes_equal(bytes_of(group->question, group->question_size), question))
             return group;
-    group = malloc(sizeof *group + question.size);
-    ALLOCATED(group != NULL);
+    group = alloc_or_stop(sizeof *group + question.size);
     *group =
         (struct held_group){.next = held->groups, .yes = yes, .question_size = question.size};
     memcpy(group->question, question.data, question.size);
@@ -56,9 +55,8 @@ bool held_add(struct held *held, void *request, struct bytes question, struct he
 {
     if (held->count == HELD_MAX) return false;
     struct held_group *group = group_of(held, question, yes);
-    struct held_request *added = malloc(sizeof *added);
+    struct held_request *added = alloc_or_stop(sizeof *added);
 
-    ALLOCATED(added != NULL);
     *added = (struct held_request){group->requests, request, deadline_ms};
     group->requests = added;
     held->count++;

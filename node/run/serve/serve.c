@@ -568,10 +568,9 @@ static void dispatch(struct run *run, struct served_request *request)
 
 void serve_request(struct run *run, struct client_request *client)
 {
-    struct served_request *request = calloc(1, sizeof *request);
+    struct served_request *request = allocated(calloc(1, sizeof *request));
     struct tally_diag diag = {{0}};
 
-    ALLOCATED(request != NULL);
     request->client = client;
     request->access = run->access;
     request->arrived_ms = clock_monotonic_ms();
