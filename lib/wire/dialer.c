@@ -41,7 +41,7 @@ struct lookup_addresses {
 struct lookup {
     char host[LIMIT_URL_SIZE + 1], port[8];
     struct lookup_addresses addresses; /* this field and the next are valid once `done` */
-    const char *why;
+    const char *why;                   /* there are no addresses */
     struct timer *timer; /* NULL: closed. This field and the next are guarded by the lock. */
     bool done;
 };
@@ -118,18 +118,6 @@ static struct lookup *lookup_open(const char *address, struct timer *timer)
     }
     (void)pthread_detach(thread);
     return lookup;
-}
-
-/* Return the addresses in the resolver's order, or NULL while the lookup is in progress. If
- * there are none, *ret_why is the reason. Both are valid until lookup_close(). */
-static const struct lookup_addresses *lookup_result(struct lookup *lookup, const char **ret_why)
-{
-    pthread_mutex_lock(&lock);
-    const bool done = lookup->done;
-    pthread_mutex_unlock(&lock);
-    if (!done) return NULL;
-    *ret_why = lookup->why;
-    return &lookup->addresses;
 }
 
 /* Release the lookup without waiting for it. NULL is accepted. */
@@ -292,13 +280,15 @@ static size_t next_untried(const struct dialer *dialer, const struct lookup_addr
 static bool dial_next_address(struct dialer *dialer)
 {
     struct lookup_addresses *tried = &dialer->tried;
-    const char *why = "";
-    const struct lookup_addresses *found = lookup_result(dialer->lookup, &why);
+    const struct lookup_addresses *found = &dialer->lookup->addresses;
 
-    if (found == NULL) return false;
+    pthread_mutex_lock(&lock);
+    const bool done = dialer->lookup->done;
+    pthread_mutex_unlock(&lock);
+    if (!done) return false;
     if (next_untried(dialer, found, 0) == found->count) tried->count = 0;
     if (found->count == 0) {
-        end_attempt(dialer, why, false);
+        end_attempt(dialer, dialer->lookup->why, false);
     } else {
         const size_t next = next_untried(dialer, found, 0);
 

@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/queue.h>
 
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -34,16 +35,11 @@ enum stage {
 struct guest {
     struct listener *listener;
     enum stage stage;
-    struct guest *before, *next; /* in the same stage, by age */
+    TAILQ_ENTRY(guest) entry; /* in the same stage, by age */
     nng_stream *stream;
     struct link *link;
     uint64_t began_ms;
     bool was_up;
-};
-
-struct guests {
-    struct guest *first, *last;
-    size_t count;
 };
 
 struct listener {
@@ -56,10 +52,10 @@ struct listener {
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* signalled when a guest is freed or an aio finishes */
     struct identity *identity;
-    struct guests guests[STAGES];
-    size_t guests_count;
-    uint64_t turned_ms; /* when the last handshake started */
-    bool accepts;       /* `accepting` is in progress */
+    TAILQ_HEAD(, guest) guests[STAGES];
+    size_t guests_count, handshakes; /* in all stages, and in BEGINS */
+    uint64_t turned_ms;              /* when the last handshake started */
+    bool accepts;                    /* `accepting` is in progress */
     bool stopping;
 };
 
@@ -74,23 +70,15 @@ void listener_limit(size_t max)
 
 static void enter(struct guest *guest, enum stage stage)
 {
-    struct guests *guests = &guest->listener->guests[stage];
-
     guest->stage = stage;
-    guest->before = guests->last;
-    guest->next = NULL;
-    *(guests->last == NULL ? &guests->first : &guests->last->next) = guest;
-    guests->last = guest;
-    guests->count++;
+    TAILQ_INSERT_TAIL(&guest->listener->guests[stage], guest, entry);
+    if (stage == BEGINS) guest->listener->handshakes++;
 }
 
 static void leave(struct guest *guest)
 {
-    struct guests *guests = &guest->listener->guests[guest->stage];
-
-    *(guest->before == NULL ? &guests->first : &guest->before->next) = guest->next;
-    *(guest->next == NULL ? &guests->last : &guest->next->before) = guest->before;
-    guests->count--;
+    TAILQ_REMOVE(&guest->listener->guests[guest->stage], guest, entry);
+    if (guest->stage == BEGINS) guest->listener->handshakes--;
 }
 
 /* Free a guest that is in no list. */
@@ -116,11 +104,11 @@ static void hang_up(struct guest *guest)
 /* Close the oldest connection that is not up yet. Returns false if there is none. */
 static bool evict_pending(struct listener *listener)
 {
-    if (listener->guests[BEGINS].first != NULL) {
-        hang_up(listener->guests[BEGINS].first);
+    if (TAILQ_FIRST(&listener->guests[BEGINS]) != NULL) {
+        hang_up(TAILQ_FIRST(&listener->guests[BEGINS]));
         return true;
     }
-    struct guest *guest = listener->guests[WAITS].first;
+    struct guest *guest = TAILQ_FIRST(&listener->guests[WAITS]);
     if (guest == NULL) return false;
     leave(guest);
     guest_free(guest);
@@ -183,11 +171,10 @@ static const struct link_events events = {on_up, on_message, on_sent, on_down};
 static struct link *next_turn(struct listener *listener)
 {
     const uint64_t now_ms = clock_monotonic_ms();
-    struct guest *guest = listener->guests[WAITS].first;
+    struct guest *guest = TAILQ_FIRST(&listener->guests[WAITS]);
 
     if (guest == NULL || listener->stopping) return NULL;
-    if (listener->guests[BEGINS].count >= LISTENER_HANDSHAKES &&
-        now_ms < listener->turned_ms + TURN_MS) {
+    if (listener->handshakes >= LISTENER_HANDSHAKES && now_ms < listener->turned_ms + TURN_MS) {
         timer_set(listener->turning, TURN_MS);
         return NULL;
     }
@@ -239,7 +226,7 @@ static void on_look(void *context)
         struct guest *guest;
 
         identity_renew(listener->identity);
-        while ((guest = listener->guests[BEGINS].first) != NULL &&
+        while ((guest = TAILQ_FIRST(&listener->guests[BEGINS])) != NULL &&
                now_ms >= guest->began_ms + LISTENER_PATIENCE_MS)
             hang_up(guest);
         timer_set(listener->looking, LOOK_MS);
@@ -351,6 +338,7 @@ enum tally_err listener_open(const struct listener_config *config,
 
     if (listener == NULL) return TALLY_E_NO_MEMORY;
     listener->config = *config;
+    for (size_t i = 0; i < STAGES; i++) TAILQ_INIT(&listener->guests[i]);
     (void)pthread_mutex_init(&listener->lock, NULL);
     (void)pthread_cond_init(&listener->quiet, NULL);
     enum tally_err err =
@@ -380,16 +368,17 @@ void listener_stop(struct listener *listener)
     if (listener->port != 0 && !listener->stopping) nng_stream_listener_close(listener->socket);
     listener->stopping = true;
     if (listener->accepts) nng_aio_abort(listener->accepting, NNG_ECLOSED);
-    guest = listener->guests[WAITS].first;
-    listener->guests[WAITS] = (struct guests){NULL, NULL, 0};
+    guest = TAILQ_FIRST(&listener->guests[WAITS]);
+    TAILQ_INIT(&listener->guests[WAITS]);
     while (guest != NULL) {
-        struct guest *next = guest->next;
+        struct guest *next = TAILQ_NEXT(guest, entry);
 
         guest_free(guest);
         guest = next;
     }
     for (enum stage stage = BEGINS; stage <= UP; stage++)
-        for (guest = listener->guests[stage].first; guest != NULL; guest = guest->next)
+        for (guest = TAILQ_FIRST(&listener->guests[stage]); guest != NULL;
+             guest = TAILQ_NEXT(guest, entry))
             link_end(guest->link, "");
     while (listener->accepts || listener->guests_count > 0)
         pthread_cond_wait(&listener->quiet, &listener->lock);

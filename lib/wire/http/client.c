@@ -358,10 +358,7 @@ enum tally_err http_call_check(const struct http_call *call, struct tally_diag *
 
 /* ---- the call -------------------------------------------------------------------------- */
 
-struct http_client_connection {
-    void *state; /* the transport's */
-};
-
+/* A pointer to a struct http_client_connection is the state of this transport. */
 static const struct http_transport *transport(void)
 {
     const struct http_transport *curl = http_transport_curl();
@@ -422,9 +419,8 @@ void http_connection_close(struct http_client_connection *connection)
 
     if (connection == NULL) return;
     block_sigpipe(&pipe, &before);
-    transport()->close(connection->state);
+    transport()->close(connection);
     restore_sigpipe(&pipe, &before);
-    free(connection);
 }
 
 /* Only requests that change nothing share a connection, because libcurl repeats a request if
@@ -432,20 +428,16 @@ void http_connection_close(struct http_client_connection *connection)
 static enum tally_err send_request(struct http_exchange *exchange)
 {
     const struct http_call *call = exchange->call;
-    struct http_client_connection *own = NULL;
-    struct http_client_connection **at =
-        call->kept != NULL && only_reads(call) ? call->kept : &own;
+    const bool shared = call->kept != NULL && only_reads(call);
+    void *state = shared ? *call->kept : NULL;
     sigset_t pipe, before;
 
-    if (*at == NULL) *at = calloc(1, sizeof **at);
-    if (*at == NULL) return TALLY_E_NO_MEMORY;
     block_sigpipe(&pipe, &before);
-    const enum tally_err err = transport()->send(exchange, &(*at)->state);
+    const enum tally_err err = transport()->send(exchange, &state);
+
+    if (err != TALLY_OK || !shared) transport()->close(state);
     restore_sigpipe(&pipe, &before);
-    if (err != TALLY_OK || at == &own) {
-        http_connection_close(*at);
-        *at = NULL;
-    }
+    if (shared) *call->kept = err == TALLY_OK ? state : NULL;
     return err;
 }
 

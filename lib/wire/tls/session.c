@@ -21,6 +21,7 @@
 #include <time.h>
 
 #include "base/bytes.h"
+#include "base/text/text.h"
 #include "crypto/x509/certificate.h"
 #include "crypto/x509/pem.h"
 #include "wire/wire.h"
@@ -58,63 +59,49 @@ static void put_names(X509 *cert, char text[NAME_SIZE])
     if (text[0] == '\0') (void)X509_NAME_oneline(X509_get_subject_name(cert), text, NAME_SIZE);
 }
 
-/* Format the certificate's key if it is Ed25519. Such certificates are trusted by key. */
-static bool put_key(const X509 *cert, char text[NAME_SIZE])
-{
-    uint8_t bytes[TLS_PUBLIC_BYTES];
-
-    if (!tls_public_bytes(X509_get0_pubkey(cert), bytes)) return false;
-    bytes_hex(bytes, sizeof bytes, text);
-    return true;
-}
-
 /* Describe a certificate verification error. `name` is the expected host name, or NULL. */
-static void describe_fault(int error, X509 *cert, const char *name,
-                           char ret_text[TLS_REASON_SIZE])
+static void describe_fault(int error, X509 *cert, const char *name, struct text to)
 {
     char subject[NAME_SIZE] = "?", detail[NAME_SIZE] = "";
+    uint8_t key[TLS_PUBLIC_BYTES];
 
     if (cert == NULL) {
-        (void)snprintf(ret_text, TLS_REASON_SIZE, "%s", X509_verify_cert_error_string(error));
+        text_put(&to, "%s", X509_verify_cert_error_string(error));
         return;
     }
     (void)X509_NAME_oneline(X509_get_subject_name(cert), subject, sizeof subject);
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         put_time(X509_get0_notAfter(cert), detail);
-        (void)snprintf(ret_text, TLS_REASON_SIZE, "its certificate %s expired on %s", subject,
-                       detail);
+        text_put(&to, "its certificate %s expired on %s", subject, detail);
         return;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         put_time(X509_get0_notBefore(cert), detail);
-        (void)snprintf(ret_text, TLS_REASON_SIZE, "its certificate %s is not valid before %s",
-                       subject, detail);
+        text_put(&to, "its certificate %s is not valid before %s", subject, detail);
         return;
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-        if (put_key(cert, detail)) {
-            (void)snprintf(ret_text, TLS_REASON_SIZE,
-                           "its certificate %s has the key %s, which is not trusted", subject,
-                           detail);
+        if (tls_public_bytes(X509_get0_pubkey(cert), key)) { /* these are trusted by key */
+            bytes_hex(key, sizeof key, detail);
+            text_put(&to, "its certificate %s has the key %s, which is not trusted", subject,
+                     detail);
             return;
         }
         (void)X509_NAME_oneline(X509_get_issuer_name(cert), detail, sizeof detail);
-        (void)snprintf(ret_text, TLS_REASON_SIZE,
-                       "its certificate %s was issued by %s, which is not trusted", subject,
-                       detail);
+        text_put(&to, "its certificate %s was issued by %s, which is not trusted", subject,
+                 detail);
         return;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         put_names(cert, detail);
-        (void)snprintf(ret_text, TLS_REASON_SIZE,
-                       "its certificate is for '%s', not for '%.60s'", detail, name);
+        text_put(&to, "its certificate is for '%s', not for '%.60s'", detail, name);
         return;
     default:
-        (void)snprintf(ret_text, TLS_REASON_SIZE, "its certificate %s is invalid: %s", subject,
-                       X509_verify_cert_error_string(error));
+        text_put(&to, "its certificate %s is invalid: %s", subject,
+                 X509_verify_cert_error_string(error));
     }
 }
 
@@ -143,19 +130,16 @@ static const char *describe_alert(int alert)
     }
 }
 
-/* Describe why our own certificate is outside its validity period. Returns false if it is valid
- * or NULL. */
-static bool describe_own_dates(const X509 *cert, char *ret_text, size_t size)
+/* Append a remark if our own certificate, which may be NULL, is outside its validity period. */
+static void describe_own_dates(const X509 *cert, struct text *to)
 {
     const bool late = cert != NULL && X509_cmp_current_time(X509_get0_notAfter(cert)) < 0;
     const bool early = cert != NULL && X509_cmp_current_time(X509_get0_notBefore(cert)) > 0;
     char date[NAME_SIZE];
 
-    if (!late && !early) return false;
+    if (!late && !early) return;
     put_time(late ? X509_get0_notAfter(cert) : X509_get0_notBefore(cert), date);
-    (void)snprintf(ret_text, size, "our certificate %s %s",
-                   late ? "expired on" : "is not valid before", date);
-    return true;
+    text_put(to, "; our certificate %s %s", late ? "expired on" : "is not valid before", date);
 }
 
 /* ---- the session ----------------------------------------------------------------------- */
@@ -163,6 +147,7 @@ static bool describe_own_dates(const X509 *cert, char *ret_text, size_t size)
 enum { PEER_SIZE = 64 };
 
 struct tls_session {
+    struct tls_config *config; /* holds a reference */
     SSL *ssl;
     struct bytes received; /* not read yet */
     struct byte_buffer *out;
@@ -208,14 +193,6 @@ static long bio_ctrl(BIO *bio, int command, long number, void *data)
     return command == BIO_CTRL_FLUSH;
 }
 
-static bool tls_session_start(void)
-{
-    method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "wire");
-    return method != NULL && BIO_meth_set_write_ex(method, bio_write) == 1 &&
-           BIO_meth_set_read_ex(method, bio_read) == 1 &&
-           BIO_meth_set_ctrl(method, bio_ctrl) == 1;
-}
-
 /* ---- failure reasons ------------------------------------------------------------------- */
 
 /* Only the first fault is kept: later ones follow from it. */
@@ -226,25 +203,9 @@ static int tls_session_verify(int good, X509_STORE_CTX *store)
 
     if (good == 0 && session->fault[0] == '\0')
         describe_fault(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
-                       X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0), session->fault);
+                       X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0),
+                       text_begin(session->fault, sizeof session->fault));
     return good;
-}
-
-static void report_failure(struct tls_session *session, const char *why)
-{
-    (void)snprintf(session->why, sizeof session->why, "%s %s: %s",
-                   session->server ? "from" : "to", session->peer, why);
-    wire_tls_heard(session->why);
-}
-
-/* Report an alert in which the other side rejected what we presented. */
-static void report_alert(struct tls_session *session, const char *alert)
-{
-    char dates[TLS_REASON_SIZE / 2], text[TLS_REASON_SIZE];
-    const bool own = describe_own_dates(SSL_get_certificate(session->ssl), dates, sizeof dates);
-
-    (void)snprintf(text, sizeof text, "%s%s%s", alert, own ? "; " : "", own ? dates : "");
-    report_failure(session, text);
 }
 
 static void fail_session(struct tls_session *session)
@@ -256,18 +217,24 @@ static void fail_session(struct tls_session *session)
     char text[TLS_REASON_SIZE];
 
     session->over = true;
+    if (session->fault[0] == '\0' && error == 0) return;
+    struct text why = text_begin(session->why, sizeof session->why);
+
+    text_put(&why, "%s %s: ", session->server ? "from" : "to", session->peer);
     if (session->fault[0] != '\0') {
-        report_failure(session, session->fault);
-    } else if (alert != NULL) {
-        report_alert(session, alert);
+        text_put(&why, "%s", session->fault);
+    } else if (alert != NULL) { /* the other side rejected what we presented */
+        text_put(&why, "%s", alert);
+        describe_own_dates(SSL_get_certificate(session->ssl), &why);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-        report_failure(session, "it presented no certificate");
+        text_put(&why, "it presented no certificate");
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
-        report_failure(session, "it does not use TLS");
-    } else if (error != 0) {
+        text_put(&why, "it does not use TLS");
+    } else {
         ERR_error_string_n(error, text, sizeof text);
-        report_failure(session, text);
+        text_put(&why, "%s", text);
     }
+    wire_tls_heard(session->why);
 }
 
 const char *tls_session_why(const struct tls_session *session)
@@ -331,28 +298,18 @@ static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 
 /* ---- shared contexts -------------------------------------------------------------------- */
 
-static int config_index; /* ex_data index of an SSL's reference to its configuration */
-
 /* Accept a certificate directly if it has a trusted key, or if the owner verifies it. All
  * others get OpenSSL's full verification. */
 static int check_peer(X509_STORE_CTX *store, void *context)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    const struct tls_config *config = SSL_get_ex_data(ssl, config_index);
+    const struct tls_config *config = ((struct tls_session *)SSL_get_app_data(ssl))->config;
 
     (void)context;
     if (!config->asks && !has_trusted_key(config, X509_STORE_CTX_get0_cert(store)))
         return X509_verify_cert(store) == 1;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
-}
-
-/* Release the configuration when OpenSSL frees an SSL. */
-static void on_ssl_free(void *ssl, void *config, CRYPTO_EX_DATA *data, int index, long number,
-                        void *context)
-{
-    (void)ssl, (void)data, (void)index, (void)number, (void)context;
-    tls_config_release(config);
 }
 
 static SSL_CTX *context_new(const SSL_METHOD *side)
@@ -391,8 +348,10 @@ __attribute__((constructor)) static void keep_openssl_at_exit(void)
 static void start(void)
 {
     if (OPENSSL_init_ssl(0, NULL) != 1) return;
-    config_index = SSL_get_ex_new_index(0, NULL, NULL, NULL, on_ssl_free);
-    if (config_index < 0 || !tls_session_start()) return;
+    method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "wire");
+    if (method == NULL || BIO_meth_set_write_ex(method, bio_write) != 1 ||
+        BIO_meth_set_read_ex(method, bio_read) != 1 || BIO_meth_set_ctrl(method, bio_ctrl) != 1)
+        return;
     contexts[false] = context_new(TLS_client_method());
     contexts[true] = context_new(TLS_server_method());
 }
@@ -407,12 +366,10 @@ static SSL_CTX *context_of(bool server)
 
 /* ---- connections --------------------------------------------------------------------- */
 
-static bool configure(SSL *ssl, struct tls_config *config)
+static bool configure(SSL *ssl, const struct tls_config *config)
 {
     const bool checks = config->trusted != NULL;
 
-    if (SSL_set_ex_data(ssl, config_index, config) != 1) return false;
-    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
     if (checks && SSL_set1_verify_cert_store(ssl, config->trusted) != 1) return false;
     SSL_set_verify(ssl, checks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0,
                    tls_session_verify);
@@ -425,17 +382,6 @@ static bool configure(SSL *ssl, struct tls_config *config)
         return false;
     return config->server || (SSL_set1_host(ssl, NODES_NAME) == 1 &&
                               SSL_set_tlsext_host_name(ssl, NODES_NAME) == 1);
-}
-
-/* Create the SSL object of a connection, which holds a reference to `config`. Returns NULL if
- * out of memory. */
-static SSL *tls_config_ssl(struct tls_config *config)
-{
-    SSL *ssl = SSL_new(context_of(config->server));
-
-    if (ssl == NULL || configure(ssl, config)) return ssl;
-    SSL_free(ssl);
-    return NULL;
 }
 
 /* ---- loading certificates and keys -------------------------------------------------- */
@@ -555,12 +501,14 @@ struct tls_session *tls_session_open(struct tls_config *config, const char *peer
     struct tls_session *session = calloc(1, sizeof *session);
     BIO *bio = session == NULL ? NULL : BIO_new(method);
 
-    if (bio != NULL) session->ssl = tls_config_ssl(config);
-    if (bio == NULL || session->ssl == NULL) {
+    if (bio != NULL) session->ssl = SSL_new(context_of(config->server));
+    if (bio == NULL || session->ssl == NULL || !configure(session->ssl, config)) {
         BIO_free(bio);
-        free(session);
+        tls_session_close(session);
         return NULL;
     }
+    atomic_fetch_add_explicit(&config->holders, 1, memory_order_relaxed);
+    session->config = config;
     session->out = out;
     session->server = config->server;
     (void)snprintf(session->peer, sizeof session->peer, "%s", peer);
@@ -579,6 +527,7 @@ void tls_session_close(struct tls_session *session)
 {
     if (session == NULL) return;
     SSL_free(session->ssl);
+    tls_config_release(session->config);
     free(session);
 }
 
