@@ -61,18 +61,6 @@ static const char *scheme_of(bool tls)
     return tls ? "https://" : "http://";
 }
 
-static enum tally_err set_public_url(struct http_site *site, const char *text,
-                                     struct tally_diag *diag)
-{
-    if (!http_url_parse_base(text, &site->public))
-        return fail(diag, TALLY_E_INVALID,
-                    "--public-url is not valid; use the form https://HOST[:PORT]/PATH/, "
-                    "with only letters, digits and - . _ ~ in the path");
-    (void)snprintf(site->origin, sizeof site->origin, "%s%s", scheme_of(site->public.tls),
-                   site->public.authority);
-    return TALLY_OK;
-}
-
 static void set_url(struct http_site *site, const char *address)
 {
     char name[HTTP_HOST_SIZE] = "";
@@ -104,8 +92,14 @@ static enum tally_err http_site_open(const struct http_server_options *options,
                     options->address);
     site->public.target[0] = '/';
     site->any = options->any_site && !http_address_is_loopback(options->address);
-    if (options->public_url != NULL) err = set_public_url(site, options->public_url, diag);
-    if (err == TALLY_OK && options->proxy_secret_file != NULL)
+    if (options->public_url != NULL && !http_url_parse_base(options->public_url, &site->public))
+        return fail(diag, TALLY_E_INVALID,
+                    "--public-url is not valid; use the form https://HOST[:PORT]/PATH/, "
+                    "with only letters, digits and - . _ ~ in the path");
+    if (options->public_url != NULL)
+        (void)snprintf(site->origin, sizeof site->origin, "%s%s", scheme_of(site->public.tls),
+                       site->public.authority);
+    if (options->proxy_secret_file != NULL)
         err = http_secrets_open(options->proxy_secret_file, "proxy secret", options->log,
                                 options->context, &site->secrets, diag);
     if (err == TALLY_OK && options->certificate != NULL)

@@ -107,34 +107,10 @@ enum tally_err store_collect_add(struct store_collect *collect, struct bytes fra
     return TALLY_OK;
 }
 
-/* Copy the blocks into the single allocation that store_read() returns. */
-static enum tally_err collect_give(const struct store_collect *collect,
-                                   struct store_block **ret_blocks, size_t *ret_count)
-{
-    const size_t head = collect->count * sizeof(struct store_block);
-    uint8_t *memory = malloc(head + collect->size + 1);
-    struct store_block *blocks = (struct store_block *)(void *)memory;
-    size_t at = head;
-
-    ASSERT(collect->count > 0);
-    if (memory == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < collect->count; i++) {
-        const struct buffer *block = collect->blocks[i];
-
-        memcpy(memory + at, block->data, block->size);
-        blocks[i] = (struct store_block){collect->from + i, bytes_of(memory + at, block->size)};
-        at += blocks[i].data.size;
-    }
-    *ret_blocks = blocks;
-    *ret_count = collect->count;
-    return TALLY_OK;
-}
-
-static void collect_free(struct store_collect *collect)
+static void collect_free(const struct store_collect *collect)
 {
     for (size_t i = 0; i < collect->count; i++) buffer_release(collect->blocks[i]);
     free(collect->blocks);
-    *collect = (struct store_collect){0};
 }
 
 static enum tally_err put_block_row(struct store *store, const struct store_block *block,
@@ -291,9 +267,22 @@ enum tally_err store_read(struct store *store, uint64_t from, size_t count_max, 
     enum tally_err err = collect_read(store, from, count_max, size_max, &collect, diag);
 
     if (err != TALLY_OK) return err;
-    err = collect_give(&collect, ret_blocks, ret_count);
+    size_t at = collect.count * sizeof(struct store_block);
+    struct store_block *blocks = malloc(at + collect.size + 1); /* followed by their data */
+
+    ASSERT(collect.count > 0);
+    for (size_t i = 0; blocks != NULL && i < collect.count; i++) {
+        const struct buffer *block = collect.blocks[i];
+        const void *copy = memcpy((uint8_t *)blocks + at, block->data, block->size);
+
+        blocks[i] = (struct store_block){from + i, bytes_of(copy, block->size)};
+        at += block->size;
+    }
     collect_free(&collect);
-    return err;
+    if (blocks == NULL) return TALLY_E_NO_MEMORY;
+    *ret_blocks = blocks;
+    *ret_count = collect.count;
+    return TALLY_OK;
 }
 
 static void cache_block(struct store *store, uint64_t index, uint64_t truncations,

@@ -121,15 +121,6 @@ static void register_vfs(void)
     (void)sqlite3_vfs_register(&vfs, 0);
 }
 
-/* Register the VFS and return its name for sqlite3_open_v2(). Thread-safe. */
-static const char *checksums_vfs(void)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-    (void)pthread_once(&once, register_vfs);
-    return vfs.zName;
-}
-
 /* ---- statements ------------------------------------------------------------------------ */
 
 /* Parameter 1 is a key, 2 a value or the end of a range, and 3 the store's `mark`. A result
@@ -482,10 +473,12 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
                               struct store_alarm alarm, struct store **ret_store,
                               struct tally_diag *diag)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct store_sqlite *self = calloc(1, sizeof *self);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (self == NULL) return err;
+    (void)pthread_once(&once, register_vfs);
     store_begin(&self->store, &ops);
     self->dialect = dialect;
     self->alarm = alarm;
@@ -493,8 +486,8 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
     self->mark = dialect == &reader ? INT64_MAX : 0;
     if (dialect != &reader && dialect != &temporary) self->store.path = self->path;
     if (self->path != NULL) {
-        const int code = sqlite3_open_v2(
-            path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, checksums_vfs());
+        const int code =
+            sqlite3_open_v2(path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, vfs.zName);
 
         if (self->db != NULL)
             err = unlock_with(lock_store(&self->store),

@@ -381,11 +381,11 @@ static void answer_append(struct node *node, struct pending *pending, enum tally
 
     buffer_release(pending->batch);
     pending->batch = NULL;
-    if (pending->handle == ANSWERED) {
+    if (pending->handle == ANSWERED || code != TALLY_OK) {
         free(pending->events);
         pending->events = NULL;
-        return;
     }
+    if (pending->handle == ANSWERED) return;
     action = node_action_add(node->out, NODE_ANSWER_APPEND);
     action->answer_append.handle = pending->handle;
     action->answer_append.code = code;
@@ -399,8 +399,6 @@ static void answer_append(struct node *node, struct pending *pending, enum tally
         if (checkpoint != NULL) {
             action->answer_append.checkpoint = buffer_hold((struct buffer *)checkpoint);
         }
-    } else {
-        free(pending->events);
     }
     pending->events = NULL;
 }

@@ -452,18 +452,6 @@ static void look_at_clock(struct node *node)
 
 /* ---- fitness: publication -------------------------------------------------------------- */
 
-static bool unpublished(struct node *node)
-{
-    const bool waits = raft_role(node->raft) == RAFT_LEADER && node_lead_publishes(node);
-
-    if (!waits) {
-        node->unpublished_since_ms = 0;
-    } else if (node->unpublished_since_ms == 0) {
-        node->unpublished_since_ms = node->now_ms;
-    }
-    return waits && node->now_ms - node->unpublished_since_ms >= UNPUBLISHED_MS;
-}
-
 void node_fit_tick(struct node *node)
 {
     look_at_clock(node);
@@ -471,14 +459,15 @@ void node_fit_tick(struct node *node)
         node->now_ms - node->write.began_ms > node->config.election_ms / 2) {
         look_at_write(node, node->now_ms - node->write.began_ms);
     }
-    if (raft_role(node->raft) != RAFT_LEADER) {
-        node->unpublished_since_ms = 0;
-        return;
-    }
-    if (unpublished(node)) {
+    const bool leads = raft_role(node->raft) == RAFT_LEADER;
+    const bool waits = leads && node_lead_publishes(node);
+
+    if (!waits) node->unpublished_since_ms = 0;
+    if (waits && node->unpublished_since_ms == 0) node->unpublished_since_ms = node->now_ms;
+    if (waits && node->now_ms - node->unpublished_since_ms >= UNPUBLISHED_MS) {
         node->unpublished_since_ms = node->now_ms;
         hand_over(node, "unpublished", 0);
-    } else if (node_unfit(node)) {
+    } else if (leads && node_unfit(node)) {
         hand_over(node, "unfit_to_lead", 0);
     }
 }

@@ -223,7 +223,6 @@ struct policy {
 
 struct signer {
     uint32_t id;
-    uint8_t cosign_key[32];
     struct vkey vkey;
 };
 
@@ -327,7 +326,6 @@ static enum tally_err signer_add(struct publish *publish, const struct publish_c
     strcat(name, "/");
     strcat(name, member->name);
     signer->id = member->id;
-    memcpy(signer->cosign_key, member->cosign_key, sizeof signer->cosign_key);
     publish->signers_count++;
     return vkey_make(name, VKEY_COSIGNATURE, member->cosign_key, &signer->vkey);
 }
@@ -671,7 +669,8 @@ static bool is_ours(const struct publish *publish, const struct signer *signer)
     const struct publish_config *config = &publish->config;
 
     return signer->id == config->self && config->keys != NULL &&
-           memcmp(signer->cosign_key, config->keys->cosign.public_key, SIGN_PUBLIC_BYTES) == 0;
+           memcmp(signer->vkey.public_key, config->keys->cosign.public_key,
+                  SIGN_PUBLIC_BYTES) == 0;
 }
 
 enum publish_result publish_add(struct publish *publish,
@@ -694,7 +693,7 @@ enum publish_result publish_add(struct publish *publish,
     }
     if (!is_ours(publish, &publish->signers[position]) &&
         cosignature_verify(
-            publish->signers[position].cosign_key,
+            publish->signers[position].vkey.public_key,
             publish_text(&publish->config, cosignature->size, &cosignature->root, text_buffer),
             cosignature->bytes, sizeof cosignature->bytes, NULL) != TALLY_OK) {
         return PUBLISH_REFUSED;

@@ -486,20 +486,6 @@ static enum tally_err take_open_error(char *message, const char *path, struct ta
     return missing ? TALLY_E_CORRUPT : err;
 }
 
-/* Set options for which the C API has no setter. With an insert hint for each first key
- * byte, a memtable insert starts at the previous one instead of at the top. This helps because
- * apply writes in key order. */
-static rocksdb_options_t *with_text(rocksdb_options_t *base, const char *text)
-{
-    rocksdb_options_t *options = rocksdb_options_create();
-    char *message = NULL;
-
-    rocksdb_get_options_from_string(base, text, options, &message);
-    if (message != NULL) UNREACHABLE(message); /* the option string is a constant */
-    rocksdb_options_destroy(base);
-    return options;
-}
-
 /* Use fewer files if the process has a low descriptor limit. Connections leave half of the
  * descriptors for files. */
 static int open_files_max(void)
@@ -513,16 +499,24 @@ static int open_files_max(void)
 
 static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
 {
-    rocksdb_options_t *options = rocksdb_options_create();
+    rocksdb_options_t *base = rocksdb_options_create(), *options = rocksdb_options_create();
+    char *message = NULL;
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
     const size_t buffers = budget_get().write_buffers;
     const size_t log_size = buffers < WAL_SIZE_MAX ? buffers : WAL_SIZE_MAX;
 
-    options = with_text(options, "allow_fallocate=false;avoid_flush_during_shutdown=true;"
-                                 "max_bgerror_resume_count=0;strict_bytes_per_sync=true;"
-                                 "memtable_insert_with_hint_prefix_extractor="
-                                 "rocksdb.FixedPrefix.1;"
-                                 "track_and_verify_wals_in_manifest=true");
+    /* The C API has no setters for these. With an insert hint for each first key byte, a
+     * memtable insert starts at the previous one instead of at the top. This helps because
+     * apply writes in key order. */
+    rocksdb_get_options_from_string(base,
+                                    "allow_fallocate=false;avoid_flush_during_shutdown=true;"
+                                    "max_bgerror_resume_count=0;strict_bytes_per_sync=true;"
+                                    "memtable_insert_with_hint_prefix_extractor="
+                                    "rocksdb.FixedPrefix.1;"
+                                    "track_and_verify_wals_in_manifest=true",
+                                    options, &message);
+    if (message != NULL) UNREACHABLE(message); /* the option string is a constant */
+    rocksdb_options_destroy(base);
     rocksdb_options_set_wal_recovery_mode(options,
                                           rocksdb_tolerate_corrupted_tail_records_recovery);
     rocksdb_options_set_paranoid_checks(options, 1);

@@ -38,16 +38,6 @@ static struct bytes blob_of(struct bytes key, uint8_t to[BLOB_SIZE_MAX])
     return bytes_of(to, writer.at);
 }
 
-static bool take_word(struct bytes *text, const char *word)
-{
-    struct bytes rest = *text;
-
-    if (!bytes_skip(&rest, text_bytes(word)) || !bytes_skip(&rest, text_bytes(" ")))
-        return false;
-    *text = rest;
-    return true;
-}
-
 enum tally_err ssh_agent_parse_key(struct bytes text, struct pubkey *ret_key,
                                    struct tally_diag *diag)
 {
@@ -58,8 +48,8 @@ enum tally_err ssh_agent_parse_key(struct bytes text, struct pubkey *ret_key,
         return fail(diag, TALLY_E_INVALID,
                     "a FIDO key (sk-) signs its own data instead of the message; use "
                     "an ssh-ed25519 or ecdsa-sha2-nistp256 key");
-    const bool ed25519 = take_word(&text, ed25519_name);
-    if (!ed25519 && !take_word(&text, p256_name))
+    const bool ed25519 = bytes_skip(&text, text_bytes("ssh-ed25519 "));
+    if (!ed25519 && !bytes_skip(&text, text_bytes("ecdsa-sha2-nistp256 ")))
         return fail(diag, TALLY_E_INVALID,
                     "this is not an OpenSSH public key of the type ssh-ed25519 or "
                     "ecdsa-sha2-nistp256; 'ssh-add -L' lists the agent's keys");

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "run/jobs/jobs.h"
 
@@ -126,50 +127,36 @@ enum tally_err job_block_hash(struct store *store, uint64_t index, struct tally_
     return err;
 }
 
-/* Set the message's previous block to the one before `from`; a backfill lacks it. */
-static enum tally_err name_previous(struct store *store, uint64_t from,
-                                    struct raft_message *raft, struct tally_diag *diag)
-{
-    struct block_header header;
-
-    raft->prev_index = from - 1;
-    if (from == 1) return TALLY_OK;
-    const enum tally_err err = job_header(store, from - 1, &header, diag);
-    if (err == TALLY_OK) {
-        raft->prev_term = header.term;
-        block_hash(&header, &raft->prev_hash);
-    }
-    return err;
-}
-
 enum tally_err job_read(struct store *store, const struct node_action *action,
                         struct node_message **ret_message, uint64_t *ret_size,
                         struct tally_diag *diag)
 {
     const uint64_t from = action->read.from, to = action->read.to;
-    struct node_message *message = allocated(calloc(1, sizeof *message));
+    struct raft_message raft = action->read.message;
+    struct block_header previous;
     struct store_block *blocks = NULL;
-    size_t count = (size_t)(to - from + 1);
-    enum tally_err err = TALLY_OK;
+    size_t count = min_u64(to - from + 1, RAFT_BATCH_MAX);
+    enum tally_err err;
 
     ASSERT(from <= to && action->type == NODE_READ);
-    message->kind = PEER_MESSAGE_RAFT;
-    message->raft = action->read.message;
-    if (action->read.answer) err = name_previous(store, from, &message->raft, diag);
-    if (count > RAFT_BATCH_MAX) count = RAFT_BATCH_MAX;
-    if (err == TALLY_OK) {
-        err = store_read(store, from, count, LIMIT_BLOCK_SIZE, &blocks, &count, diag);
+    if (action->read.answer && from > 1) { /* a backfill does not name the previous block yet */
+        err = job_header(store, from - 1, &previous, diag);
+        if (err != TALLY_OK) return err;
+        raft.prev_index = from - 1;
+        raft.prev_term = previous.term;
+        block_hash(&previous, &raft.prev_hash);
     }
-    if (err != TALLY_OK) {
-        free(message);
-        return err;
-    }
+    err = store_read(store, from, count, LIMIT_BLOCK_SIZE, &blocks, &count, diag);
+    if (err != TALLY_OK) return err;
+    struct node_message *message = alloc_or_stop(sizeof *message);
+
+    raft.entries_count = (uint32_t)count;
+    *message = (struct node_message){.kind = PEER_MESSAGE_RAFT, .raft = raft};
     *ret_size = 0;
     for (size_t i = 0; i < count; i++) {
         message->blocks[i] = allocated(buffer_copy(blocks[i].data));
         *ret_size += blocks[i].data.size;
     }
-    message->raft.entries_count = (uint32_t)count;
     free(blocks);
     *ret_message = message;
     return TALLY_OK;
