@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/arena.h"
 #include "store/store_internal.h"

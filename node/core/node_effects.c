@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "formats/record/block.h"
 
 /* ---- messages ---- */
 

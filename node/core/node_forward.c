@@ -7,7 +7,6 @@
  * and E_TIMEOUT (outcome unknown). */
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"

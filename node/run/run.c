@@ -20,7 +20,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "base/build_id.h"

@@ -23,10 +23,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "config/config.h"
 #include "config/node_config.h"
-#include "core/rates.h"
-#include "wire/wire.h"
 
 enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR };
 

@@ -4,10 +4,8 @@
  * mutex `turn`: a thread that delivers a job result or a peer message takes the role if it is
  * free. The loop's own thread handles ticks, client events and longer backlogs. A thread checks
  * the inbox after it releases the role, so that no event is left unhandled. */
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"

@@ -2,9 +2,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "crypto/hash.h"
 #include "store/store_internal.h"

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"

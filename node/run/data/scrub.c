@@ -2,7 +2,6 @@
  * while the other members can still repair it. */
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"

@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "crypto/hash.h"
 

@@ -8,7 +8,6 @@
  * docs/internals/storage.md. */
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"

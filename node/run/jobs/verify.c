@@ -7,7 +7,6 @@
  * so apply checks the signers of an admitted batch again. */
 #include <stdio.h>
 
-#include "base/alloc.h"
 #include "base/allocated.h"
 #include "formats/record/batch.h"
 #include "formats/record/body.h"
