@@ -529,8 +529,10 @@ static void on_message(struct node *node, const struct node_event *event)
          * the block after it was committed. */
         if (node_lead_publishes(node)) node->boundary_told = 0;
         return;
-    default:
-        UNREACHABLE("the caller handles the other kinds");
+    case PEER_MESSAGE_INTRODUCTION:
+    case PEER_MESSAGE_BLOCK:
+    case PEER_MESSAGE_LOG_KEY:
+        UNREACHABLE("the caller handles these kinds");
     }
 }
 

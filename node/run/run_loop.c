@@ -169,16 +169,28 @@ void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel
     (void)channel;
     if (peer_message_decode(bytes, from, run->publish.self, arena, &decoded, NULL) ==
         TALLY_OK) {
-        if (decoded.kind == PEER_MESSAGE_INTRODUCTION)
-            run_introduced(run, from, &decoded.introduction);
-        else if (decoded.kind == PEER_MESSAGE_BLOCK)
-            run_on_block(run, from, &decoded.block);
-        else if (decoded.kind == PEER_MESSAGE_LOG_KEY)
-            run_on_log_key(run, from, &decoded.log_key);
-        else if (decoded.forward.kind == PEER_FORWARD_REQUEST)
-            serve_forwarded(run, from, decoded.forward.id, decoded.payload);
-        else
+        switch (decoded.kind) {
+        case PEER_MESSAGE_RAFT:
+        case PEER_MESSAGE_COSIGNATURE:
+        case PEER_MESSAGE_MEMORY:
             pass_to_node(run, from, &decoded);
+            break;
+        case PEER_MESSAGE_FORWARD:
+            if (decoded.forward.kind == PEER_FORWARD_REQUEST)
+                serve_forwarded(run, from, decoded.forward.id, decoded.payload);
+            else
+                pass_to_node(run, from, &decoded);
+            break;
+        case PEER_MESSAGE_INTRODUCTION:
+            run_introduced(run, from, &decoded.introduction);
+            break;
+        case PEER_MESSAGE_BLOCK:
+            run_on_block(run, from, &decoded.block);
+            break;
+        case PEER_MESSAGE_LOG_KEY:
+            run_on_log_key(run, from, &decoded.log_key);
+            break;
+        }
     }
     arena_close(arena);
 }

@@ -297,6 +297,14 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     run_post(run, inbox);
 }
 
+static void serve_append(struct run *run, struct served_request *request)
+{
+    struct buffer *batch = allocated(buffer_copy(request->rpc.append.batch));
+
+    serve_batch(run, request, batch);
+    buffer_release(batch);
+}
+
 void serve_append_answer(struct run *run, const struct node_action *action)
 {
     struct served_request *request =
@@ -491,78 +499,91 @@ static enum tally_err dry_run(struct run *run, struct served_request *request,
     return TALLY_OK; /* the decision is useful even if the search has failed */
 }
 
-/* ---- answers and lists ---- */
-
-/* Reads a response that needs only the applied state and the node's clock. */
-static enum tally_err read_answer(struct run *run, struct served_request *request,
-                                  struct rpc_response *response, struct tally_diag *diag)
-{
-    struct store *store = run->store;
-    const struct rpc_request *rpc = &request->rpc;
-    struct arena *arena = request->arena;
-    const uint64_t now_ms = clock_wall_ms();
-
-    switch (rpc->kind) {
-    case RPC_GET:
-        return read_record(run, request, response, diag);
-    case RPC_KEY:
-        return read_key(run, request, response, diag);
-    case RPC_SUBJECT:
-        return serve_find_subject(run, request, response, diag);
-    case RPC_ASK:
-    case RPC_EFFECTS:
-        return dry_run(run, request, response, diag);
-    case RPC_CHECK:
-        return ledger_check(store, arena, &rpc->question, now_ms, &response->answer, diag);
-    case RPC_SERVING:
-        return ledger_serving(store, arena, &rpc->serving, now_ms, &response->serving, diag);
-    case RPC_LIVE:
-        return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
-    case RPC_VALIDITY:
-        return ledger_validity(store, arena, &rpc->validity, now_ms, &response->validity, diag);
-    case RPC_APPROVALS:
-        return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
-                                diag);
-    default:
-        UNREACHABLE("dispatch() serves the other kinds");
-    }
-}
-
 /* ---- arrival ---- */
 
+/* The event loop adds the node's status, and passes the request to serve_status(). */
+static void post_status(struct run *run, struct served_request *request)
+{
+    struct inbox *inbox = run_inbox_new(NODE_TICK);
+
+    inbox->status = true;
+    inbox->request = request;
+    run_post(run, inbox);
+}
+
+/* A case that returns has passed the request on. The others read the response from the applied
+ * state and the node's clock. */
 static void dispatch(struct run *run, struct served_request *request)
 {
     const struct rpc_request *rpc = &request->rpc;
+    struct store *store = run->store;
+    struct arena *arena = request->arena;
+    const uint64_t now_ms = clock_wall_ms();
     struct rpc_response response = {.kind = rpc->kind};
     struct tally_diag diag = {{0}};
+    enum tally_err err = TALLY_E_INVALID;
 
-    if (rpc->kind == RPC_APPEND) {
-        struct buffer *batch = allocated(buffer_copy(rpc->append.batch));
-
-        serve_batch(run, request, batch);
-        buffer_release(batch);
-    } else if (rpc->kind == RPC_LOG) {
-        serve_log(run, request, false);
-    } else if (rpc->kind == RPC_PROVE) {
-        serve_prove(run, request);
-    } else if (rpc->kind == RPC_TRANSFER) {
-        serve_transfer(run, request);
-    } else if (rpc->kind == RPC_CONFIGS) {
-        serve_configs(run, request);
-    } else if (rpc->kind == RPC_STATUS) {
-        struct inbox *inbox = run_inbox_new(NODE_TICK);
-
-        inbox->status = true;
-        inbox->request = request;
-        run_post(run, inbox);
-    } else if ((rpc->kind == RPC_SUBJECT && rpc->proof) ||
-               (rpc->kind == RPC_CHECK && rpc->question.check.proof)) {
+    if ((rpc->kind == RPC_SUBJECT && rpc->proof) ||
+        (rpc->kind == RPC_CHECK && rpc->question.check.proof)) {
         serve_prove_status_proof(run, request);
-    } else if (rpc->kind == RPC_CHECK && rpc->hold_ms > 0) {
-        holder_serve(run->holder, request);
-    } else {
-        conclude(run, request, read_answer(run, request, &response, &diag), &response, &diag);
+        return;
     }
+    switch (rpc->kind) {
+    case RPC_NONE: /* rpc_request_decode() has refused it */
+        break;
+    case RPC_APPEND:
+        serve_append(run, request);
+        return;
+    case RPC_LOG:
+        serve_log(run, request, false);
+        return;
+    case RPC_PROVE:
+        serve_prove(run, request);
+        return;
+    case RPC_TRANSFER:
+        serve_transfer(run, request);
+        return;
+    case RPC_CONFIGS:
+        serve_configs(run, request);
+        return;
+    case RPC_STATUS:
+        post_status(run, request);
+        return;
+    case RPC_CHECK:
+        if (rpc->hold_ms > 0) {
+            holder_serve(run->holder, request);
+            return;
+        }
+        err = ledger_check(store, arena, &rpc->question, now_ms, &response.answer, &diag);
+        break;
+    case RPC_GET:
+        err = read_record(run, request, &response, &diag);
+        break;
+    case RPC_KEY:
+        err = read_key(run, request, &response, &diag);
+        break;
+    case RPC_SUBJECT:
+        err = serve_find_subject(run, request, &response, &diag);
+        break;
+    case RPC_ASK:
+    case RPC_EFFECTS:
+        err = dry_run(run, request, &response, &diag);
+        break;
+    case RPC_SERVING:
+        err = ledger_serving(store, arena, &rpc->serving, now_ms, &response.serving, &diag);
+        break;
+    case RPC_LIVE:
+        err = ledger_live(store, arena, &rpc->live, now_ms, &response.live, &diag);
+        break;
+    case RPC_VALIDITY:
+        err = ledger_validity(store, arena, &rpc->validity, now_ms, &response.validity, &diag);
+        break;
+    case RPC_APPROVALS:
+        err =
+            ledger_approvals(store, arena, &rpc->approvals, now_ms, &response.approvals, &diag);
+        break;
+    }
+    conclude(run, request, err, &response, &diag);
 }
 
 void serve_request(struct run *run, struct client_request *client)
