@@ -44,21 +44,27 @@ static bool known(uint8_t type)
     return type == VKEY_ED25519 || type == VKEY_COSIGNATURE;
 }
 
-/* `name_size` was checked by vkey_name_valid(). */
-static void fill(const char *name, size_t name_size, const uint8_t material[KEY_MATERIAL_BYTES],
-                 struct vkey *ret_vkey)
+static uint32_t key_id(const char *name, size_t name_size,
+                       const uint8_t material[KEY_MATERIAL_BYTES])
 {
     struct hash_state state;
-    struct tally_hash hash = {{0}};
-    struct bytes_reader id = bytes_reader(hash.bytes, 4);
+    struct tally_hash hash;
 
-    ASSERT(name_size <= LIMIT_KEY_NAME_SIZE);
     hash_begin(&state);
     hash_update(&state, name, name_size);
     hash_update(&state, "\n", 1);
     hash_update(&state, material, KEY_MATERIAL_BYTES);
     hash_finish(&state, &hash);
-    *ret_vkey = (struct vkey){.type = material[0], .id = bytes_get_u32(&id)};
+    struct bytes_reader reader = bytes_reader(hash.bytes, 4);
+    return bytes_get_u32(&reader);
+}
+
+/* `name_size` was checked by vkey_name_valid(). */
+static void fill(const char *name, size_t name_size, const uint8_t material[KEY_MATERIAL_BYTES],
+                 struct vkey *ret_vkey)
+{
+    ASSERT(name_size <= LIMIT_KEY_NAME_SIZE);
+    *ret_vkey = (struct vkey){.type = material[0], .id = key_id(name, name_size, material)};
     memcpy(ret_vkey->name, name, name_size);
     memcpy(ret_vkey->public_key, material + 1, SIGN_PUBLIC_BYTES);
 }

@@ -305,10 +305,22 @@ static void flow_ends(struct link *link)
     link_release(link);
 }
 
+static void deliver(struct link *link, enum link_event event, uint32_t number,
+                    struct buffer *message)
+{
+    const struct link_events *events = link->config.events;
+
+    if (event == LINK_MESSAGE) {
+        events->message(link->config.context, link, number, message);
+        return;
+    }
+    if (link->config.dialed) atomic_store(&up_ms, clock_monotonic_ms());
+    events->up(link->config.context, link);
+}
+
 /* Deliver all events in the received bytes. */
 static void deliver_all(struct link *link)
 {
-    const struct link_config *config = &link->config;
     enum link_event event;
 
     do {
@@ -319,10 +331,7 @@ static void deliver_all(struct link *link)
         event = next_event(link, &number, &message);
         send_queued(link);
         pthread_mutex_unlock(&link->lock);
-        if (event == LINK_MESSAGE)
-            config->events->message(config->context, link, number, message);
-        if (event == LINK_GREETED && config->dialed) atomic_store(&up_ms, clock_monotonic_ms());
-        if (event == LINK_GREETED) config->events->up(config->context, link);
+        if (event != LINK_NOTHING) deliver(link, event, number, message);
     } while (event != LINK_NOTHING);
 }
 

@@ -241,18 +241,22 @@ static void release_reader(void *reader)
     reader_close(reader);
 }
 
+static bool attach_reader(struct link *link)
+{
+    const char *address = NULL;
+    STACK_OF(X509) *chain = link_peer(link, &address);
+    struct reader *reader = reader_open(chain, address);
+
+    link_attach(link, reader, release_reader);
+    return reader != NULL;
+}
+
 static void on_up(void *context, struct link *link)
 {
     const struct client_net *net = context;
-    const char *address = NULL;
 
-    if (net->on_left != NULL) {
-        STACK_OF(X509) *chain = link_peer(link, &address);
-
-        link_attach(link, reader_open(chain, address), release_reader);
-    }
     /* A link that is not in the table cannot send requests. */
-    if (net->on_left != NULL && link_attached(link) == NULL)
+    if (net->on_left != NULL && !attach_reader(link))
         link_end(link, "out of memory");
     else
         hang_up(connections_add(net->connections, link_hold(link), link_source(link)));

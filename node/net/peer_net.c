@@ -121,8 +121,13 @@ static char *trust_anchors(const struct peer_net *net, const struct peer *only)
 
     if (text == NULL) return NULL;
     bytes_put(&writer, own, strlen(own));
-    for (size_t i = 0; i < (only != NULL ? 1 : net->peers_count); i++) {
-        const struct peer *peer = only != NULL ? only : net->peers[i];
+    if (only != NULL) {
+        if (sign_key_given(only->who.tls_key))
+            certificate_put_public(&writer, only->who.tls_key);
+        return text;
+    }
+    for (size_t i = 0; i < net->peers_count; i++) {
+        const struct peer *peer = net->peers[i];
 
         if (!atomic_load(&peer->removed) && sign_key_given(peer->who.tls_key))
             certificate_put_public(&writer, peer->who.tls_key);
