@@ -108,9 +108,11 @@ static enum tally_err scan(struct store *store, enum store_family family, struct
                           .context = context};
     uint8_t last[STORE_KEY_SIZE_MAX]; /* the largest key with the prefix */
 
-    ASSERT(prefix.size <= sizeof last);
-    memset(last, UINT8_MAX, sizeof last);
-    if (prefix.size > 0) memcpy(last, prefix.data, prefix.size);
+    if (back) {
+        ASSERT(prefix.size <= sizeof last);
+        memset(last, UINT8_MAX, sizeof last);
+        if (prefix.size > 0) memcpy(last, prefix.data, prefix.size);
+    }
     seek(&merge, back ? bytes_of(last, sizeof last) : from, false);
     const enum tally_err err =
         self->base->ops->scan(self->base, family, prefix, from, back, visit_base, &merge, diag);

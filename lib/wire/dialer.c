@@ -41,7 +41,7 @@ struct lookup_addresses {
 struct lookup {
     char host[LIMIT_URL_SIZE + 1], port[8];
     struct lookup_addresses addresses; /* this field and the next are valid once `done` */
-    const char *why;                   /* there are no addresses */
+    const char *why;                   /* the reason, if there are no addresses */
     struct timer *timer; /* NULL: closed. This field and the next are guarded by the lock. */
     bool done;
 };

@@ -52,7 +52,7 @@ struct listener {
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* signalled when a guest is freed or an aio finishes */
     struct identity *identity;
-    TAILQ_HEAD(, guest) guests[STAGES];
+    TAILQ_HEAD(guests, guest) guests[STAGES];
     size_t guests_count, handshakes; /* in all stages, and in BEGINS */
     uint64_t turned_ms;              /* when the last handshake started */
     bool accepts;                    /* `accepting` is in progress */

@@ -525,7 +525,7 @@ static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
         .self = run->publish.self,
         .incarnation = run->keys.incarnation,
         .listen_url = run->config->peer_listen,
-        .tls = {tls->cert.text, tls->key.text, tls->ca.text},
+        .tls = {.cert = tls->cert.text, .key = tls->key.text, .ca = tls->ca.text},
         .peers = peers,
         .wake = run_on_wake,
         .on_message = run_on_peer_message,
@@ -625,7 +625,7 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     struct run *run = calloc(1, sizeof *run);
     struct client_net_config clients = {
         .listen_url = config->client_listen,
-        .tls = {config->tls_clients.cert.text, config->tls_clients.key.text},
+        .tls = {.cert = config->tls_clients.cert.text, .key = config->tls_clients.key.text},
         .on_request = on_request,
         .on_left = on_left,
         .context = run};

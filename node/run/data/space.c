@@ -61,6 +61,7 @@ static bool fill(int fd)
     uint8_t *chunk = malloc(CHUNK_SIZE);
     bool good = chunk != NULL;
 
+    _Static_assert(SPACE_BALLAST_SIZE % CHUNK_SIZE == 0, "only whole chunks are written");
     if (good) secret_random(chunk, CHUNK_SIZE);
     for (uint64_t done = 0; good && done < SPACE_BALLAST_SIZE; done += CHUNK_SIZE)
         good = file_write_on(fd, bytes_of(chunk, CHUNK_SIZE));
