@@ -201,15 +201,6 @@ static void register_vfs(void)
     (void)sqlite3_vfs_register(&vfs, 0);
 }
 
-/* Register the VFS and return its name for sqlite3_open_v2(). Thread-safe. */
-static const char *checksums_vfs(void)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-    (void)pthread_once(&once, register_vfs);
-    return vfs.zName;
-}
-
 /* ---- statements ------------------------------------------------------------------------ */
 
 /* Parameter 1 is a key, 2 a value or the end of a range, and 3 the store's `mark`. A result
@@ -300,7 +291,7 @@ static int execute(const struct store_sqlite *self, const char *sql)
     return self->failed ? SQLITE_ABORT : sqlite3_exec(self->db, sql, NULL, NULL, NULL);
 }
 
-static void make_key(int family, struct bytes key, struct row_key *ret_key)
+static void make_key(enum store_family family, struct bytes key, struct row_key *ret_key)
 {
     ASSERT(key.size + 1 < sizeof ret_key->data);
     ret_key->data[0] = (uint8_t)family;
@@ -353,11 +344,11 @@ static int write_row(const struct store_sqlite *self, enum statement which,
     return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
-static int put_row(const struct store_sqlite *self, int family, const struct store_put *put)
+static int put_row(const struct store_sqlite *self, const struct store_put *put)
 {
     struct row_key key;
 
-    make_key(family, put->key, &key);
+    make_key(put->family, put->key, &key);
     if (put->erase) return write_row(self, ROW_ERASE, &key, put);
     if (self->statements[ROW_ADD] == NULL) return write_row(self, ROW_PUT, &key, put);
     int code = write_row(self, ROW_ADD, &key, put);
@@ -373,8 +364,7 @@ static enum tally_err put_rows(struct store *store, const struct store_put *puts
     struct store_sqlite *self = lock_store(store);
     int code = SQLITE_OK;
 
-    for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++)
-        code = put_row(self, (int)puts[i].family, &puts[i]);
+    for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++) code = put_row(self, &puts[i]);
     /* SQLite evicts clean pages first. Without commits, changed pages would fill the cache and
      * leave no space for the pages that are only read. */
     if (self->path[0] == '\0') self->uncommitted += puts_count;
@@ -393,7 +383,7 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
     struct row_key row_key;
     struct bytes value;
 
-    make_key((int)family, key, &row_key);
+    make_key(family, key, &row_key);
     bind_key(get, 1, &row_key);
     bind_mark(self, get);
     int code = step(self, get);
@@ -407,11 +397,11 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
     return code == SQLITE_DONE ? TALLY_E_NOT_FOUND : err;
 }
 
-/* Visit the keys from `start` on that begin with `prefix`, in the order of the statement. */
-static enum tally_err visit_rows(struct store *store, enum statement which, int family,
-                                 struct bytes prefix, struct bytes start, store_visit *visit,
-                                 void *context, struct tally_diag *diag)
+static enum tally_err scan_rows(struct store *store, enum store_family family,
+                                struct bytes prefix, struct bytes start, bool back,
+                                store_visit *visit, void *context, struct tally_diag *diag)
 {
+    const enum statement which = back ? ROW_SCAN_BACK : ROW_SCAN;
     struct store_sqlite *self = lock_store(store);
     sqlite3_stmt *statement = self->statements[which];
     /* A visitor may scan too, and then needs a statement of its own. */
@@ -438,20 +428,6 @@ static enum tally_err visit_rows(struct store *store, enum statement which, int 
     }
     (void)(nested ? sqlite3_finalize(statement) : sqlite3_reset(statement));
     return unlock_with(self, code, diag);
-}
-
-static enum tally_err scan_rows(struct store *store, enum store_family family,
-                                struct bytes prefix, struct bytes from, store_visit *visit,
-                                void *context, struct tally_diag *diag)
-{
-    return visit_rows(store, ROW_SCAN, (int)family, prefix, from, visit, context, diag);
-}
-
-static enum tally_err scan_rows_back(struct store *store, enum store_family family,
-                                     struct bytes prefix, store_visit *visit, void *context,
-                                     struct tally_diag *diag)
-{
-    return visit_rows(store, ROW_SCAN_BACK, (int)family, prefix, prefix, visit, context, diag);
 }
 
 /* ---- the SQL --------------------------------------------------------------------------- */
@@ -540,7 +516,6 @@ static const struct store_ops ops = {
     .put = put_rows,
     .get = get_row,
     .scan = scan_rows,
-    .scan_back = scan_rows_back,
 };
 
 static int prepare(struct store_sqlite *self)
@@ -578,10 +553,12 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
                               struct store_alarm alarm, struct store **ret_store,
                               struct tally_diag *diag)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct store_sqlite *self = calloc(1, sizeof *self);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (self == NULL) return err;
+    (void)pthread_once(&once, register_vfs);
     store_begin(&self->store, &ops);
     self->dialect = dialect;
     self->alarm = alarm;
@@ -589,16 +566,16 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
     self->mark = dialect == &reader ? INT64_MAX : 0;
     if (dialect != &reader && dialect != &temporary) self->store.path = self->path;
     if (self->path != NULL) {
-        const int code = sqlite3_open_v2(
-            path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, checksums_vfs());
+        const int code =
+            sqlite3_open_v2(path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, vfs.zName);
 
         if (self->db != NULL)
             err = unlock_with(lock_store(&self->store),
                               code == SQLITE_OK ? prepare(self) : code, diag);
     }
     if (err == TALLY_OK)
-        err = scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, note_last_block,
-                             &self->store, diag);
+        err = scan_rows(&self->store, STORE_FAMILIES, (struct bytes){0}, (struct bytes){0},
+                        true, note_last_block, &self->store, diag);
     if (err == TALLY_OK && dialect == &with_history)
         err = store_sqlite_seek(&self->store, 0, INT64_MAX, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) {

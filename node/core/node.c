@@ -15,10 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/out_values.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -41,11 +42,10 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
     action->log.b = b;
 }
 
-struct node_message *node_message_new(enum node_message_kind kind)
+struct node_message *node_message_new(enum peer_message_kind kind)
 {
-    struct node_message *message = calloc(1, sizeof *message);
+    struct node_message *message = allocated(calloc(1, sizeof *message));
 
-    ALLOCATED(message != NULL);
     message->kind = kind;
     return message;
 }
@@ -60,11 +60,11 @@ void node_send(struct node *node, uint32_t to, struct node_message *message)
 
 void node_message_release(struct node_message *message)
 {
-    if (message->kind == NODE_MESSAGE_FORWARD) {
+    if (message->kind == PEER_MESSAGE_FORWARD) {
         buffer_release(message->payload);
         message->payload = NULL;
     }
-    if (message->kind != NODE_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
+    if (message->kind != PEER_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
     for (size_t i = 0; i < RAFT_BATCH_MAX; i++) {
         buffer_release(message->blocks[i]);
         message->blocks[i] = NULL;
@@ -216,15 +216,11 @@ enum tally_err node_open(const struct node_setup *setup, const struct node_start
     node->config = *setup;
     node->now_ms = now_ms;
     node->random = random;
-    node->write.next = 1;
     node->read.sent = node->read.answered = node->forward.id = random / 2;
     node->applied = node->apply_to = start->applied;
     node->size = start->size;
     node->boundary = start->boundary;
     node->signed_before = start->signed_size;
-    node->slots = calloc(RAFT_RING, sizeof *node->slots);
-    node->effects = calloc(1, sizeof *node->effects);
-    if (node->slots == NULL || node->effects == NULL) goto out;
     err = start_raft(node, start, diag);
     if (err == TALLY_OK) err = publish_open(setup->publish, &node->publish, diag);
     if (err != TALLY_OK) goto out;
@@ -253,12 +249,11 @@ void node_close(struct node *node)
         free(node->held[i].message);
     }
     free(node->held);
-    for (size_t i = 0; node->slots != NULL && i < RAFT_RING; i++) {
+    for (size_t i = 0; i < RAFT_RING; i++) {
         buffer_release(node->slots[i].block);
     }
-    free(node->slots);
-    free(node->effects);
-    node_members_close(node);
+    buffer_release(node->pending);
+    free(node->known);
     publish_close(node->publish);
     raft_close(node->raft);
     free(node);
@@ -288,7 +283,7 @@ void node_status(const struct node *node, uint64_t now_ms, struct node_status *r
     };
     memcpy(ret_status->refused, node->refused, sizeof node->refused);
     for (uint32_t i = 0; i < members->count; i++) {
-        const struct publish_member *member = node_member(node, members->ids[i]);
+        const struct ledger_member *member = node_member(node, members->ids[i]);
         uint64_t heard_ms = 0;
 
         ret_status->members[i].id = members->ids[i];
@@ -328,9 +323,8 @@ static char *blocks_text(struct node *node, const struct block_header *header,
 {
     const struct slot *slot = node_slot(node, header->index);
     char ours[HEADER_HEX] = "in the database", hash[65] = "", theirs[HEADER_HEX];
-    char *text = malloc(EVIDENCE_SIZE);
+    char *text = alloc_or_stop(EVIDENCE_SIZE);
 
-    ALLOCATED(text != NULL);
     if (slot != NULL) bytes_hex(slot->hash.bytes, sizeof slot->hash.bytes, hash);
     if (slot != NULL && slot->block != NULL) {
         bytes_hex(slot->block->data, BLOCK_HEADER_SIZE, ours);
@@ -348,7 +342,7 @@ static char *blocks_text(struct node *node, const struct block_header *header,
 void node_halt_blocks(struct node *node, uint64_t index)
 {
     const struct node_message *message = node->incoming;
-    const struct publish_member *leader;
+    const struct ledger_member *leader;
     struct block_header header;
     struct bytes block;
 
@@ -369,18 +363,16 @@ void node_halt_blocks(struct node *node, uint64_t index)
 
 void node_halt_roots(struct node *node)
 {
-    const struct publish_cosignature *other = publish_divergent(node->publish);
-    char root[65], bytes[2 * sizeof other->bytes + 1];
+    const struct peer_cosignature *other = publish_divergent(node->publish);
+    char bytes[2 * sizeof other->bytes + 1];
     char *text;
 
     if (node->halted) return;
-    text = malloc(EVIDENCE_SIZE);
-    ALLOCATED(text != NULL);
-    bytes_hex(other->root.bytes, sizeof other->root.bytes, root);
+    text = alloc_or_stop(EVIDENCE_SIZE);
     bytes_hex(other->bytes, sizeof other->bytes, bytes);
     (void)snprintf(text, EVIDENCE_SIZE,
                    "size=%" PRIu64 " member=%" PRIu32 "\nother_root=%s\nother_cosignature=%s\n",
-                   other->size, other->member, root, bytes);
+                   other->size, other->member, OUT_HEX(other->root.bytes), bytes);
     halt(node, "another member cosigned a different Merkle root for the same tree size", text);
 }
 
@@ -521,22 +513,26 @@ static void on_message(struct node *node, const struct node_event *event)
     const struct node_message *message = event->message.message;
 
     switch (message->kind) {
-    case NODE_MESSAGE_RAFT:
+    case PEER_MESSAGE_RAFT:
         on_raft_message(node, event->message.from, message);
         return;
-    case NODE_MESSAGE_MEMORY:
+    case PEER_MESSAGE_MEMORY:
         node_on_memory(node, event->message.from, &message->memory);
         return;
-    case NODE_MESSAGE_FORWARD:
+    case PEER_MESSAGE_FORWARD:
         node_on_forward(node, event->message.from, message);
         return;
-    case NODE_MESSAGE_COSIGNATURE:
+    case PEER_MESSAGE_COSIGNATURE:
         if (message->cosignature.member != event->message.from) return;
         node_published(node, publish_add(node->publish, &message->cosignature));
         /* Send the commit index again: the publication policy may need members that received
          * the block after it was committed. */
         if (node_lead_publishes(node)) node->boundary_told = 0;
         return;
+    case PEER_MESSAGE_INTRODUCTION:
+    case PEER_MESSAGE_BLOCK:
+    case PEER_MESSAGE_LOG_KEY:
+        UNREACHABLE("the caller handles these kinds");
     }
 }
 

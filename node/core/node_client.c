@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "core/node_internal.h"
@@ -196,9 +196,9 @@ static void read_begin(struct node *node, struct waiting *waiting)
 
     node_backlog_note_read(node);
     node_feed(node, &event);
-    round = node->effects->read_round;
+    round = node->effects.read_round;
     ASSERT(round != 0);
-    waiting->released = node->effects->rounds_released >= round;
+    waiting->released = node->effects.rounds_released >= round;
     waiting->index = waiting->released ? read_index(node, waiting) : round;
 }
 
@@ -380,11 +380,11 @@ static void answer_append(struct node *node, struct pending *pending, enum tally
 
     buffer_release(pending->batch);
     pending->batch = NULL;
-    if (pending->handle == ANSWERED) {
+    if (pending->handle == ANSWERED || code != TALLY_OK) {
         free(pending->events);
         pending->events = NULL;
-        return;
     }
+    if (pending->handle == ANSWERED) return;
     action = node_action_add(node->out, NODE_ANSWER_APPEND);
     action->answer_append.handle = pending->handle;
     action->answer_append.code = code;
@@ -398,8 +398,6 @@ static void answer_append(struct node *node, struct pending *pending, enum tally
         if (checkpoint != NULL) {
             action->answer_append.checkpoint = buffer_hold((struct buffer *)checkpoint);
         }
-    } else {
-        free(pending->events);
     }
     pending->events = NULL;
 }
@@ -509,10 +507,9 @@ size_t node_client_queued_size(const struct node *node)
 struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term)
 {
     size_t count = 0, events = 0, size = 0, kept = 0;
-    struct bytes *batches = calloc(node->queue.count + 1, sizeof *batches);
+    struct bytes *batches = allocated(calloc(node->queue.count + 1, sizeof *batches));
     struct buffer *body;
 
-    ALLOCATED(batches != NULL);
     ASSERT(node->proposed.count == 0 ||
            node->proposed.items[node->proposed.count - 1].block < block);
     for (size_t i = 0; i < node->queue.count; i++) {
@@ -530,8 +527,7 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
         events += next.events_count;
     }
     node->queue.count = kept;
-    body = buffer_new(size);
-    ALLOCATED(body != NULL);
+    body = allocated(buffer_new(size));
     block_body_put(batches, count, body->data, size);
     for (size_t i = node->proposed.count - count; i < node->proposed.count; i++) {
         struct pending *moved = &node->proposed.items[i];
@@ -565,8 +561,7 @@ void node_answer_fill(struct node_answer_event *to, const struct ledger_event_re
 static enum tally_err copy_results(struct pending *pending,
                                    const struct ledger_event_result *events)
 {
-    pending->events = calloc(pending->events_count, sizeof *pending->events);
-    ALLOCATED(pending->events != NULL);
+    pending->events = allocated(calloc(pending->events_count, sizeof *pending->events));
     for (uint32_t i = 0; i < pending->events_count; i++) {
         if (events[i].outcome == LEDGER_CONFLICT) return TALLY_E_CONFLICT;
         if (events[i].outcome == LEDGER_VOID) return TALLY_E_SIGNERS;

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
 
-const struct publish_member *node_member(const struct node *node, uint32_t id)
+const struct ledger_member *node_member(const struct node *node, uint32_t id)
 {
     for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id == id) return &node->known[i];
@@ -21,7 +21,7 @@ const struct publish_member *node_member(const struct node *node, uint32_t id)
 /* Remember a member permanently, because its blocks are verified long after it has left. Ids
  * are never reused, so a different key for the same id can only come from a Config that was
  * truncated. Different URLs come from a move. */
-static void know(struct node *node, const struct publish_member *member)
+static void know(struct node *node, const struct ledger_member *member)
 {
     for (size_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id != member->id) continue;
@@ -47,10 +47,9 @@ static void members_of(const struct publish_config *config, struct raft_members 
 bool node_members_decode(struct node *node, struct bytes config,
                          struct raft_members *ret_members)
 {
-    struct publish_config *next = malloc(sizeof *next); /* too large for the stack */
+    struct publish_config *next = alloc_or_stop(sizeof *next); /* too large for the stack */
     enum tally_err err;
 
-    ALLOCATED(next != NULL);
     err = publish_config_change(node->config.publish, config, next, NULL);
     if (err == TALLY_OK) {
         members_of(next, ret_members);
@@ -68,12 +67,13 @@ bool node_members_expect(const struct node *node, struct bytes config)
 
 /* ---- peers ---- */
 
-static bool listed(const uint32_t *ids, uint32_t count, uint32_t id)
+int node_position(const struct node *node, uint32_t id)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        if (ids[i] == id) return true;
-    }
-    return false;
+    const struct raft_members *members = raft_members(node->raft);
+
+    for (uint32_t i = 0; i < members->count; i++)
+        if (members->ids[i] == id) return (int)i;
+    return -1;
 }
 
 /* Give the network the list of peers: the current members and recently removed ones. */
@@ -82,10 +82,9 @@ static void connect(struct node *node)
     struct node_action *action = node_action_add(node->out, NODE_MEMBERS);
     uint32_t count = 0;
 
-    action->members.list = calloc(NODE_PEERS_MAX, sizeof *action->members.list);
-    ALLOCATED(action->members.list != NULL);
+    action->members.list = allocated(calloc(NODE_PEERS_MAX, sizeof *action->members.list));
     for (uint32_t i = 0; i < node->peers_count && count < NODE_PEERS_MAX; i++) {
-        const struct publish_member *member = node_member(node, node->peers[i].id);
+        const struct ledger_member *member = node_member(node, node->peers[i].id);
 
         if (member == NULL || member->id == node->config.publish->self) continue;
         action->members.list[count] = *member;
@@ -107,7 +106,7 @@ static bool peers_follow(struct node *node)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         struct node_peer peer = node->peers[i];
 
-        if (listed(members->ids, members->count, peer.id)) {
+        if (node_position(node, peer.id) >= 0) {
             peer.leave_at_ms = 0;
         } else if (peer.leave_at_ms == 0) {
             peer.leave_at_ms = leave_at_ms;
@@ -187,32 +186,22 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     }
     *ret_count = count;
     if (start->pending.size > 0) {
-        node->pending = buffer_copy(start->pending);
-        ALLOCATED(node->pending != NULL);
+        node->pending = allocated(buffer_copy(start->pending));
         node->pending_index = start->pending_index;
     }
     return TALLY_OK;
-}
-
-void node_members_close(struct node *node)
-{
-    buffer_release(node->pending);
-    free(node->known);
 }
 
 /* ---- applied ---- */
 
 void node_members_applied(struct node *node, const struct ledger_block_result *result)
 {
-    struct publish_config *next;
-    struct tally_diag diag = {{0}};
-
     if (result->config.size > 0) {
-        next = malloc(sizeof *next);
-        ALLOCATED(next != NULL);
-        if (publish_config_change(node->config.publish, result->config, next, &diag) !=
+        struct publish_config *next = alloc_or_stop(sizeof *next);
+
+        if (publish_config_change(node->config.publish, result->config, next, NULL) !=
                 TALLY_OK ||
-            publish_change(node->publish, next, result->first_record + 1, &diag) != TALLY_OK) {
+            publish_change(node->publish, next, result->first_record + 1, NULL) != TALLY_OK) {
             UNREACHABLE("apply has checked the Config");
         }
         for (uint32_t i = 0; i < next->members_count; i++) know(node, &next->members[i]);
@@ -224,8 +213,7 @@ void node_members_applied(struct node *node, const struct ledger_block_result *r
     }
     if (result->pending.size > 0) {
         buffer_release(node->pending);
-        node->pending = buffer_copy(result->pending);
-        ALLOCATED(node->pending != NULL);
+        node->pending = allocated(buffer_copy(result->pending));
         node->pending_index = result->pending_index;
     }
 }

@@ -2,10 +2,10 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "crypto/hash.h"
+#include "store/store_internal.h"
 
 enum {
     SLOTS = 1 << 16,
@@ -34,9 +34,8 @@ struct read_cache {
 
 struct read_cache *read_cache_open(void)
 {
-    struct read_cache *cache = calloc(1, sizeof *cache);
+    struct read_cache *cache = allocated(calloc(1, sizeof *cache));
 
-    ALLOCATED(cache != NULL);
     pthread_mutex_init(&cache->lock, NULL);
     cache->epoch = 1;
     return cache;
@@ -118,11 +117,9 @@ static enum tally_err copy_value(const struct read_cache *cache, const struct sl
                                  struct store_value *ret_value)
 {
     if (slot->value_size == ABSENT) return TALLY_E_NOT_FOUND;
-    uint8_t *copy = malloc((size_t)slot->value_size + 1);
+    const uint8_t *value = cache->data + slot->at + 1 + slot->key_size;
 
-    ALLOCATED(copy != NULL);
-    memcpy(copy, cache->data + slot->at + 1 + slot->key_size, slot->value_size);
-    *ret_value = (struct store_value){.data = copy, .size = slot->value_size, .handle = copy};
+    ALLOCATED(store_value_copy(bytes_of(value, slot->value_size), ret_value) == TALLY_OK);
     return TALLY_OK;
 }
 

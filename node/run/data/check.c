@@ -5,10 +5,12 @@
  * families. The tree must have the roots that were signed. */
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
@@ -40,8 +42,7 @@ struct signer {
 
 struct check {
     const char *data;
-    run_check_progress *progress;
-    void *context;
+    const char *shown; /* what the last line of progress was about, or NULL */
     struct run_checked *checked;
     struct arena *arena; /* of one block */
     struct arena *kept;  /* for the whole check */
@@ -54,6 +55,15 @@ struct check {
     size_t signers_count, signers_capacity;
     struct tally_diag *diag;
 };
+
+static void show_progress(struct check *check, const char *what, unsigned long long done,
+                          unsigned long long all)
+{
+    if (isatty(STDERR_FILENO) != 1) return;
+    if (check->shown != NULL && strcmp(check->shown, what) != 0) fputc('\n', stderr);
+    check->shown = what;
+    fprintf(stderr, "\r%s: %llu of %llu", what, done, all);
+}
 
 /* ---- files ---- */
 
@@ -251,7 +261,7 @@ static enum tally_err check_blocks(struct check *check)
         if (err != TALLY_OK) return err;
         from += count;
         if (from / PROGRESS_BLOCKS != (from - count) / PROGRESS_BLOCKS || from > last) {
-            check->progress(check->context, "blocks", from - 1, last);
+            show_progress(check, "blocks", from - 1, last);
         }
     }
     check->checked->blocks = last;
@@ -291,8 +301,8 @@ static enum tally_err end_records(struct check *check, struct records *records)
 
     for (; records->err == TALLY_OK; next_record(records))
         if (*done % PROGRESS_RECORDS == 0 && *done < all)
-            check->progress(check->context, "records", *done, all);
-    if (*done == all) check->progress(check->context, "records", all, all);
+            show_progress(check, "records", *done, all);
+    if (*done == all) show_progress(check, "records", all, all);
     check->checked->records = *done;
     if (records->err != TALLY_E_NOT_FOUND)
         return fail(check->diag, records->err, "%s", records->diag.text);
@@ -304,13 +314,11 @@ static enum tally_err end_records(struct check *check, struct records *records)
 
 static enum tally_err check_blocks_and_records(struct check *check)
 {
-    struct records records = {.store = check->store};
+    struct records records = {.store = check->store, .arena = arena_or_stop()};
     pthread_t thread;
-    enum tally_err err = arena_open(0, &records.arena);
-
-    if (err != TALLY_OK) return err;
     const bool beside = pthread_create(&thread, NULL, begin_records, &records) == 0;
-    err = check_blocks(check);
+    enum tally_err err = check_blocks(check);
+
     atomic_store(&records.enough, true);
     if (beside) (void)pthread_join(thread, NULL);
     if (err == TALLY_OK) err = end_records(check, &records);
@@ -362,11 +370,9 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
  * valid. */
 static enum tally_err check_signed(struct check *check)
 {
-    struct store_block *blocks = NULL;
-    struct store_value checkpoint = {0};
     struct node_start start;
     enum tally_err err = job_start(check->store, check->ledger, &check->safety_file,
-                                   check->kept, &start, &blocks, &checkpoint, check->diag);
+                                   check->kept, &start, check->diag);
 
     if (err != TALLY_OK) return err;
     check->checked->lost_to = start.lost.index;
@@ -374,19 +380,14 @@ static enum tally_err check_signed(struct check *check)
     err = check_root(check, "this node signed", check->safety_file.signed_size,
                      &check->safety_file.signed_root);
     if (err == TALLY_OK) err = check_checkpoint(check, start.checkpoint);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     return err;
 }
 
-enum tally_err run_check(const char *data, run_check_progress *progress, void *context,
-                         struct run_checked *ret_checked, struct tally_diag *diag)
+enum tally_err run_check(const char *data, struct run_checked *ret_checked,
+                         struct tally_diag *diag)
 {
-    struct check check = {.data = data,
-                          .progress = progress,
-                          .context = context,
-                          .checked = ret_checked,
-                          .diag = diag};
+    struct check check = {.data = data, .checked = ret_checked, .diag = diag};
     struct tally_diag halt = {{0}};
     enum tally_err err = sign_init();
 
@@ -401,10 +402,9 @@ enum tally_err run_check(const char *data, run_check_progress *progress, void *c
     if (err == TALLY_OK) err = check_signed(&check);
     if (err == TALLY_OK)
         err = run_recovered_check(data, check.store, &ret_checked->recovered, diag);
-    if (err == TALLY_OK && ret_checked->halted) {
-        err = TALLY_E_SPLIT_VIEW;
-        tally_diag_set(diag, "%s", halt.text);
-    }
+    if (err == TALLY_OK && ret_checked->halted)
+        err = fail(diag, TALLY_E_SPLIT_VIEW, "%s", halt.text);
+    if (check.shown != NULL) fputc('\n', stderr);
     ledger_close(check.ledger);
     store_close(check.store);
     secret_wipe(&check.keys, sizeof check.keys);

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "formats/event/level.h"
 #include "run/data/recovered.h"
@@ -55,7 +55,7 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
 
         run_space_before_write(run);
         err = job_apply(run->store, run->ledger, from, end, false, &applied, diag);
-        job_applied_free(&applied);
+        arena_close(applied.arena);
         if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* restarts */
         end_if_asked(run);
         if (clock_monotonic_ms() - logged_ms < LOG_EVERY_MS) continue;
@@ -63,19 +63,6 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
         run_log(run, RUN_LOG_INFO, "applying", "blocks=%llu of=%llu", (unsigned long long)end,
                 (unsigned long long)to);
     }
-    return err;
-}
-
-static enum tally_err restore_blocks(struct run *run, const struct safety_file_log *recorded,
-                                     struct tally_diag *diag)
-{
-    size_t count = 0;
-    const enum tally_err err =
-        job_restore(run->store, recorded, safety_file_carried(run->safety_file), &count, diag);
-
-    if (err == TALLY_OK && count > 0)
-        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
-                (unsigned long long)recorded->last_index);
     return err;
 }
 
@@ -117,16 +104,20 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct tally_diag *diag)
 {
     const struct safety_file_data safety_file = safety_file_data(run->safety_file);
-    struct store_value checkpoint = {0};
-    struct store_block *blocks = NULL;
-    struct node_start start;
+    struct node_start start = {0};
+    size_t restored = 0;
     bool renewed = false;
     enum tally_err err =
         open_store(run, RUN_PATH(run->config->data, "db"), &safety_file.log, diag);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* the key implies a database */
     if (err == TALLY_OK && !run->read_only) run_space_spare(run);
-    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &safety_file.log, diag);
+    if (err == TALLY_OK && !run->read_only)
+        err = job_restore(run->store, &safety_file.log, safety_file_carried(run->safety_file),
+                          &restored, diag);
+    if (err == TALLY_OK && restored > 0)
+        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", restored,
+                (unsigned long long)safety_file.log.last_index);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)
         run_log(run, RUN_LOG_INFO, "state_renewed",
@@ -137,11 +128,9 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
     if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
     if (err == TALLY_OK) {
-        err = job_start(run->store, run->ledger, &safety_file, arena, &start, &blocks,
-                        &checkpoint, diag);
+        err = job_start(run->store, run->ledger, &safety_file, arena, &start, diag);
     }
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
     if (err == TALLY_OK && !run->read_only) {
         err = run_genesis_keep(run->config->data, run->store, diag);
     }
@@ -249,12 +238,11 @@ enum tally_err run_halt_keep(const char *data, const char *why, const char *evid
 /* Only data/recovered.c writes this key into the evidence. */
 static bool is_by_recovery(const char *path)
 {
-    static const char key[] = "\nrecovery_size=";
     uint8_t *text = NULL;
     size_t size = 0;
 
     if (file_read(path, HALT_FILE_MAX, &text, &size, NULL) != TALLY_OK) return false;
-    const bool found = memmem(text, size, key, strlen(key)) != NULL;
+    const bool found = bytes_contain(bytes_of(text, size), "\nrecovery_size=");
 
     free(text);
     return found;
@@ -262,10 +250,9 @@ static bool is_by_recovery(const char *path)
 
 enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 {
-    struct stat status;
     const char *path = RUN_PATH(data, halt_name);
 
-    if (lstat(path, &status) == 0) {
+    if (disk_exists(path)) {
         if (is_by_recovery(path))
             return fail(diag, TALLY_E_SPLIT_VIEW,
                         "the root keys recovered the ledger without this node; "

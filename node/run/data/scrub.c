@@ -2,7 +2,8 @@
  * while the other members can still repair it. */
 #include <stdlib.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -81,11 +82,8 @@ static struct buffer *ask_members(void *context, uint64_t index, const struct ta
 void run_on_block(struct run *run, uint32_t from, const struct peer_block *message)
 {
     if (message->block.size == 0) {
-        struct work *work = run_work_new(WORK_BLOCK);
-
-        work->member = from;
-        work->block = message->index;
-        run_work(run, work);
+        run_work(run,
+                 (struct work){.kind = WORK_BLOCK, .member = from, .block = message->index});
         return;
     }
     pthread_mutex_lock(&run->rest.lock);
@@ -126,8 +124,7 @@ static void check(struct run *run, enum tally_err err, const struct tally_diag *
 static bool rest_after(struct run *run, uint64_t size)
 {
     const uint64_t worked_us = clock_monotonic_us() - run->scrubbed.rested_us;
-    const uint64_t by_size = size / RATE_PER_MS, by_time = worked_us * RESTS / 1000;
-    const uint64_t ms = by_size > by_time ? by_size : by_time;
+    const uint64_t ms = max_u64(size / RATE_PER_MS, worked_us * RESTS / 1000);
     const bool goes_on = run_rest(run, atomic_load(&run->scrubbed.hurry) ? 0 : ms);
 
     run->scrubbed.rested_us = clock_monotonic_us();
@@ -300,10 +297,9 @@ static enum outcome pass(struct run *run, struct arena *arena)
 void *run_scrub_main(void *context)
 {
     struct run *run = context;
-    struct arena *arena = NULL;
+    struct arena *arena = arena_or_stop();
     enum outcome outcome;
 
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
     run_step_back();
     do {
         run_certificates(run);

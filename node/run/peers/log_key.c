@@ -15,6 +15,7 @@
 #include "crypto/secret.h"
 #include "formats/record/genesis.h"
 #include "formats/record/record.h"
+#include "ledger/read/read.h"
 #include "run/run_internal.h"
 
 enum {
@@ -67,16 +68,11 @@ static void load_file(struct run *run)
 static void load_genesis(struct run *run)
 {
     struct sign_key key, *keys = run->log_key.keys;
-    struct ledger_leaf leaf = {.block = 0};
     struct arena *arena = NULL;
-    struct record record;
     struct event event;
 
     if (run->log_key.count == RUN_LOG_KEYS_MAX || arena_open(0, &arena) != TALLY_OK) return;
-    if (ledger_read_leaf(run->store, 0, arena, &leaf, NULL) == TALLY_OK &&
-        record_decode(leaf.record, arena, &record, NULL) == TALLY_OK &&
-        record.kind == RECORD_EVENT &&
-        event_decode(record.event.event, arena, &event, NULL) == TALLY_OK &&
+    if (ledger_read_event(run->store, 0, arena, &event, NULL) == TALLY_OK &&
         event.type == EVENT_LEDGER_GENESIS &&
         genesis_key_open(event.genesis.sealed_log_key, &run->keys.log, run->publish.log_key,
                          &key)) {
@@ -174,7 +170,7 @@ static struct peer_log_key make_question(struct run *run, const uint8_t *public_
 }
 
 /* Send the key to a current member, if its peer key signed the request. */
-static void give(struct run *run, const struct publish_member *requester,
+static void give(struct run *run, const struct ledger_member *requester,
                  const struct peer_log_key *question)
 {
     const struct sign_key *key = find(run, question->public_key);
@@ -209,7 +205,7 @@ static void take(struct run *run, const struct peer_log_key *answer)
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message)
 {
     struct peer_log_key answer = {.kind = PEER_LOG_KEY_HELD};
-    const struct publish_member *member;
+    const struct ledger_member *member;
     struct node_log_key now;
 
     node_log_key(run->node, &now);
@@ -309,11 +305,4 @@ void run_log_key(struct run *run, uint64_t now_ms)
         run_log(run, RUN_LOG_WARNING, "log_key_missing", "config=%llu",
                 (unsigned long long)now.config->version);
     }
-}
-
-void run_keys_wipe(struct run *run)
-{
-    keyfile_node_wipe(&run->keys);
-    secret_wipe(&run->certificate, sizeof run->certificate);
-    secret_wipe(&run->log_key, sizeof run->log_key);
 }

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "run/run_internal.h"
@@ -41,8 +41,7 @@ static struct held_group *group_of(struct held *held, struct bytes question,
     for (; group != NULL; group = group->next)
         if (bytes_equal(bytes_of(group->question, group->question_size), question))
             return group;
-    group = malloc(sizeof *group + question.size);
-    ALLOCATED(group != NULL);
+    group = alloc_or_stop(sizeof *group + question.size);
     *group =
         (struct held_group){.next = held->groups, .yes = yes, .question_size = question.size};
     memcpy(group->question, question.data, question.size);
@@ -55,9 +54,8 @@ bool held_add(struct held *held, void *request, struct bytes question, struct he
 {
     if (held->count == HELD_MAX) return false;
     struct held_group *group = group_of(held, question, yes);
-    struct held_request *added = malloc(sizeof *added);
+    struct held_request *added = alloc_or_stop(sizeof *added);
 
-    ALLOCATED(added != NULL);
     *added = (struct held_request){group->requests, request, deadline_ms};
     group->requests = added;
     held->count++;
@@ -144,18 +142,12 @@ enum {
 
 struct holder {
     struct run *run;
-    struct queue *arrivals; /* struct arrival */
+    struct queue *arrivals; /* struct served_request, with `question` and `yes` */
     atomic_uint_least64_t contact_ms;
     pthread_t thread;
     bool started;
     struct held held;    /* the thread's */
     struct arena *arena; /* the thread's, for one evaluation */
-};
-
-struct arrival {
-    struct served_request *request;
-    struct buffer *question;
-    struct held_yes yes;
 };
 
 /* ---- responses ---- */
@@ -237,26 +229,20 @@ static uint64_t now_ms(void *context)
     return clock_monotonic_ms();
 }
 
-static void arrival_free(struct arrival *arrival)
+static void admit(struct holder *holder, struct served_request *request)
 {
-    buffer_release(arrival->question);
-    free(arrival);
-}
+    struct buffer *question = request->question;
 
-static void admit(struct holder *holder, struct arrival *arrival)
-{
-    struct served_request *request = arrival->request;
-
-    if (!held_add(&holder->held, request, buffer_bytes(arrival->question), arrival->yes,
+    if (!held_add(&holder->held, request, buffer_bytes(question), request->yes,
                   request->arrived_ms + request->rpc.hold_ms))
         respond(holder, request);
-    arrival_free(arrival);
+    buffer_release(question);
 }
 
 static void step(struct holder *holder)
 {
     const struct run *run = holder->run;
-    const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * run->config->election_ms;
+    const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * run->election_ms;
 
     held_step(&holder->held, atomic_load(&run->applied), clock_wall_ms());
     if (clock_monotonic_ms() > atomic_load(&holder->contact_ms) + patience_ms)
@@ -269,7 +255,7 @@ static void *holder_main(void *context)
     uint64_t step_ms = 0;
 
     for (;;) {
-        struct arrival *arrival =
+        struct served_request *arrival =
             queue_pop(holder->arrivals, holder->held.count == 0 ? UINT64_MAX : STEP_MS);
 
         if (arrival != NULL)
@@ -286,32 +272,22 @@ static void *holder_main(void *context)
 
 /* ---- other threads ---- */
 
-/* The question of an arrival is the whole request without its wait. */
-static bool pass_on(struct holder *holder, struct served_request *request, struct held_yes yes)
-{
-    const struct rpc_request question = {.kind = RPC_CHECK, .question = request->rpc.question};
-    struct arrival *arrival = malloc(sizeof *arrival);
-
-    ALLOCATED(arrival != NULL);
-    *arrival = (struct arrival){.request = request, .yes = yes};
-    if (rpc_request_encode(&question, &arrival->question, NULL) == TALLY_OK &&
-        queue_push(holder->arrivals, arrival))
-        return true;
-    arrival_free(arrival);
-    return false;
-}
-
 void holder_serve(struct holder *holder, struct served_request *request)
 {
-    struct held_yes yes = {.applied = atomic_load(&holder->run->applied)};
-    struct arena *arena = NULL; /* not the request's, which would keep the memory */
-    const bool holds = client_request_bytes(request->client).size <= SCHEDULE_QUERY_SIZE_MAX &&
-                       !client_request_injected(request->client) &&
-                       arena_open(0, &arena) == TALLY_OK &&
-                       evaluates_to_yes(holder->run, request, arena, &yes.changes_ms);
+    const struct rpc_request question = {.kind = RPC_CHECK, .question = request->rpc.question};
+    struct arena *arena = arena_or_stop(); /* not the request's, which would keep the memory */
+
+    request->yes.applied = atomic_load(&holder->run->applied);
+    const bool holds =
+        client_request_bytes(request->client).size <= SCHEDULE_QUERY_SIZE_MAX &&
+        !client_request_injected(request->client) &&
+        evaluates_to_yes(holder->run, request, arena, &request->yes.changes_ms) &&
+        rpc_request_encode(&question, &request->question, NULL) == TALLY_OK;
 
     arena_close(arena);
-    if (!holds || !pass_on(holder, request, yes)) respond(holder, request);
+    if (holds && queue_push(holder->arrivals, request)) return;
+    buffer_release(request->question);
+    respond(holder, request);
 }
 
 void holder_in_contact(struct holder *holder, uint64_t at_ms)

@@ -17,8 +17,6 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     struct lone_node *lone = ret_lone;
     const struct safety_file_data safety_file = {.signed_size = signed_size};
     struct ledger_identity identity;
-    struct store_block *blocks = NULL;
-    struct store_value checkpoint = {0};
     struct node_start start;
     enum tally_err err;
 
@@ -41,7 +39,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     if (err == TALLY_OK) err = ledger_open(lone->store, &lone->ledger, NULL);
     if (err == TALLY_OK) {
         err = job_start(lone->store, lone->ledger, &safety_file, lone->fixture.arena, &start,
-                        &blocks, &checkpoint, NULL);
+                        NULL);
     }
     ASSERT(err == TALLY_OK);
     start.signed_size = signed_size;
@@ -55,8 +53,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
 
     err = node_open(&setup, &start, lone->now_ms, 1, &lone->node, NULL);
     ASSERT(err == TALLY_OK);
-    free(blocks);
-    store_value_free(&checkpoint);
+    free(start.blocks);
 }
 
 void lone_node_open(struct lone_node *ret_lone, uint64_t signed_size)
@@ -154,7 +151,7 @@ static void hear(struct lone_node *lone, uint32_t from, const struct node_messag
 void lone_node_hear(struct lone_node *lone, uint32_t from, struct raft_message raft,
                     const struct bytes *block)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_RAFT, .raft = raft};
+    struct node_message message = {.kind = PEER_MESSAGE_RAFT, .raft = raft};
 
     message.raft.from = from;
     message.raft.to = 1;
@@ -170,14 +167,14 @@ void lone_node_hear(struct lone_node *lone, uint32_t from, struct raft_message r
 void lone_node_hear_memory(struct lone_node *lone, uint32_t from,
                            const struct peer_memory *memory)
 {
-    const struct node_message message = {.kind = NODE_MESSAGE_MEMORY, .memory = *memory};
+    const struct node_message message = {.kind = PEER_MESSAGE_MEMORY, .memory = *memory};
 
     hear(lone, from, &message);
 }
 
 void lone_node_remembered(struct lone_node *lone)
 {
-    const struct node_message message = {.kind = NODE_MESSAGE_MEMORY, .memory.answer = true};
+    const struct node_message message = {.kind = PEER_MESSAGE_MEMORY, .memory.answer = true};
 
     hear(lone, 2, &message);
     hear(lone, 3, &message);
@@ -246,7 +243,7 @@ static size_t find(const struct lone_node *lone, enum node_action_type type,
         if (type != NODE_SEND) return i;
         if (to != 0 && action->send.to != to) continue;
         if (message == 0) return i;
-        if (action->send.message->kind == NODE_MESSAGE_RAFT &&
+        if (action->send.message->kind == PEER_MESSAGE_RAFT &&
             action->send.message->raft.type == message)
             return i;
     }
@@ -284,7 +281,7 @@ static void do_apply(struct lone_node *lone, const struct node_action *action)
     event.applied.count = applied.count;
     event.applied.level = applied.level;
     lone_node_step(lone, &event);
-    job_applied_free(&applied);
+    arena_close(applied.arena);
 }
 
 static void do_job(struct lone_node *lone, const struct node_action *action, bool ok)
@@ -413,7 +410,7 @@ void lone_node_cosign(struct lone_node *lone, uint32_t from)
 void lone_node_cosign_boundary(struct lone_node *lone, uint32_t from,
                                struct ledger_boundary boundary)
 {
-    struct node_message message = {.kind = NODE_MESSAGE_COSIGNATURE};
+    struct node_message message = {.kind = PEER_MESSAGE_COSIGNATURE};
     struct node_event event = {.type = NODE_MESSAGE};
     struct publish_config *config = malloc(sizeof *config);
 
