@@ -291,19 +291,26 @@ static enum tally_err copy_empty_folders(struct copying *copying)
     return err;
 }
 
-/* The content behind a symbolic or hard link can be changed from outside the target. */
-static enum tally_err refuse_links(struct copying *copying,
-                                   const struct tally_manifest *manifest)
+/* The content behind a symbolic or hard link can be changed from outside the target, and a
+ * loader may use weights in an entry that the comparison ignores. */
+static enum tally_err refuse_unchecked(struct copying *copying,
+                                       const struct tally_manifest *manifest)
 {
     char *const roots[] = {(char *)(uintptr_t)copying->to_name, NULL};
     FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     enum tally_err err = tree == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    char file[DISK_PATH_MAX];
     FTSENT *entry;
 
     while (err == TALLY_OK && (entry = fts_read(tree)) != NULL) {
         if (entry->fts_level == 1 && (manifest_copy_ignores(manifest, entry->fts_name) ||
                                       leftover_always(entry->fts_name))) {
             (void)fts_set(tree, entry, FTS_SKIP);
+            if (leftover_is_used(copying->to_name, entry->fts_name, file))
+                err = fail(copying->diag, TALLY_E_CONFLICT,
+                           "%.140s is not part of the artifact, but a loader may use it; "
+                           "remove it, or choose another target",
+                           file);
         } else if (entry->fts_info == FTS_SL || entry->fts_info == FTS_SLNONE ||
                    (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1)) {
             err = fail(copying->diag, TALLY_E_CONFLICT,
@@ -323,7 +330,7 @@ static enum tally_err compare_target(struct copying *copying,
 {
     struct tally_manifest found = {0};
     struct tally_diag why = {""};
-    enum tally_err err = refuse_links(copying, manifest);
+    enum tally_err err = refuse_unchecked(copying, manifest);
 
     if (err != TALLY_OK) return err;
     err = manifest_read_copy(copying->to_name, manifest, &found, &why);

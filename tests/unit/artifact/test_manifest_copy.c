@@ -201,6 +201,21 @@ START_TEST(empty_folders_and_lost_and_found)
     ck_assert_int_eq(access(in(to, "lost+found/#12"), F_OK), 0);
     ck_assert_int_eq(access(in(to, "kept.tlog-proof"), F_OK), 0);
     ck_assert_int_ne(access(in(to, "__pycache__"), F_OK), 0);
+    put(to, "lost+found/m.safetensors", "weights");
+    ck_assert_int_eq(copy(NULL), TALLY_E_CONFLICT);
+}
+END_TEST
+
+START_TEST(weights_in_git_folder)
+{
+    ck_assert_int_eq(mkdir(to, 0755), 0);
+    ck_assert_int_eq(mkdir(in(to, ".git"), 0755), 0);
+    put(to, ".git/HEAD", "main");
+    put(to, ".git/m.safetensors", "weights");
+    ck_assert_int_eq(copy(NULL), TALLY_E_CONFLICT);
+    ck_assert_int_ne(access(in(to, "top"), F_OK), 0);
+    ck_assert_int_eq(unlink(in(to, ".git/m.safetensors")), 0);
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
 }
 END_TEST
 
@@ -349,6 +364,7 @@ int main(void)
     tcase_add_test(all, changed);
     tcase_add_test(all, unfinished);
     tcase_add_test(all, empty_folders_and_lost_and_found);
+    tcase_add_test(all, weights_in_git_folder);
     tcase_add_test(all, concurrent_copies_are_all_whole);
     tcase_add_test(all, a_copy_that_was_taken_over_fails_and_removes_nothing);
     tcase_add_test(all, a_kubernetes_volume_has_the_root_of_its_files);
