@@ -370,3 +370,9 @@ def test_a_list_fills_the_empty_cells_of_a_plan(site):
     Path("list.csv").write_text("location,owner,risk_tier\ntree/listed,author,low\n")
     row = site.run("--from=list.csv")["listed/1"]
     assert (row["owner"], row["risk_tier"]) == ("author", "high")
+
+
+@pytest.mark.parametrize("cell", ["listed/7", "model/listed/version/7"])
+def test_a_list_accepts_both_forms_of_a_version(site, cell):
+    Path("list.csv").write_text(f"location,version\nabsent,{cell}\n")
+    assert list(site.run("--from=list.csv")) == ["listed/7"]

@@ -219,7 +219,8 @@ def _in_list(path: Path) -> list[Found]:
             setattr(row, name, given.get(name, ""))
         if row.base.startswith(("./", "../")):
             row.base = absolute(row.base, path.parent)
-        model, _, version = given.get("version", "").rpartition("/")
+        short = re.sub("^model/([^/]+)/version/", r"\1/", given.get("version", ""))
+        model, _, version = short.rpartition("/")
         last = re.split("[@:]", row.source.rstrip("/").rpartition("/")[2])[0]
         row.name, row.live = given.get("model") or model or last, row.environment
         found.append(Found(row, tidy(row.name), tidy(version or "1")))
