@@ -13,3 +13,12 @@ profile: wan
 future_ms: 6000
 log: warning
 watch: 127.0.0.1:7600
+leader_priority: 60
+memory_mib: 1024
+rate_limits:
+  default: {events_per_second: 50, burst: 500}
+  principals:
+    - {name: importer, events_per_second: 5000, burst: 20000}
+readers:
+  - {ca: readers.ca, crl: readers.crl, names: [alice@example.com], access: full}
+  - {ca: members.crt, access: gate}
