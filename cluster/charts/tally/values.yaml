@@ -33,6 +33,8 @@ server:
 backup:
   # The alert TallySnapshotOld fires after three hours without a snapshot.
   schedule: "17 * * * *"
+  # The snapshot's directory in the volume. Choose a new one after a recovery that dropped saved records.
+  directory: ledger
   # Whether a backup succeeds although documents are lost. Otherwise one lost document fails every backup.
   allowMissingDocuments: false
   # Choose a class that does not fail together with the other volumes.
