@@ -613,7 +613,9 @@ static const struct workflow rows[] = {
              "selects one. The period ends at the current time, unless --to gives its end.\n\n"
              "Without --metrics, the metrics are read from the report if it is a result file, "
              "as in 'tally evaluate'. Without --outcome, the outcome is 'measured', and the "
-             "policy's thresholds decide.",
+             "policy's thresholds decide. With any other outcome and no --select, metrics are "
+             "read only from a known tool's file, or one with the field 'metrics', or 'metric' "
+             "and 'value'. Otherwise the report is recorded without metrics.",
      .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
                 "--report=drift.json --metrics=psi=0.04"},
     {.name = "anchor",
@@ -742,7 +744,7 @@ static const struct workflow rows[] = {
      .example = "--incident=2026-17 --resolution=fixed --report=closing.pdf"},
     {.name = "breakglass open",
      .type = EVENT_BREAKGLASS_OPENED,
-     .next = "run tally quarantine, tally deploy rollback or tally deploy retire with "
+     .next = "run the commands for the permitted actions ({actions}) with "
              "--emergency={incident}, then tally breakglass close; somebody else must review "
              "the emergency before the review is due",
      .summary = "open an emergency, which bypasses the policy for a limited time",

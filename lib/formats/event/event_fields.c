@@ -78,7 +78,8 @@ static const struct event_field commitment[] = {
 const struct event_message event_part_commitment = EVENT_MESSAGE(commitment, commitment);
 
 static const struct event_field required_signer[] = {
-    FIELD_HASH("key_id", "H(\"tally/key/v1\" || 0x00 || public key)"),
+    FIELD_HASH("key_id", "H(\"tally/key/v1\" || 0x00 || public key) for a key of 32 bytes, or "
+                         "H(\"tally/key/v2\" || 0x00 || public key) for a longer, typed key"),
     FIELD_ENUM("meaning", "the meaning of this key's signature"),
 };
 static const struct event_message part_signer = EVENT_MESSAGE(required_signer, required_signer);

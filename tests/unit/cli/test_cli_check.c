@@ -132,6 +132,7 @@ START_TEST(saved_roots)
     ck_assert_int_eq(mkdir("adapter/__pycache__", 0755), 0);
     cli_run_write_text("adapter/__pycache__/a.pyc", "code");
     ask(TALLY_E_WARNING, CHECK " --save-roots=roots");
+    ck_assert_ptr_null(strstr(cli_run_err, "strict"));
     ck_assert_int_ne(access("roots", F_OK), 0);
     ask(0, CHECK " --copy=live --save-roots=roots --report-roots=report");
     ask(TALLY_E_MALFORMED, "check --environment=production --roots=report");

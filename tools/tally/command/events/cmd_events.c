@@ -124,8 +124,8 @@ const struct cli_command command_events = {
     .summary = "list the event types",
     .description =
         "Prints the number and name of each event type, the form of its subject, and who may "
-        "append it. 'nobody' marks a type that is defined but that this program cannot "
-        "evaluate yet. The rule type_closed denies events of such a type.",
+        "append it. 'nobody' marks a type that only 'tally genesis' or 'tally cluster "
+        "recover' creates.",
     .examples = "tally events",
     CLI_EXITS(events_exits),
     .run = run_events,

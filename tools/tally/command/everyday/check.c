@@ -346,7 +346,8 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
     struct tally_diag why = {""};
     const enum tally_err err = gate_require_covered(&files, &why);
 
-    return err == TALLY_OK ? err : cli_failf(cli, err, "%s", why.text);
+    if (err != TALLY_OK) cli_note(cli, "cannot save the roots: %s", why.text);
+    return err;
 }
 
 static enum tally_err save_roots(const struct check *check)

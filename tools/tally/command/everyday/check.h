@@ -93,7 +93,8 @@ void check_close(struct check *check);
         {TALLY_E_FAILED, "no: the latest evaluation of a test suite failed, or a required "    \
                          "pass was retracted"},                                                \
         {TALLY_E_IN_DOUBT, "no: the approval depends on a signature by a compromised key"},    \
-        {TALLY_E_WARNING, "no: --strict was given, and there is a warning"},                   \
+        {TALLY_E_WARNING,                                                                      \
+         "no: there is a warning, and an option such as --strict refuses it"},                 \
         {TALLY_E_ACCESS,                                                                       \
          "the node refused access; set TALLY_CERT to a valid reader certificate"}
 

@@ -890,9 +890,9 @@ static enum tally_err print_renewed(const struct renewing *renewing)
     else
         (void)fputs(
             "\nEach file includes a private key. Rename it over the file that its reader's "
-            "TALLY_CERT\nor reader_certificate names. Running programs need no restart. "
-            "The nodes need no change,\nbecause the authority and its revocation list "
-            "never expire.\n",
+            "TALLY_CERT\nor reader_certificate names, and keep that file's owner and mode. "
+            "Running programs need\nno restart. The nodes need no change, because the "
+            "authority and its revocation list\nnever expire.\n",
             output->out);
     return TALLY_OK;
 }
@@ -945,9 +945,9 @@ const struct cli_command command_reader_renew = {
         "never renewed, and an expired one only if you name it. The old certificates stay "
         "valid until they expire.\n\n"
         "Each reader gets the file DIR/NAME.pem, or NAME@LEVEL.pem if the name has both access "
-        "levels. An earlier certificate of that reader in the file is replaced. The authority "
-        "and its revocation list never expire. The command warns if the ledger of "
-        "$TALLY_CLUSTER records only other authorities.",
+        "levels. An earlier certificate of that reader in the file is replaced, and the file "
+        "keeps its owner and mode. The authority and its revocation list never expire. The "
+        "command warns if the ledger of $TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
     CLI_EXITS(renew_exits),
     .run = run_renew,

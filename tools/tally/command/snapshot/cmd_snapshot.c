@@ -416,6 +416,7 @@ static const struct cli_exit restore_exits[] = {
     {TALLY_E_NOT_FOUND, "the snapshot has no state of a server, or has lost documents"},
     {TALLY_E_IO, "a file cannot be read or written"},
     {TALLY_E_CONFLICT, "the server's folder for the log or for the notifier is not empty"},
+    {TALLY_E_LOST, "the snapshot has records that a recovery dropped"},
 };
 const struct cli_command command_snapshot_restore = {
     .name = "snapshot restore",

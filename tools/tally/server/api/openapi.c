@@ -189,7 +189,8 @@ static const struct route_error common_errors[] = {
     {415, .text = "The body has the wrong content type."},
     {431, .text = "The headers are too long."},
     {500, .text = "The server failed, for example because a file cannot be read."},
-    {502, .text = "The nodes refused the server, or their response does not verify."},
+    {502, .text = "The nodes refused the server, or their response does not verify. "
+                  "A submitted event may have been recorded."},
     {503, .text = "The server or the ledger is busy. Send the request again."},
     {504, .text = "No node answered in time. Send the same request again."},
 };
