@@ -12,7 +12,6 @@
 #include "artifact/location.h"
 #include "artifact/object.h"
 #include "artifact/ollama.h"
-#include "artifact/weights/classify.h"
 #include "base/count.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -150,21 +149,6 @@ static void look_at_gguf(struct finding *finding, const struct tally_manifest_fi
     (void)close(fd);
 }
 
-/* Only its content distinguishes a model of XGBoost or LightGBM from other text. */
-static void look_for_text_model(struct finding *finding, const struct tally_manifest *manifest)
-{
-    const int root = location_open_root(finding->directory);
-    enum file_class found;
-
-    if (root < 0) return;
-    for (size_t i = 0; i < manifest->files_count; i++)
-        if (file_name_matches(manifest->files[i].path, "*.json *.txt") &&
-            classify_file(root, finding->directory, &manifest->files[i], &found) == TALLY_OK &&
-            found == CLASS_MODEL)
-            keep(&finding->view->whole, manifest->files[i].path);
-    (void)close(root);
-}
-
 /* The top level determines the kind: models come with adapters in subfolders, and trainers
  * leave whole models below an adapter. */
 static void drop_inner(struct kind_view *view)
@@ -204,9 +188,6 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
     /* An adapter's folder may have the base's configuration, or weights of that name. */
     if (finding.weights != NULL && (view.config != NULL || view.adapter == NULL))
         keep(&view.whole, finding.weights);
-    if (view.adapter == NULL && view.whole == NULL &&
-        adapter->weights_count + adapter->pickles_count == 0)
-        look_for_text_model(&finding, manifest);
     drop_inner(&view);
     /* Ollama lists an adapter together with the model that it adapts. */
     if (ollama_is_named(directory) && view.gguf != NULL) view.whole = view.quantised = NULL;

@@ -119,12 +119,6 @@ static const struct {
      KIND_ADAPTER,
      "amd"},
     {{{"style.safetensors", "@lora"}}, KIND_ADAPTER, "amd"},
-    {{{"model.json", "{\"learner\":{\"attributes\":{}}}"}}, KIND_FULL, "fmd"},
-    {{{"booster.txt", "tree\nversion=v4\n"}}, KIND_FULL, "fmd"},
-    {{{"model.json", "{}"}, {"model.txt", "notes"}}, KIND_UNKNOWN, "afmqd"},
-    {{{"style.safetensors", "@lora"}, {"model.txt", "tree\nversion=v4\n"}},
-     KIND_ADAPTER,
-     "amd"},
     /* with the base's configuration, and with weights of another name */
     {{{"adapter_config.json", PEFT},
       {"adapter_model.safetensors", "@lora"},
