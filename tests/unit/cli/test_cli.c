@@ -206,6 +206,8 @@ START_TEST(register_in_library)
         ck_assert_msg(i < command->options_count, "%s", option.name);
         ck_assert_int_eq(command->options[i].type, option.flag ? CLI_FLAG : CLI_TEXT);
         ck_assert_int_eq(command->options[i].required, option.required);
+        /* The API describes an option without a text as the subject. */
+        ck_assert_msg(n == 0 || option.field != NULL || option.text != NULL, "%s", option.name);
     }
 }
 END_TEST

@@ -787,19 +787,20 @@ enum tally_err register_make(struct workflow_run *run)
     return err == TALLY_OK ? set_payload(run, base, &adapter, kind) : err;
 }
 
-/* The help texts of these options are in the command 'tally register'. */
+/* These texts describe the HTTP API. 'tally register' reads a folder, and has its own. */
 static const struct workflow_option options[] = {
-    {.name = "model", .argument = "NAME", .required = true},
-    {.name = "base", .argument = "NAME"}, /* choose_base() decides whether it is required */
-    {.name = "trained-on", .argument = "DATASET[,...]"},
-    {.name = "merges", .argument = "MODEL/VERSION[,...]"},
-    {.name = "quantises", .argument = "MODEL/VERSION"},
-    {.name = PROMPTS_OPTION, .argument = PROMPTS_ARGUMENT},
-    {.name = "run", .argument = "NAME"},
-    {.name = "hosted", .argument = REGISTER_HOSTED_ARGUMENT},
-    {.name = "kind", .argument = "KIND"},
-    {.name = "any-files", .flag = true},
-    {.name = "withhold", .argument = CONTENTS_WITHHOLD_ARGUMENT},
+    {"model", .argument = "NAME", .required = true, .text = "the version's model"},
+    /* choose_base() decides whether a base is required. */
+    {"base", .argument = "NAME", .text = "the name or hub id of the registered base model"},
+    {"trained-on", .argument = "DATASET[,...]", .text = "the data sets used in training"},
+    {"merges", .argument = "MODEL/VERSION[,...]", .text = "the versions merged into this one"},
+    {"quantises", .argument = "MODEL/VERSION", .text = "the source of this quantised version"},
+    {PROMPTS_OPTION, .argument = PROMPTS_ARGUMENT, .text = "the prompts' version or base"},
+    {"run", .argument = "NAME", .text = "the completed training run that produced the version"},
+    {"hosted", .argument = REGISTER_HOSTED_ARGUMENT, .text = "a hosted model, as PROVIDER:ID"},
+    {"kind", .argument = "KIND", .text = "adapter, full, merge, quantised or distilled"},
+    {"any-files", .flag = true, .text = "accept an incomplete folder; has no effect over HTTP"},
+    {"withhold", .argument = CONTENTS_WITHHOLD_ARGUMENT, .text = CONTENTS_WITHHOLD_TEXT},
     {.name = ""},
 };
 const struct workflow workflow_register = {
