@@ -73,8 +73,9 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
 /* Copies exactly the files of `manifest` from `directory` to the directory `to`, and hashes
  * each file again while copying it. A private copy prevents the files from being changed
  * between a check and their use. `to` is created if necessary. If it exists, it must contain
- * either no files or exactly these files, and no symbolic or hard links; lost+found does not
- * count. Empty folders are created too, and the entries of `manifest->ignored` are left out.
+ * either no files or exactly these files, and no symbolic or hard links. Its lost+found and
+ * .git do not count, unless they contain a weights file. Empty folders are created too, and the
+ * entries of `manifest->ignored` are left out.
  *
  * TALLY_OK means that the copy is complete. The call waits while another process or thread
  * copies to `to`, and it replaces what a killed copy left there.
