@@ -84,7 +84,7 @@ tally_area(cli
   TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|short_commands|signers|stops|version_list)"
   PROGRAMS tally-signer-pkcs11)
 tally_area(exec
-  TESTS "process/test_(exec|supervisor)"
+  TESTS "process/test_(exec|observer|supervisor)"
   PROGRAMS supervise)
 if(TARGET tally-static) # a sanitized program cannot be static
   set(static_program tally-static)
