@@ -363,7 +363,7 @@ static const struct rule_info rules[] = {
      .since = LEVEL_STATUS_PROOFS},
     {RULE_OBJECTION_ABSENT, "objection_absent", PRECONDITION,
      .text = "the override names no finding that still applies, or is limited to a subject "
-             "that is not a version",
+             "that is neither a version nor, from feature level 5 on, a data set",
      .remedy = "run 'tally log --subject=SUBJECT' to find the event of the finding",
      .since = LEVEL_STATUS_PROOFS},
     {RULE_APPROVAL_EXPIRED, "approval_expired", PRECONDITION,
