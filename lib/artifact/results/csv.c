@@ -88,10 +88,10 @@ static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
         if (*cursor->at == '"') copy_quoted(cursor);
         while (!ends_cell(cursor)) *cursor->to++ = *cursor->at++;
         *cursor->to++ = '\0';
-        row.cells = reader_grow(reader, row.cells, *ret_all, sizeof *row.cells);
-        if (row.cells == NULL) return (struct table_row){0};
-        row.cells[*ret_all] = tidy(cell);
-        if (row.cells[(*ret_all)++][0] != '\0') row.count = *ret_all;
+        const char *text = tidy(cell);
+
+        READER_APPEND(reader, row.cells, *ret_all, text);
+        if (text[0] != '\0') row.count = *ret_all;
         more = *cursor->at == cursor->separator;
         cursor->at += more ? 1 : 0;
     }
@@ -105,15 +105,9 @@ static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
 static void add_row(struct reader *reader, struct table *table, struct table_row row,
                     uint32_t all, bool titled)
 {
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
-
-    if (table->count > 0 && table->rows[0].count == 1 && (titled || row.count > 1)) {
-        const bool is_number =
-            row.cells[0][0] != '\0' && number_parse(row.cells[0], &kind, number);
-
-        if (table->count == 1 && !is_number) table->count = 0;
-    }
+    if (table->count == 1 && table->rows[0].count == 1 && (titled || row.count > 1) &&
+        (row.cells[0][0] == '\0' || !number_parse(row.cells[0]).valid))
+        table->count = 0;
     const uint32_t width = table->count == 0 ? row.count : table->rows[0].count;
 
     if (row.count > width || all < width)
@@ -123,8 +117,7 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
                         ? "; put quotes around names and numbers that contain a comma"
                         : "");
     row.count = width;
-    table->rows = reader_grow(reader, table->rows, table->count, sizeof row);
-    if (table->rows != NULL) table->rows[table->count++] = row;
+    READER_APPEND(reader, table->rows, table->count, row);
 }
 
 struct table csv_split(struct reader *reader, struct bytes text, bool titled)

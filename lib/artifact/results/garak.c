@@ -86,14 +86,13 @@ static void read_eval(struct garak *run, struct reader *record, struct elements 
     if (run->prompt_cap > 0 && run->prompt_cap < PROMPT_CAP_DEFAULT &&
         (run->prompts == run->prompt_cap || run->originals == run->prompt_cap))
         set_incomplete(run, probe, "was limited by a lowered soft_probe_prompt_cap");
-    run->pairs = reader_grow(reader, run->pairs, run->count, sizeof *run->pairs);
     if (reader->err != TALLY_OK) return;
-    run->pairs[run->count++] =
-        (struct pair){.probe = without(probe, "probes."),
-                      .group = reader_text(reader, "%s/%s", without(probe, "probes."),
-                                           without(detector, "detector.")),
-                      .pass_rate = total < 1 ? (double)NAN : passed / total,
-                      .prompts = run->prompts};
+    const struct pair pair = {.probe = without(probe, "probes."),
+                              .group = reader_text(reader, "%s/%s", without(probe, "probes."),
+                                                   without(detector, "detector.")),
+                              .pass_rate = total < 1 ? (double)NAN : passed / total,
+                              .prompts = run->prompts};
+    READER_APPEND(reader, run->pairs, run->count, pair);
     run->prompts = run->originals = 0;
     run->completed = false;
 }

@@ -59,12 +59,10 @@ static struct elements arguments_of(struct reader *reader, struct elements run)
         const size_t size = strcspn(at, ","), key_size = strcspn(at, "=,");
         const size_t value_at = key_size < size ? key_size + 1 : size;
 
-        list.items = reader_grow(reader, list.items, list.count, sizeof *list.items);
-        if (list.items == NULL) return (struct elements){0};
         /* The text is decoded already, which JSON_KIND_BAD marks. */
-        list.items[list.count++] =
-            (struct element){.key = reader_text(reader, "%.*s", (int)key_size, at),
-                             .text = bytes_of(at + value_at, size - value_at)};
+        READER_APPEND(reader, list.items, list.count,
+                      (struct element){.key = reader_text(reader, "%.*s", (int)key_size, at),
+                                       .text = bytes_of(at + value_at, size - value_at)});
         at += size;
     }
     return list;
@@ -564,12 +562,10 @@ static const char *value_text(struct harness *harness, const char *task, struct 
 {
     const char *text = element_text(harness->reader, item);
     const char *suffix = strstr(item.key, "_stderr");
-    enum results_number kind = RESULTS_MISSING;
-    char number[NUMBER_TEXT_SIZE];
-    const bool valid =
-        number_parse(text, &kind, number) && !is_placeholder(harness, task, item);
+    const struct number number = number_parse(text);
+    const bool valid = number.valid && !is_placeholder(harness, task, item);
 
-    if (valid && kind == RESULTS_FINITE) return text;
+    if (valid && number.kind == RESULTS_FINITE) return text;
     if (suffix != NULL && (suffix[7] == ',' || suffix[7] == '\0')) return NULL;
     return valid ? text : "";
 }
@@ -829,16 +825,14 @@ static void read_old_task(struct harness *harness, struct element item)
 
 /* ---- the file -------------------------------------------------------------------------- */
 
-bool harness_matches(struct reader *reader, struct elements document)
+bool harness_read(struct reader *reader, struct elements document)
 {
-    return element_get(document, "results").kind == JSON_KIND_OBJECT &&
-           element_get(document, "versions").kind == JSON_KIND_OBJECT &&
-           (element_get(document, "configs").kind == JSON_KIND_OBJECT ||
-            is_old_format(reader, document));
-}
+    const bool is_old = element_get(document, "configs").kind != JSON_KIND_OBJECT;
 
-void harness_read(struct reader *reader, struct elements document)
-{
+    if (element_get(document, "results").kind != JSON_KIND_OBJECT ||
+        element_get(document, "versions").kind != JSON_KIND_OBJECT ||
+        (is_old && !is_old_format(reader, document)))
+        return false;
     struct harness harness = {
         .reader = reader,
         .document = document,
@@ -856,16 +850,17 @@ void harness_read(struct reader *reader, struct elements document)
     reader->results->tool =
         version[0] == '\0' ? "lm-eval" : reader_text(reader, "lm-eval %s", version);
     read_model(reader, harness.run);
-    if (element_get(document, "configs").kind != JSON_KIND_OBJECT) {
+    if (is_old) {
         for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
             read_old_task(&harness, harness.results.items[i]);
-        return;
+        return true;
     }
     harness.model_keys = model_keys_of(reader, harness.run);
     harness.leaves = reader_zalloc(reader, harness.configs.count + 1, sizeof *harness.leaves);
     for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
         read_task(&walk, harness.results.items[i], false);
-    if (reader->results->tasks_count > 0) return;
+    if (reader->results->tasks_count > 0) return true;
     for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
         read_task(&walk, harness.results.items[i], true);
+    return true;
 }

@@ -306,12 +306,7 @@ static void add_sample(struct reader *reader, struct inspect_samples *samples,
     if (reader->err != TALLY_OK) return;
     parse_sample(&record, json, samples->model, &sample);
     tool_end_record(reader, &record);
-    struct inspect_sample *items =
-        reader_grow(reader, samples->items, samples->count, sizeof sample);
-
-    if (items == NULL) return;
-    samples->items = items;
-    items[samples->count++] = sample;
+    READER_APPEND(reader, samples->items, samples->count, sample);
 }
 
 static int compare_samples(const void *first, const void *second)
@@ -447,12 +442,6 @@ static void set_coverage(struct reader *reader, struct elements log,
 
 enum { ENTRY_COST = 1024 }; /* bytes that each entry counts as, in addition to its size */
 
-bool inspect_matches(struct elements document)
-{
-    return element_get(document, "eval").kind == JSON_KIND_OBJECT &&
-           element_get(document, "plan").kind == JSON_KIND_OBJECT;
-}
-
 /* A model is "PROVIDER/NAME". The name is "local" if `model_path` says where the model is, and
  * vLLM's may end in ":ADAPTER". */
 static void read_model(struct reader *reader, struct elements spec)
@@ -580,8 +569,11 @@ static void read_log(struct reader *reader, struct elements log,
         add_score(reader, task, element_open(reader, scores.items[i]), scores.count > 1);
 }
 
-void inspect_read(struct reader *reader, struct elements document)
+bool inspect_read(struct reader *reader, struct elements document)
 {
+    if (element_get(document, "eval").kind != JSON_KIND_OBJECT ||
+        element_get(document, "plan").kind != JSON_KIND_OBJECT)
+        return false;
     const struct elements list = element_enter(reader, document, "samples");
     struct inspect_samples samples = {0};
 
@@ -591,6 +583,7 @@ void inspect_read(struct reader *reader, struct elements document)
         add_sample(reader, &samples, list.items[i].text);
     arena_close(samples.scratch);
     read_log(reader, document, &samples);
+    return true;
 }
 
 /* ---- archives -------------------------------------------------------------------------- */

@@ -39,9 +39,7 @@ static void add_subset(struct split *split, const char *name, struct elements sc
                     "it looks like a result of MTEB, but scores of the split %.60s name no "
                     "subset in 'hf_subset'; use the file as MTEB wrote it",
                     split->name);
-    split->subsets = reader_grow(reader, split->subsets, split->count, sizeof(struct subset));
-    if (split->subsets == NULL) return;
-    split->subsets[split->count++] = (struct subset){name, scores};
+    READER_APPEND(reader, split->subsets, split->count, (struct subset){name, scores});
     for (uint32_t i = 0; i < scores.count; i++)
         if (reader_word_in(families, scores.items[i].key))
             split->values += element_open(reader, scores.items[i]).count;

@@ -44,14 +44,11 @@ bool plain_is_setting(const char *name)
 
 bool plain_whole_number(const char *written, uint64_t *ret_number)
 {
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
+    const struct number number = number_parse(written);
+    const char *end = number.text + strspn(number.text, "0123456789");
 
-    if (!number_parse(written, &kind, number) || kind != RESULTS_FINITE) return false;
-    const char *end = number + strspn(number, "0123456789");
-
-    if (*end != '\0' && strcmp(end, "e0") != 0) return false;
-    *ret_number = strtoull(number, NULL, 10);
+    if (number.kind != RESULTS_FINITE || (*end != '\0' && strcmp(end, "e0") != 0)) return false;
+    *ret_number = strtoull(number.text, NULL, 10);
     return true;
 }
 
@@ -132,7 +129,7 @@ static bool is_value(struct reader *reader, struct element item)
     const char *text = item.kind == JSON_KIND_STRING ? element_text(reader, item) : "";
 
     return item.kind == JSON_KIND_NUMBER || item.kind == JSON_KIND_NULL ||
-           number_is(text, RESULTS_FINITE) || number_is(text, RESULTS_NOT_FINITE);
+           number_parse(text).kind != RESULTS_MISSING;
 }
 
 void plain_add_members(struct reader *reader, const char *suite, struct elements object,

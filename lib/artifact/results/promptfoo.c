@@ -54,16 +54,6 @@ static bool grader_failed(struct reader *reader, struct elements grading)
     return failed;
 }
 
-static void add_digest(struct reader *reader, struct tally_hash **list, uint32_t *count,
-                       struct tally_hash digest)
-{
-    struct tally_hash *grown = reader_grow(reader, *list, *count, sizeof digest);
-
-    if (grown == NULL) return;
-    *list = grown;
-    grown[(*count)++] = digest;
-}
-
 static struct tally_hash hash_test(struct reader *record, struct elements test)
 {
     struct tally_hash digest;
@@ -112,7 +102,7 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
 
     column->given |= element_is_set(output) && output.text.size > 0;
     column->stripped |= !element_has(test, "vars");
-    add_digest(reader, &column->tests, &column->rows, hash_test(record, test));
+    READER_APPEND(reader, column->tests, column->rows, hash_test(record, test));
 }
 
 /* A pattern is a whole name, its part before a colon, or a prefix followed by "*". */
@@ -148,7 +138,7 @@ static void plan_test(struct promptfoo *run, struct reader *record, struct eleme
             filter_allows(record, prompts, column->label)) {
             column->planned++;
             if (column->listed_count < column->rows)
-                add_digest(run->reader, &column->listed, &column->listed_count, digest);
+                READER_APPEND(run->reader, column->listed, column->listed_count, digest);
         }
     }
 }
@@ -176,17 +166,6 @@ static void read_rows(struct promptfoo *run, struct elements rows)
 
 /* ---- columns ------------------------------------------------------------------------- */
 
-/* Sorts the digests. */
-static uint32_t count_distinct(struct tally_hash *digests, uint32_t count)
-{
-    uint32_t distinct = 0;
-
-    if (count > 0) qsort(digests, count, sizeof *digests, hash_compare);
-    for (uint32_t i = 0; i < count; i++)
-        distinct += i == 0 || !hash_equal(&digests[i - 1], &digests[i]) ? 1 : 0;
-    return distinct;
-}
-
 static const char *why_incomplete(const struct promptfoo *run, const struct column *column,
                                   struct elements metrics)
 {
@@ -197,8 +176,8 @@ static const char *why_incomplete(const struct promptfoo *run, const struct colu
     const uint64_t repeat = tool_count(tool_member(reader, run->options, "repeat"));
     const unsigned long long planned =
         column->planned * (repeat == 0 || repeat > UINT32_MAX ? 1 : repeat);
-    const uint32_t ran = count_distinct(column->tests, column->rows);
-    const uint32_t listed = count_distinct(column->listed, column->listed_count);
+    const uint32_t ran = element_hash_distinct(column->tests, column->rows);
+    const uint32_t listed = element_hash_distinct(column->listed, column->listed_count);
 
     if (errors > 0 || column->errors > 0)
         return reader_text(
@@ -282,7 +261,7 @@ static void add_column(const struct promptfoo *run, uint32_t index)
     hash_finish(&state, &task->digest);
     if (column->rows == 0) return;
     if (column->errors + column->unchecked == 0)
-        task->samples = count_distinct(column->tests, column->rows);
+        task->samples = element_hash_distinct(column->tests, column->rows);
     reader_add(reader, task, "pass_rate", "",
                tool_number(reader, (double)column->passed / column->rows));
     reader_add(reader, task, "mean_score", "",

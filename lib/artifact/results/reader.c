@@ -91,29 +91,29 @@ static const char *scan_number(const char *at, struct scientific *number)
     return power + size;
 }
 
-bool number_parse(const char *written, enum results_number *ret_kind,
-                  char ret_number[NUMBER_TEXT_SIZE])
+struct number number_parse(const char *written)
 {
     const char *at = written + strspn(written, " ");
     const bool minus_sign = strncmp(at, "\xe2\x88\x92", 3) == 0; /* U+2212 */
     const bool minus = minus_sign || *at == '-';
+    const struct number invalid = {.kind = RESULTS_MISSING};
+    struct number parsed = {.valid = true, .kind = RESULTS_MISSING};
     struct scientific number = {0};
 
-    if (strlen(written) >= NUMBER_TEXT_SIZE) return false;
-    memcpy(ret_number, written, strlen(written) + 1);
-    *ret_kind = RESULTS_MISSING;
-    if (*at == '\0' || reader_word_in("n/a na #n/a <na> null none -", at)) return true;
+    if (strlen(written) >= NUMBER_TEXT_SIZE) return invalid;
+    memcpy(parsed.text, written, strlen(written) + 1);
+    if (*at == '\0' || reader_word_in("n/a na #n/a <na> null none -", at)) return parsed;
     at += minus_sign ? 3 : minus || *at == '+' ? 1 : 0;
-    *ret_kind = RESULTS_NOT_FINITE;
-    if (reader_word_in("nan inf infinity #div/0! #num! \xe2\x88\x9e", at)) return true;
+    parsed.kind = RESULTS_NOT_FINITE;
+    if (reader_word_in("nan inf infinity #div/0! #num! \xe2\x88\x9e", at)) return parsed;
     at = scan_number(at, &number);
-    if (at == NULL) return false;
+    if (at == NULL) return invalid;
     at += strspn(at, " ");
     const bool percent = *at == '%';
 
-    if (at[percent ? 1 : 0] != '\0') return false;
+    if (at[percent ? 1 : 0] != '\0') return invalid;
     if (number.count > DIGITS_EXACT) shorten(&number);
-    *ret_kind = RESULTS_FINITE;
+    parsed.kind = RESULTS_FINITE;
     /* Trailing zeros depend on how the file was saved, and do not change the value. */
     for (; number.count > 0 && number.digits[number.count - 1] == '0'; number.exponent++)
         number.digits[--number.count] = '\0';
@@ -122,19 +122,11 @@ bool number_parse(const char *written, enum results_number *ret_kind,
          number.exponent--)
         number.digits[number.count++] = '0';
     if (number.digits[0] == '\0' || number.digits[0] == '0')
-        (void)snprintf(ret_number, NUMBER_TEXT_SIZE, "0");
+        (void)snprintf(parsed.text, NUMBER_TEXT_SIZE, "0");
     else
-        (void)snprintf(ret_number, NUMBER_TEXT_SIZE, "%s%se%d", minus ? "-" : "", number.digits,
-                       number.exponent);
-    return true;
-}
-
-bool number_is(const char *written, enum results_number kind)
-{
-    enum results_number found;
-    char number[NUMBER_TEXT_SIZE];
-
-    return number_parse(written, &found, number) && found == kind;
+        (void)snprintf(parsed.text, NUMBER_TEXT_SIZE, "%s%se%d", minus ? "-" : "",
+                       number.digits, number.exponent);
+    return parsed;
 }
 
 /* ---- errors, remarks and metrics ------------------------------------------------------- */
@@ -202,11 +194,6 @@ void *reader_zalloc(struct reader *reader, size_t count, size_t size)
     return reader_allocated(reader, arena_zalloc(reader->arena, count, size));
 }
 
-void *reader_grow(struct reader *reader, void *items, uint32_t count, size_t size)
-{
-    return reader_allocated(reader, arena_grow(reader->arena, items, count, size));
-}
-
 const char *reader_text(struct reader *reader, const char *format, ...)
 {
     char text[1024];
@@ -241,33 +228,24 @@ struct results_task *reader_task(struct reader *reader, const char *name)
     for (uint32_t i = results->tasks_count; reader->err == TALLY_OK && i-- > 0;)
         if (strcmp(results->tasks[i].name, name) == 0) return &results->tasks[i];
     if (!count_value(reader)) return NULL;
-    struct results_task *tasks =
-        reader_grow(reader, results->tasks, results->tasks_count, sizeof *tasks);
-
-    if (tasks == NULL) return NULL;
-    results->tasks = tasks;
-    tasks[results->tasks_count] = (struct results_task){.name = name};
-    return &tasks[results->tasks_count++];
+    READER_APPEND(reader, results->tasks, results->tasks_count,
+                  (struct results_task){.name = name});
+    return reader->err == TALLY_OK ? &results->tasks[results->tasks_count - 1] : NULL;
 }
 
 void reader_add(struct reader *reader, struct results_task *task, const char *name,
                 const char *group, const char *written)
 {
-    struct results_metric metric = {.name = name, .group = group};
-    char number[NUMBER_TEXT_SIZE];
+    const struct number number = number_parse(written);
+    struct results_metric metric = {.name = name, .group = group, .kind = number.kind};
 
-    if (!number_parse(written, &metric.kind, number))
+    if (!number.valid)
         reader_fail(reader, TALLY_E_INVALID,
                     "the value of %.128s is '%.60s', which is not a number", name, written);
     if (task == NULL || !count_value(reader)) return;
     if (reader_word_in("overall all", group)) metric.group = "";
-    metric.number = reader_text(reader, "%s", number);
-    struct results_metric *metrics =
-        reader_grow(reader, task->metrics, task->metrics_count, sizeof metric);
-
-    if (metrics == NULL) return;
-    task->metrics = metrics;
-    metrics[task->metrics_count++] = metric;
+    metric.number = reader_text(reader, "%s", number.text);
+    READER_APPEND(reader, task->metrics, task->metrics_count, metric);
 }
 
 static int compare_metrics(const void *first, const void *second)
@@ -387,12 +365,11 @@ struct elements element_open_document(struct reader *reader, struct bytes json)
         const size_t after_bracket = scan.at;
 
         valid = !scan.bad && json_scan_skip(&scan, &item);
-        values.items = reader_grow(reader, values.items, values.count, sizeof(struct element));
-        if (!valid || values.items == NULL) break;
+        if (!valid) break;
         if (item.kind == JSON_KIND_OBJECT || item.kind == JSON_KIND_ARRAY)
             item.text = bytes_of(json.data + after_bracket - 1, scan.at - after_bracket + 1);
-        values.items[values.count++] =
-            (struct element){item.kind, decode_string(reader, item.key), item.text};
+        READER_APPEND(reader, values.items, values.count,
+                      (struct element){item.kind, decode_string(reader, item.key), item.text});
     }
     if (reader->err == TALLY_OK && (!valid || json_scan_next(&scan, &item) != JSON_KIND_DONE))
         fail_syntax(reader, &scan);
@@ -508,8 +485,6 @@ static void hash_items(struct reader *reader, struct hash_state *state, struct e
 void element_hash(struct reader *reader, struct hash_state *state, struct element value,
                   const char *without)
 {
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
     const char *text = element_text(reader, value);
 
     if (value.kind == JSON_KIND_OBJECT || value.kind == JSON_KIND_ARRAY) {
@@ -518,8 +493,10 @@ void element_hash(struct reader *reader, struct hash_state *state, struct elemen
         hash_update(state, "s", 1);
         hash_string(state, text);
     } else if (value.kind == JSON_KIND_NUMBER) {
+        const struct number number = number_parse(text);
+
         hash_update(state, "d", 1);
-        element_hash_text(state, number_parse(text, &kind, number) ? number : text);
+        element_hash_text(state, number.valid ? number.text : text);
     } else {
         hash_update(state,
                     value.kind == JSON_KIND_TRUE    ? "t"
@@ -560,6 +537,16 @@ void element_hash_members(struct reader *reader, struct hash_state *state,
     element_hash_text(state, "");
 }
 
+uint32_t element_hash_distinct(struct tally_hash *digests, uint32_t count)
+{
+    uint32_t distinct = 0;
+
+    if (count > 0) qsort(digests, count, sizeof *digests, hash_compare);
+    for (uint32_t i = 0; i < count; i++)
+        distinct += i == 0 || !hash_equal(&digests[i - 1], &digests[i]) ? 1 : 0;
+    return distinct;
+}
+
 void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint32_t count)
 {
     if (count > 0) qsort(digests, count, sizeof *digests, hash_compare);
@@ -580,12 +567,10 @@ void tool_begin(struct reader *reader, const char *name, const char *version)
 
 double tool_real(const char *written)
 {
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
+    const struct number number = number_parse(written);
 
     /* The parsed form has no decimal point, so the locale does not matter. */
-    return number_parse(written, &kind, number) && kind == RESULTS_FINITE ? strtod(number, NULL)
-                                                                          : (double)NAN;
+    return number.kind == RESULTS_FINITE ? strtod(number.text, NULL) : (double)NAN;
 }
 
 double tool_member(struct reader *reader, struct elements object, const char *key)

@@ -32,9 +32,11 @@ void reader_note(struct reader *reader, const char *format, ...)
 void reader_ignore(struct reader *reader, const char *name);
 /* Return `memory`, which the arena returned, and fail if it is NULL. */
 void *reader_allocated(struct reader *reader, void *memory);
-/* arena_zalloc() and arena_grow() with reader_allocated(). */
+/* arena_zalloc() and ARENA_APPEND() with reader_allocated(). */
 void *reader_zalloc(struct reader *reader, size_t count, size_t size);
-void *reader_grow(struct reader *reader, void *items, uint32_t count, size_t size);
+#define READER_APPEND(reader, ...)                                                             \
+    ((void)(ARENA_APPEND((reader)->arena, __VA_ARGS__) == TALLY_OK ||                          \
+            reader_allocated(reader, NULL)))
 /* Format a string in the arena. It is cut at 1,023 bytes, which no name may have. */
 const char *reader_text(struct reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -52,12 +54,15 @@ void reader_finish(struct reader *reader);
 
 enum { NUMBER_TEXT_SIZE = 128 };
 
+struct number {
+    bool valid; /* if it is not, `kind` is RESULTS_MISSING */
+    enum results_number kind;
+    char text[NUMBER_TEXT_SIZE]; /* as in struct results_metric */
+};
+
 /* Parse a number with a decimal point and an optional percent sign, or a word for a missing or
- * not finite value. Returns false for other text. */
-bool number_parse(const char *written, enum results_number *ret_kind,
-                  char ret_number[NUMBER_TEXT_SIZE]);
-/* Return whether number_parse() accepts `written` as a number of this kind. */
-bool number_is(const char *written, enum results_number kind);
+ * not finite value. Other text is not valid. */
+struct number number_parse(const char *written);
 
 /* ---- JSON values ----------------------------------------------------------------------- */
 
@@ -106,6 +111,8 @@ bool element_equal(struct reader *reader, struct element a, struct element b);
 /* element_hash() of the members of `object` that the space-separated `keys` name. */
 void element_hash_members(struct reader *reader, struct hash_state *state,
                           struct elements object, const char *keys, const char *without);
+/* Sort `digests`, and return how many are distinct. */
+uint32_t element_hash_distinct(struct tally_hash *digests, uint32_t count);
 /* Sort `digests`, and add each distinct one to a digest. */
 void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint32_t count);
 /* Add a string and a NUL to a digest. */
@@ -187,10 +194,6 @@ void table_read(struct reader *reader, const struct table *table, const char *su
 struct table csv_split(struct reader *reader, struct bytes text, bool titled);
 void csv_read(struct reader *reader, struct bytes text);
 void plain_json_read(struct reader *reader, struct elements document, bool is_array);
-bool harness_matches(struct reader *reader, struct elements document);
-void harness_read(struct reader *reader, struct elements document);
-bool inspect_matches(struct elements document);
-void inspect_read(struct reader *reader, struct elements document);
 /* Leaves the format as it is if the zip file is not an Inspect log. */
 void inspect_read_archive(struct reader *reader, int fd, uint64_t size);
 
@@ -200,6 +203,8 @@ bool trainer_has_count(struct reader *reader, struct elements document);
 void trainer_count(struct reader *reader, struct results_task *task, struct elements document);
 
 /* These return false for a file of another format. */
+bool harness_read(struct reader *reader, struct elements document);
+bool inspect_read(struct reader *reader, struct elements document);
 bool mteb_read(struct reader *reader, struct elements document);
 bool lighteval_read(struct reader *reader, struct elements document);
 bool promptfoo_read(struct reader *reader, struct elements document);

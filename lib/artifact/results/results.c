@@ -70,6 +70,8 @@ static char first_character(struct bytes text)
 /* Returns false if no parser knows the document. */
 static bool read_tool_json(struct reader *reader, struct elements document)
 {
+    if (harness_read(reader, document) || inspect_read(reader, document)) return true;
+    if (plain_has_form(document)) return false;
     return mteb_read(reader, document) || lighteval_read(reader, document) ||
            promptfoo_read(reader, document) || trainer_read(reader, document) ||
            sklearn_read_json(reader, document);
@@ -99,11 +101,7 @@ static void read_json(struct reader *reader, struct bytes text)
 
     if (reader->err != TALLY_OK && is_truncated((const char *)text.data))
         reader->results->incomplete = "its JSON is truncated";
-    else if (harness_matches(reader, document))
-        harness_read(reader, document);
-    else if (inspect_matches(document))
-        inspect_read(reader, document);
-    else if (plain_has_form(document) || !read_tool_json(reader, document))
+    else if (!read_tool_json(reader, document))
         plain_json_read(reader, document, first_character(text) == '[');
 }
 

@@ -55,10 +55,8 @@ static struct row *add_row(struct report *report, const char *label)
     if (report->count == RESULTS_VALUES_MAX)
         reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d classes",
                     RESULTS_VALUES_MAX);
-    report->rows = reader_grow(reader, report->rows, report->count, sizeof *report->rows);
-    if (reader->err != TALLY_OK) return NULL;
-    report->rows[report->count] = (struct row){label, {"", "", "", ""}};
-    return &report->rows[report->count++];
+    READER_APPEND(reader, report->rows, report->count, (struct row){label, {"", "", "", ""}});
+    return reader->err == TALLY_OK ? &report->rows[report->count - 1] : NULL;
 }
 
 /* ---- the report ---------------------------------------------------------------------- */

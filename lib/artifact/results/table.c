@@ -51,17 +51,19 @@ static const char *row_name(const struct layout *layout, uint32_t row)
 
 /* ---- numbers --------------------------------------------------------------------------- */
 
-/* Parse a cell with either decimal separator. `to` receives it with a point. */
-static bool parse_cell(const char *cell, enum results_number *ret_kind,
-                       char to[NUMBER_TEXT_SIZE])
+/* Parse a cell with either decimal separator. The text is the cell with a point. */
+static struct number parse_cell(const char *cell)
 {
-    char number[NUMBER_TEXT_SIZE];
+    char text[NUMBER_TEXT_SIZE];
 
-    if (strlen(cell) >= NUMBER_TEXT_SIZE) return false;
-    char *comma = strchr(memcpy(to, cell, strlen(cell) + 1), ',');
+    if (strlen(cell) >= sizeof text) return number_parse(cell);
+    char *comma = strchr(memcpy(text, cell, strlen(cell) + 1), ',');
 
     if (comma != NULL) *comma = '.';
-    return number_parse(to, ret_kind, number);
+    struct number number = number_parse(text);
+
+    memcpy(number.text, text, strlen(text) + 1);
+    return number;
 }
 
 /* Returns whether the separator in a number such as 1,234 could be one of thousands. */
@@ -79,10 +81,8 @@ static void learn_separators(struct layout *layout, int column)
 {
     for (uint32_t row = layout->first; row < layout->table->count; row++) {
         const char *cell = cell_at(layout, row, column);
-        enum results_number kind;
-        char number[NUMBER_TEXT_SIZE];
 
-        if (!parse_cell(cell, &kind, number) || may_be_thousands(cell)) continue;
+        if (!parse_cell(cell).valid || may_be_thousands(cell)) continue;
         layout->has_point |= strchr(cell, '.') != NULL;
         layout->has_comma |= strchr(cell, ',') != NULL;
     }
@@ -181,8 +181,8 @@ static void check_label(const struct layout *layout, uint32_t row, int column)
                     "%s is read as the group '%s'; if it summarises the other rows, remove it "
                     "or label it 'overall'",
                     row_name(layout, row), cell);
-    else if (cell[0] != '\0' &&
-             (number_is(cell, RESULTS_MISSING) || number_is(cell, RESULTS_NOT_FINITE)))
+    else if (cell[0] != '\0' && number_parse(cell).valid &&
+             number_parse(cell).kind != RESULTS_FINITE)
         reader_note(layout->reader,
                     "the label '%s' is read as a group; write 'overall' for the values of all "
                     "samples",
@@ -376,14 +376,6 @@ struct content {
     bool varies;
 };
 
-static bool is_number(const char *cell)
-{
-    enum results_number kind;
-    char text[NUMBER_TEXT_SIZE];
-
-    return parse_cell(cell, &kind, text) && kind != RESULTS_MISSING;
-}
-
 /* A number with a unit or thousands separators must cause an error, and not become a label. */
 static bool resembles_number(const char *cell)
 {
@@ -401,22 +393,22 @@ static struct content content_of(const struct layout *layout, int column)
 
     for (uint32_t row = layout->first; row < layout->table->count; row++) {
         const char *cell = cell_at(layout, row, column);
-        enum results_number kind;
-        char number[NUMBER_TEXT_SIZE];
+        const struct number number = parse_cell(cell);
         uint64_t whole = 0;
 
         content.varies |= strcmp(cell, cell_at(layout, layout->first, column)) != 0;
         if (means_overall(cell)) {
             content.overall = true;
-        } else if (!parse_cell(cell, &kind, number)) {
+        } else if (!number.valid) {
             content.text = true;
             content.numbers |= resembles_number(cell);
-        } else if (kind == RESULTS_FINITE) {
+        } else if (number.kind == RESULTS_FINITE) {
             content.numbers = true;
-            content.fractions |= strchr(cell, '%') != NULL ||
-                                 !plain_whole_number(number + (number[0] == '-'), &whole);
+            content.fractions |=
+                strchr(cell, '%') != NULL ||
+                !plain_whole_number(number.text + (number.text[0] == '-'), &whole);
         } else {
-            content.not_finite |= kind == RESULTS_NOT_FINITE;
+            content.not_finite |= number.kind == RESULTS_NOT_FINITE;
         }
     }
     return content;
@@ -444,10 +436,8 @@ static int find_column(const struct layout *layout, const char *names)
 static bool find_pairs(struct layout *layout)
 {
     const char *left = cell_at(layout, 0, 0), *right = cell_at(layout, 0, 1);
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
 
-    if (layout->name != 0 && !parse_cell(right, &kind, number)) return false;
+    if (layout->name != 0 && !parse_cell(right).valid) return false;
     layout->first = layout->name == 0 || left[0] == '\0' ? 1 : 0;
     if (layout->first == 0 && strcmp(right, "0") == 0) {
         if (layout->group == 0 || reader_word_in(attribute_titles, left))
@@ -526,7 +516,7 @@ static enum column_role wide_role(const struct layout *layout, int column, bool 
 
 static void check_title(const struct layout *layout, const char *title)
 {
-    if (is_number(title))
+    if (parse_cell(title).kind != RESULTS_MISSING)
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s must name the columns, but it has the number '%s'; add a header such "
                     "as metric,group,value",
@@ -555,10 +545,7 @@ static bool rows_differ(const struct layout *layout, int end)
                 element_hash_text(&state, cell_at(layout, row, column));
         hash_finish(&state, &keys[row - 1]);
     }
-    qsort(keys, count, sizeof *keys, hash_compare);
-    for (uint32_t i = 1; i < count; i++)
-        if (hash_equal(&keys[i - 1], &keys[i])) return false;
-    return true;
+    return element_hash_distinct(keys, count) == count;
 }
 
 /* Whole numbers before the first fractions could be labels whose title is not known. */
@@ -688,10 +675,9 @@ static void add_cell(const struct layout *layout, uint32_t row, int column, cons
 {
     struct reader *reader = layout->reader;
     const char *cell = cell_at(layout, row, column);
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
+    const struct number number = parse_cell(cell);
 
-    if (!parse_cell(cell, &kind, number))
+    if (!number.valid)
         reader_fail(
             reader, TALLY_E_INVALID,
             "%s: the value of %.128s is '%.60s', which is not a number; write it "
@@ -711,7 +697,7 @@ static void add_cell(const struct layout *layout, uint32_t row, int column, cons
                     "group, add a header such as group,auc",
                     row_name(layout, row), name);
     else
-        reader_add(reader, task, name, group, number);
+        reader_add(reader, task, name, group, number.text);
 }
 
 static bool holds_values(const struct layout *layout, int column)

@@ -78,13 +78,12 @@ static bool has_metric(struct elements object)
 static bool is_repeated(struct reader *reader, const struct results_task *task,
                         const char *name, const char *text)
 {
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
+    const struct number number = number_parse(text);
 
-    if (!number_parse(text, &kind, number)) return false;
+    if (!number.valid) return false;
     for (uint32_t i = 0; i < task->metrics_count; i++) {
         if (strcmp(task->metrics[i].name, name) != 0) continue;
-        if (strcmp(task->metrics[i].number, number) != 0)
+        if (strcmp(task->metrics[i].number, number.text) != 0)
             reader_fail(reader, TALLY_E_INVALID,
                         "it has different values of %.128s for the same weights; %s", name,
                         remedy);
