@@ -185,21 +185,20 @@ static char *generate_page(struct arena *arena, struct pack *pack)
 {
     struct output output = {.out = stdout, .err = stderr, .json = true};
     struct pack_hunks hunks = {0};
-    const struct pack_folder folder = {.directory = "pack",
-                                       .trust = cli_run_read("trust"),
-                                       .pack = pack,
-                                       .arena = arena,
-                                       .faults = json_array()};
     struct bytes page = {0};
 
-    *pack = (struct pack){
-        .edition = PACK_EDITION, .question.subject = "model/c/version/3", .hunks = &hunks};
-    if (pack_read(&output, "pack", folder.trust, arena, pack, folder.faults) == TALLY_OK &&
-        pack_read_attachments(folder) == TALLY_OK)
+    *pack = (struct pack){.directory = "pack",
+                          .trust = cli_run_read("trust"),
+                          .arena = arena,
+                          .faults = json_array(),
+                          .edition = PACK_EDITION,
+                          .question.subject = "model/c/version/3",
+                          .hunks = &hunks};
+    if (pack_read(&output, pack) == TALLY_OK && pack_read_attachments(pack) == TALLY_OK)
         ck_assert_int_eq(pack_page(pack, &page), TALLY_OK);
     pack->hunks = NULL;
     pack_hunks_free(&hunks);
-    json_decref(folder.faults);
+    json_decref(pack->faults);
     return (char *)page.data;
 }
 

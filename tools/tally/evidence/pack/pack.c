@@ -18,7 +18,6 @@
 #include "artifact/leftovers.h"
 #include "base/fail.h"
 #include "base/map.h"
-#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
@@ -26,8 +25,9 @@
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "output/out.h"
 
-enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
+enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8 };
 
 /* The lines end as Windows expects. */
 const char pack_guide[] =
@@ -83,13 +83,16 @@ uint32_t pack_count_complete(const struct pack *pack)
     return count;
 }
 
+const char *pack_file_path(const char *directory, const char *name, char to[PACK_FILE_SIZE])
+{
+    (void)snprintf(to, PACK_FILE_SIZE, "%s/%s", directory, name);
+    return to;
+}
+
 bool pack_is(const char *path)
 {
-    char page[PATH_SIZE], receipts[PATH_SIZE];
-
-    (void)snprintf(page, sizeof page, "%s/" PACK_PAGE, path);
-    (void)snprintf(receipts, sizeof receipts, "%s/" PACK_RECEIPTS, path);
-    return disk_exists(page) || disk_exists(receipts);
+    return disk_exists(PACK_FILE(path, PACK_PAGE)) ||
+           disk_exists(PACK_FILE(path, PACK_RECEIPTS));
 }
 
 /* JSON requires UTF-8, but a modified file or a foreign file name may not be valid UTF-8. */
@@ -103,7 +106,7 @@ static json_t *readable(const char *text)
     return json_string(plain);
 }
 
-enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_err err,
+enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
                           const char *format, ...)
 {
     char text[MESSAGE_SIZE];
@@ -113,27 +116,50 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
     va_start(arguments, format);
     if (at < sizeof text) (void)vsnprintf(text + at, sizeof text - at, format, arguments);
     va_end(arguments);
-    (void)json_array_append_new(faults,
-                                json_pack("{s:o, s:s, s:o}", "file", readable(file), "error",
-                                          tally_err_name(err), "message", readable(text)));
+    out_push_pack(pack->faults, "{s:o, s:s, s:o}", "file", readable(file), "error",
+                  tally_err_name(err), "message", readable(text));
     return err;
 }
 
-enum tally_err pack_either(enum tally_err one, enum tally_err other)
+enum tally_err pack_missing(const struct pack *pack, const char *path)
 {
-    return one == TALLY_OK || (other != TALLY_OK && other < one) ? other : one;
+    return pack_fault(pack, path, TALLY_E_NOT_FOUND, "the file is missing");
 }
 
-bool pack_ignores(const char *name)
+enum tally_err pack_refused(const struct pack *pack, const char *path, enum tally_err err,
+                            const struct tally_diag *diag)
 {
-    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-           (leftover(name, false, 0) && !leftover_always(name));
+    return pack_fault(pack, path, err, "%s%s%s", tally_err_text(err),
+                      diag->text[0] == '\0' ? "" : ": ", diag->text);
 }
 
-enum tally_err pack_foreign(struct json_t *faults, const char *path)
+enum tally_err pack_foreign(const struct pack *pack, const char *path)
 {
-    return pack_fault(faults, path, TALLY_E_MISMATCH,
+    return pack_fault(pack, path, TALLY_E_MISMATCH,
                       "the file does not belong to the pack; remove it");
+}
+
+enum tally_err pack_each_file(const struct pack *pack, const char *folder, pack_visit *visit,
+                              void *context)
+{
+    char path[PACK_FILE_SIZE];
+    DIR *directory = opendir(pack_file_path(pack->directory, folder, path));
+    enum tally_err result = TALLY_OK;
+
+    if (directory == NULL) return disk_exists(path) ? pack_foreign(pack, folder) : TALLY_OK;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): own stream */
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        const char *name = entry->d_name;
+
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+            (leftover(name, false, 0) && !leftover_always(name)))
+            continue;
+        const enum tally_err err = visit(context, pack_file_path(folder, name, path));
+
+        if (result == TALLY_OK || (err != TALLY_OK && err < result)) result = err;
+    }
+    (void)closedir(directory);
+    return result;
 }
 
 /* ---- the receipts of a folder ------------------------------------------------------------ */
@@ -145,17 +171,13 @@ struct pack_note {
 };
 
 struct reader {
-    const char *directory;
-    struct arena *arena, *file; /* for the whole pack; for one file */
     struct receipt_judge *judge;
     struct pack *pack;
-    json_t *faults;
     enum tally_err err; /* the first one */
     uint64_t *numbers;  /* the record indexes of the receipts found */
     uint32_t count;
     uint8_t *notes; /* each receipt's note; NOTES_MAX: unreadable */
     struct pack_note known[NOTES_MAX];
-    struct pack_record *records;
     struct bytes newest; /* the receipt that holds the completeness proof */
 };
 
@@ -180,16 +202,6 @@ int pack_compare_numbers(const void *a, const void *b)
     return one < other ? -1 : one > other;
 }
 
-/* Reports foreign files in a pack, because they could be mistaken for evidence. */
-static void check_foreign(struct reader *reader, const char *folder, const char *name)
-{
-    char path[PATH_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
-    if (!leftover(name, false, 0) && !(folder[0] == '\0' && file_belongs_to_volume(name)))
-        note_error(reader, pack_foreign(reader->faults, path));
-}
-
 static bool is_part(const struct pack *pack, const char *name)
 {
     return strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0 ||
@@ -199,19 +211,17 @@ static bool is_part(const struct pack *pack, const char *name)
             (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }
 
-/* Lists the receipts or, with `top`, the files next to the page. */
+/* Lists the receipts or, with `top`, the files next to the page. Reports foreign files. */
 static void list_folder(struct reader *reader, bool top)
 {
-    char path[PATH_SIZE];
-    const char *folder = top ? "" : PACK_RECEIPTS;
+    DIR *directory = opendir(PACK_FILE(reader->pack->directory, top ? "" : PACK_RECEIPTS));
     struct dirent *entry;
 
-    (void)snprintf(path, sizeof path, "%s/%s", reader->directory, folder);
-    DIR *directory = opendir(path);
     if (directory == NULL) {
-        note_error(reader, pack_fault(reader->faults, top ? reader->directory : PACK_RECEIPTS,
-                                      errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
-                                      strerror(errno)));
+        note_error(reader,
+                   pack_fault(reader->pack, top ? reader->pack->directory : PACK_RECEIPTS,
+                              errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
+                              strerror(errno)));
         return;
     }
     while ((entry = readdir(directory)) !=
@@ -220,11 +230,12 @@ static void list_folder(struct reader *reader, bool top)
         uint64_t number;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) continue;
-        if (top && is_part(reader->pack, name)) continue;
-        if (top || !number_of(name, &number) || reader->count > PACK_RECORDS_MAX)
-            check_foreign(reader, folder, name);
-        else
+        if (top && (is_part(reader->pack, name) || file_belongs_to_volume(name))) continue;
+        if (!top && number_of(name, &number) && reader->count <= PACK_RECORDS_MAX)
             reader->numbers[reader->count++] = number;
+        else if (!leftover(name, false, 0))
+            note_error(reader,
+                       pack_foreign(reader->pack, top ? name : PACK_FILE(PACK_RECEIPTS, name)));
     }
     (void)closedir(directory);
     if (!top)
@@ -235,14 +246,14 @@ static void list_folder(struct reader *reader, bool top)
 static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_t *ret_note,
                                 struct tally_diag *diag)
 {
-    struct tlogproof *proof = arena_alloc(reader->file, sizeof *proof);
+    struct tlogproof *proof = arena_alloc(reader->pack->scratch, sizeof *proof);
     enum tally_err err =
         proof == NULL ? TALLY_E_NO_MEMORY : tlogproof_parse(file.data, file.size, proof, diag);
 
     for (uint8_t i = 0; i < NOTES_MAX && err == TALLY_OK; i++) {
         struct pack_note *known = &reader->known[i];
 
-        if (known->count == 0) known->note = arena_copy(reader->arena, proof->checkpoint);
+        if (known->count == 0) known->note = arena_copy(reader->pack->arena, proof->checkpoint);
         if (known->note.data == NULL) return TALLY_E_NO_MEMORY;
         if (!bytes_equal(known->note, proof->checkpoint)) continue;
         known->count++;
@@ -257,7 +268,7 @@ static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struc
 {
     struct pack *pack = reader->pack;
     const struct bytes leaf =
-        arena_copy(reader->arena, bytes_of(receipt->record, receipt->record_size));
+        arena_copy(reader->pack->arena, bytes_of(receipt->record, receipt->record_size));
 
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
     if (receipt->index != number)
@@ -269,30 +280,38 @@ static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struc
     pack->expires_s = receipt->expires_s;
     memcpy(pack->ledger_id.bytes, receipt->ledger_id, sizeof pack->ledger_id.bytes);
     if (strcmp(receipt->kind, "event") == 0) {
-        reader->records[pack->count++] = (struct pack_record){.index = number, .leaf = leaf};
+        pack->records[pack->count++] = (struct pack_record){.index = number, .leaf = leaf};
         return TALLY_OK;
     }
     if (number != receipt->size - 1)
         return fail(diag, TALLY_E_MISMATCH,
                     "the receipt is not for an event, so it does not belong to the pack");
     pack->time_ms = receipt->time_ms;
-    reader->newest = arena_copy(reader->arena, file);
+    reader->newest = arena_copy(reader->pack->arena, file);
     return reader->newest.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err read_file(const struct pack *pack, uint64_t number,
+                                struct bytes *ret_file, struct tally_diag *diag)
+{
+    char name[PACK_PATH_SIZE];
+
+    arena_reset(pack->scratch, 0);
+    return disk_read(PACK_FILE(pack->directory, pack_path(number, name)), LIMIT_PROOF_FILE_SIZE,
+                     pack->scratch, ret_file, diag);
 }
 
 static void read_receipt(struct reader *reader, uint32_t position)
 {
     const uint64_t number = reader->numbers[position];
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    char name[PACK_PATH_SIZE];
     struct tally_receipt *receipt = NULL;
     struct tally_diag diag = {""};
     enum tally_verdict verdict;
     struct bytes file;
 
-    arena_reset(reader->file, 0);
     reader->notes[position] = NOTES_MAX;
-    (void)snprintf(path, sizeof path, "%s/%s", reader->directory, pack_path(number, name));
-    enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, reader->file, &file, &diag);
+    enum tally_err err = read_file(reader->pack, number, &file, &diag);
     if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[position], &diag);
     if (err == TALLY_OK)
         err = receipt_judge(reader->judge, file, NULL, &verdict, &receipt, &diag);
@@ -300,8 +319,7 @@ static void read_receipt(struct reader *reader, uint32_t position)
     tally_receipt_free(receipt);
     if (err == TALLY_OK) return;
     reader->notes[position] = NOTES_MAX; /* one fault is enough */
-    note_error(reader, pack_fault(reader->faults, name, err, "%s%s%s", tally_err_text(err),
-                                  diag.text[0] == '\0' ? "" : ": ", diag.text));
+    note_error(reader, pack_refused(reader->pack, pack_path(number, name), err, &diag));
 }
 
 /* A change to an unsigned line can be detected only by comparison with the other receipts. */
@@ -317,31 +335,28 @@ static void check_notes(struct reader *reader)
         if (reader->notes[i] != NOTES_MAX && reader->notes[i] != usual)
             note_error(
                 reader,
-                pack_fault(reader->faults, pack_path(reader->numbers[i], name),
-                           TALLY_E_MISMATCH,
+                pack_fault(reader->pack, pack_path(reader->numbers[i], name), TALLY_E_MISMATCH,
                            "its checkpoint differs from the checkpoint of the other receipts"));
 }
 
 /* ---- subjects ---------------------------------------------------------------------------- */
 
-static enum tally_err learn_subjects(struct reader *reader)
+static enum tally_err learn_subjects(struct pack *pack)
 {
-    struct pack *pack = reader->pack;
     MAP_OF(struct pack_subject *) known = {0};
+    struct replay_item *items = arena_zalloc(pack->arena, pack->count, sizeof *items);
 
-    pack->subjects = arena_zalloc(reader->arena, pack->count + 1, sizeof *pack->subjects);
-    if (pack->subjects == NULL) return TALLY_E_NO_MEMORY;
+    pack->subjects = arena_zalloc(pack->arena, pack->count + 1, sizeof *pack->subjects);
+    if (items == NULL || pack->subjects == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < pack->count; i++) {
         const struct bytes leaf = pack->records[i].leaf;
-        struct record record;
-        struct event event;
+        const struct event *event = &items[i].event;
+        const enum tally_err err =
+            replay_decode(leaf, pack->records[i].index, pack->arena, &items[i], NULL);
 
-        arena_reset(reader->file, 0);
-        enum tally_err err = record_decode(leaf, reader->file, &record, NULL);
-
-        if (err == TALLY_OK) err = record_event(&record, reader->file, &event, NULL);
         if (err != TALLY_OK) return err;
-        struct pack_subject **slot = MAP_PUT(reader->arena, &known, event.subject);
+        pack->records[i].item = &items[i];
+        struct pack_subject **slot = MAP_PUT(pack->arena, &known, event->subject);
 
         if (slot == NULL) return TALLY_E_NO_MEMORY;
         if (*slot == NULL) *slot = &pack->subjects[pack->subjects_count++];
@@ -349,15 +364,10 @@ static enum tally_err learn_subjects(struct reader *reader)
 
         subject->name = map_key(slot);
         tally_story_add(&subject->story, leaf.data, leaf.size);
-        if (event.type != EVENT_VERSION_REGISTERED || !record.event.decision.allowed) continue;
-        const struct event_artifact *artifact = event_own_artifact(&event);
-
-        subject->root =
-            arena_copy(reader->arena, bytes_of(&artifact->manifest_root, TALLY_HASH_BYTES))
-                .data;
-        subject->files_root =
-            arena_copy(reader->arena, bytes_of(&artifact->files_root, TALLY_HASH_BYTES)).data;
-        if (subject->root == NULL || subject->files_root == NULL) return TALLY_E_NO_MEMORY;
+        if (event->type != EVENT_VERSION_REGISTERED || !items[i].record.event.decision.allowed)
+            continue;
+        subject->root = event_own_artifact(event)->manifest_root.bytes;
+        subject->files_root = event_own_artifact(event)->files_root.bytes;
     }
     return TALLY_OK;
 }
@@ -378,8 +388,7 @@ static bool is_shown(const struct proof_extra *extra, const char *subject)
     return false;
 }
 
-static enum tally_err learn_complete(struct reader *reader, struct bytes trust,
-                                     struct tally_diag *diag)
+static enum tally_err learn_complete(struct reader *reader, struct tally_diag *diag)
 {
     struct pack *pack = reader->pack;
     struct tally_receipt *receipt = NULL;
@@ -393,7 +402,7 @@ static enum tally_err learn_complete(struct reader *reader, struct bytes trust,
 
         if (!pack_provable(subject->name) || !is_shown(receipt_extra(receipt), subject->name))
             continue;
-        err = tally_story_verify(trust.data, trust.size, reader->newest.data,
+        err = tally_story_verify(pack->trust.data, pack->trust.size, reader->newest.data,
                                  reader->newest.size, subject->name, &story, NULL, diag);
         subject->complete = err == TALLY_OK && story.records == subject->story.records &&
                             memcmp(story.chain, subject->story.chain, sizeof story.chain) == 0;
@@ -402,47 +411,36 @@ static enum tally_err learn_complete(struct reader *reader, struct bytes trust,
     return err;
 }
 
-static enum tally_err learn_from_receipts(struct reader *reader, struct bytes trust)
+static enum tally_err learn_from_receipts(struct reader *reader)
 {
+    struct pack *pack = reader->pack;
     char name[PACK_PATH_SIZE];
     struct tally_diag diag = {""};
-    enum tally_err err;
 
     if (reader->count == 0)
-        return pack_fault(reader->faults, PACK_RECEIPTS, TALLY_E_NOT_FOUND,
+        return pack_fault(pack, PACK_RECEIPTS, TALLY_E_NOT_FOUND,
                           "the folder contains no receipts");
-    if (reader->newest.data == NULL)
-        return pack_fault(reader->faults, pack_path(reader->pack->size - 1, name),
-                          TALLY_E_NOT_FOUND, "the file is missing");
-    err = learn_subjects(reader);
-    if (err == TALLY_OK) err = learn_complete(reader, trust, &diag);
-    return err == TALLY_OK ? TALLY_OK
-                           : pack_fault(reader->faults, pack_path(reader->pack->size - 1, name),
-                                        err, "%s%s%s", tally_err_text(err),
-                                        diag.text[0] == '\0' ? "" : ": ", diag.text);
-}
+    (void)pack_path(pack->size - 1, name);
+    if (reader->newest.data == NULL) return pack_missing(pack, name);
+    enum tally_err err = learn_subjects(pack);
 
-/* Shows the judge the newest receipt, which carries the chain for all of them. Its faults are
- * reported when it is read in order. */
-static void follow_members(struct reader *reader)
-{
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
-    struct tally_receipt *receipt = NULL;
-    enum tally_verdict verdict;
-    struct bytes file;
-
-    if (reader->count == 0) return;
-    (void)snprintf(path, sizeof path, "%s/%s", reader->directory,
-                   pack_path(reader->numbers[reader->count - 1], name));
-    if (disk_read(path, LIMIT_PROOF_FILE_SIZE, reader->file, &file, NULL) == TALLY_OK &&
-        receipt_judge(reader->judge, file, NULL, &verdict, &receipt, NULL) == TALLY_OK)
-        tally_receipt_free(receipt);
+    if (err == TALLY_OK) err = learn_complete(reader, &diag);
+    return err == TALLY_OK ? TALLY_OK : pack_refused(pack, name, err, &diag);
 }
 
 static void read_all(struct reader *reader, struct output *output)
 {
     struct progress progress = output_progress(output, PROGRESS_RECORDS);
+    struct tally_receipt *receipt = NULL;
+    enum tally_verdict verdict;
+    struct bytes file;
 
+    /* The judge first sees the newest receipt, which carries the chain for all of them. Its
+     * faults are reported when it is read in order. */
+    if (reader->count > 0 &&
+        read_file(reader->pack, reader->numbers[reader->count - 1], &file, NULL) == TALLY_OK &&
+        receipt_judge(reader->judge, file, NULL, &verdict, &receipt, NULL) == TALLY_OK)
+        tally_receipt_free(receipt);
     for (uint32_t i = 0; i < reader->count; i++) {
         read_receipt(reader, i);
         progress_show(&progress, i + 1, reader->count);
@@ -450,51 +448,48 @@ static void read_all(struct reader *reader, struct output *output)
     progress_end(&progress);
 }
 
-enum tally_err pack_read(struct output *output, const char *directory, struct bytes trust,
-                         struct arena *arena, struct pack *pack, struct json_t *faults)
+enum tally_err pack_read(struct output *output, struct pack *pack)
 {
     enum { RECEIPTS_MAX = PACK_RECORDS_MAX + 1 };
-    struct reader reader = {
-        .directory = directory, .arena = arena, .pack = pack, .faults = faults};
+    struct reader reader = {.pack = pack};
     struct tally_diag diag = {""};
 
-    pack->directory = directory;
-    pack->count = pack->subjects_count = pack->verdicts_count = pack->documents_count = 0;
-    reader.numbers = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.numbers);
-    reader.notes = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.notes);
-    pack->records = reader.records = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.records);
-    if (reader.numbers == NULL || reader.notes == NULL || reader.records == NULL)
+    reader.numbers = arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *reader.numbers);
+    reader.notes = arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *reader.notes);
+    pack->records = arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *pack->records);
+    if (reader.numbers == NULL || reader.notes == NULL || pack->records == NULL)
         return TALLY_E_NO_MEMORY;
-    enum tally_err err = arena_open(0, &reader.file);
-    if (err == TALLY_OK) err = receipt_judge_open(trust, &reader.judge, &diag);
+    enum tally_err err = arena_open(0, &pack->scratch);
+    if (err == TALLY_OK) err = receipt_judge_open(pack->trust, &reader.judge, &diag);
     if (err == TALLY_OK) {
         list_folder(&reader, true);
         list_folder(&reader, false);
-        follow_members(&reader);
         read_all(&reader, output);
         check_notes(&reader);
-        if (reader.err == TALLY_OK) reader.err = learn_from_receipts(&reader, trust);
+        if (reader.err == TALLY_OK) reader.err = learn_from_receipts(&reader);
         err = reader.err;
     } else {
-        (void)pack_fault(faults, "trust file", err, "%s", diag.text);
+        (void)pack_fault(pack, "trust file", err, "%s", diag.text);
     }
     receipt_judge_close(reader.judge);
-    arena_close(reader.file);
+    arena_close(pack->scratch);
+    pack->scratch = NULL;
     return err;
 }
 
-enum tally_err pack_read_attachments(struct pack_folder folder)
+enum tally_err pack_read_attachments(struct pack *pack)
 {
-    if (folder.pack->edition < 2) return TALLY_OK;
-    enum tally_err err = arena_open(0, &folder.scratch);
+    if (pack->edition < 2) return TALLY_OK;
+    enum tally_err err = arena_open(0, &pack->scratch);
 
-    if (err == TALLY_OK) err = pack_list_documents(&folder);
+    if (err == TALLY_OK) err = pack_list_documents(pack);
     if (err == TALLY_OK) {
-        const enum tally_err verdicts = pack_read_verdicts(&folder);
-        const enum tally_err documents = pack_read_documents(&folder);
+        const enum tally_err verdicts = pack_read_verdicts(pack);
+        const enum tally_err documents = pack_read_documents(pack);
 
         err = verdicts != TALLY_OK ? verdicts : documents;
     }
-    arena_close(folder.scratch);
+    arena_close(pack->scratch);
+    pack->scratch = NULL;
     return err;
 }

@@ -24,6 +24,8 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "base/os/disk.h"
+#include "ledger/replay/replay.h"
 #include "output/output.h"
 
 struct json_t;
@@ -44,6 +46,7 @@ enum {
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
     PACK_PATH_SIZE = sizeof PACK_STATUS + 3 * (LIMIT_NAME_SIZE + 1) + sizeof ".tlog-proof",
+    PACK_FILE_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE,
 };
 
 /* The subject and the interval that the pack was requested for. */
@@ -56,6 +59,7 @@ struct pack_question {
 struct pack_record {
     uint64_t index;
     struct bytes leaf;
+    const struct replay_item *item; /* decoded, once all receipts are verified */
 };
 
 struct pack_subject {
@@ -87,36 +91,33 @@ struct pack_verdict {
 };
 
 struct pack {
-    uint32_t edition;      /* of its page, from 1 to PACK_EDITION */
-    const char *directory; /* borrowed from pack_read() */
+    const char *directory;
+    struct bytes trust;
+    struct arena *arena, *scratch; /* for the whole pack; for one file while it is read */
+    struct json_t *faults;         /* a list of {file, error, message} */
+    uint32_t edition;              /* of its page, from 1 to PACK_EDITION */
     struct pack_question question;
     uint32_t count;
-    const struct pack_record *records; /* events, by index */
-    uint32_t subjects_count;           /* their subjects, ordered by first record */
+    struct pack_record *records; /* events, by index */
+    uint32_t subjects_count;     /* their subjects, ordered by first record */
     struct pack_subject *subjects;
     struct bytes checkpoint; /* the signed note that all receipts have */
     struct tally_hash ledger_id;
     uint64_t size, time_ms; /* records below it; time of the newest one */
     uint64_t expires_s;     /* of the trust file, since 1970; 0: never */
     uint32_t verdicts_count;
-    const struct pack_verdict *verdicts; /* by file name */
+    struct pack_verdict *verdicts; /* by file name */
     uint32_t documents_count;
     const struct pack_document *documents; /* by record; see pack_documents.h */
     struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
 };
 
-/* A pack whose receipts are verified, while its other files are read. */
-struct pack_folder {
-    const char *directory;
-    struct bytes trust;
-    struct pack *pack;
-    struct arena *arena, *scratch; /* for the whole pack; for one file */
-    struct json_t *faults;
-};
-
 /* The content of PACK_GUIDE. It is verified, so changing it needs a new edition. */
 extern const char pack_guide[];
 
+/* The path of a file in a pack's folder. It lives until the end of the enclosing block. */
+#define PACK_FILE(directory, name) pack_file_path(directory, name, (char[PACK_FILE_SIZE]){""})
+const char *pack_file_path(const char *directory, const char *name, char to[PACK_FILE_SIZE]);
 /* "receipts/97.tlog-proof". Returns `to`. */
 const char *pack_path(uint64_t index, char to[PACK_PATH_SIZE]);
 /* "status/scorer@2@production.tlog-proof" for model/scorer/version/2. Returns `to`. */
@@ -138,31 +139,32 @@ uint32_t pack_count_complete(const struct pack *pack);
 const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE]);
 
 /* Read the receipts in a folder and verify them against the trust file. The function fills the
- * records and subjects of `pack`, allocating in the arena. The caller sets the edition
- * first, or 0 if it is unknown. It appends {file, error, message} to `faults` for each problem,
- * and returns the first one's error.
+ * records and subjects of a new `pack`. The caller sets `directory`, `trust`, `arena`, `faults`
+ * and, if it is known, `edition`. Each problem adds a fault, and the first gives the error.
  * Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong to the
  * pack, or has a different checkpoint), TALLY_E_NOT_FOUND, TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err pack_read(struct output *output, const char *directory,
-                                         struct bytes trust, struct arena *arena,
-                                         struct pack *pack, struct json_t *faults);
+TALLY_NODISCARD enum tally_err pack_read(struct output *output, struct pack *pack);
 /* Continue with the status proofs and the documents, once the receipts and the question are
- * known. `folder.scratch` is ignored. Errors: as pack_read(). */
-TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack_folder folder);
+ * known. Errors: as pack_read(). */
+TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack *pack);
 /* The part of it that reads the status proofs (pack_verdicts.c). */
-TALLY_NODISCARD enum tally_err pack_read_verdicts(const struct pack_folder *folder);
+TALLY_NODISCARD enum tally_err pack_read_verdicts(struct pack *pack);
 /* Return the highest use that a verdict makes of the result in this record. */
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
-/* Return whether an entry of the subfolders of edition 2 is one that a file manager adds. */
-bool pack_ignores(const char *name);
+/* Visit the files of a subfolder of edition 2, except those that a file manager adds. `path` is
+ * below the pack. It returns the error with the lowest number, because the status of a pack
+ * must not depend on the order in which a file system lists a folder. */
+typedef enum tally_err pack_visit(void *context, const char *path);
+enum tally_err pack_each_file(const struct pack *pack, const char *folder, pack_visit *visit,
+                              void *context);
 /* Append the fault that a file does not belong to the pack. Returns TALLY_E_MISMATCH. */
-enum tally_err pack_foreign(struct json_t *faults, const char *path);
-
-/* Returns the error with the lower number, or TALLY_OK if neither is an error. The status of a
- * pack must not depend on the order in which a file system lists a folder. */
-enum tally_err pack_either(enum tally_err one, enum tally_err other);
+enum tally_err pack_foreign(const struct pack *pack, const char *path);
+/* Likewise for a file that is missing, and for one that failed verification with `err`. */
+enum tally_err pack_missing(const struct pack *pack, const char *path);
+enum tally_err pack_refused(const struct pack *pack, const char *path, enum tally_err err,
+                            const struct tally_diag *diag);
 /* Append a fault to `faults`. Returns `err`. */
-enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_err err,
+enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
                           const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Generate the page (page.c); the caller frees its data. Errors: TALLY_E_NO_MEMORY. */

@@ -22,7 +22,6 @@ enum {
     END_SIZE = 22,
     ENTRIES_MAX = 65534, /* more would need ZIP64 */
     NAME_SIZE = sizeof PACK_DOCUMENTS + NAME_MAX + 1,
-    PATH_SIZE = DISK_PATH_MAX + NAME_SIZE,
     PART_SIZE = 16 * 1024,
 };
 
@@ -91,11 +90,10 @@ static enum tally_err put_entry(struct archive *archive, struct bytes name,
 
 static enum tally_err put_file(struct archive *archive, const char *name)
 {
-    char path[PATH_SIZE];
+    const char *path = PACK_FILE(archive->directory, name);
     uint8_t *content = NULL;
     size_t size = 0;
 
-    (void)snprintf(path, sizeof path, "%s/%s", archive->directory, name);
     enum tally_err err = file_read(path, PACK_ARCHIVE_SIZE_MAX, &content, &size, archive->diag);
     if (err == TALLY_E_TOO_LARGE) return too_large(archive->diag);
     if (err == TALLY_OK) err = put_entry(archive, text_bytes(name), bytes_of(content, size));
@@ -115,18 +113,16 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 
 static enum tally_err put_folder(struct archive *archive, const char *folder)
 {
-    char path[PATH_SIZE], name[NAME_SIZE];
+    const char *path = PACK_FILE(archive->directory, folder);
     struct dirent **entries = NULL;
     enum tally_err err = TALLY_OK;
 
-    (void)snprintf(path, sizeof path, "%s/%s", archive->directory, folder);
     const int count = scandir(path, &entries, is_file, by_name);
     if (count < 0 && errno != ENOENT)
         return fail(archive->diag, TALLY_E_IO, "cannot list '%.160s': %s", path,
                     strerror(errno));
     for (int i = 0; i < count; i++) {
-        (void)snprintf(name, sizeof name, "%s/%s", folder, entries[i]->d_name);
-        if (err == TALLY_OK) err = put_file(archive, name);
+        if (err == TALLY_OK) err = put_file(archive, PACK_FILE(folder, entries[i]->d_name));
         free(entries[i]);
     }
     free((void *)entries);
@@ -153,17 +149,16 @@ enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *re
 {
     struct archive archive = {
         .directory = directory, .fd = scratch_file(scratch_directory()), .diag = diag};
-    char *central = NULL, path[PATH_SIZE];
+    char *central = NULL;
     size_t size = 0;
 
     if (archive.fd < 0) return write_failed(diag);
     archive.central = open_memstream(&central, &size);
     enum tally_err err =
         archive.central == NULL ? TALLY_E_NO_MEMORY : put_file(&archive, PACK_PAGE);
-    for (size_t i = 0; i < COUNT(optional) && err == TALLY_OK; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", directory, optional[i]);
-        if (disk_exists(path)) err = put_file(&archive, optional[i]);
-    }
+    for (size_t i = 0; i < COUNT(optional) && err == TALLY_OK; i++)
+        if (disk_exists(PACK_FILE(directory, optional[i])))
+            err = put_file(&archive, optional[i]);
     for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = put_folder(&archive, folders[i]);
     if (archive.central != NULL) (void)fclose(archive.central);
@@ -214,7 +209,7 @@ static const char *folder_of(const char *name)
 static enum tally_err extract_entry(int fd, const struct zip_entry *entry,
                                     const char *directory, struct tally_diag *diag)
 {
-    char name[NAME_SIZE] = "", path[PATH_SIZE];
+    char name[NAME_SIZE] = "";
     uint64_t at = 0;
 
     if (entry->name_size < sizeof name) memcpy(name, entry->name, entry->name_size);
@@ -222,12 +217,11 @@ static enum tally_err extract_entry(int fd, const struct zip_entry *entry,
     if (folder == NULL || entry->method != 0) return TALLY_E_MALFORMED;
     uint8_t *content = malloc((size_t)entry->size + 1);
     if (content == NULL) return TALLY_E_NO_MEMORY;
-    (void)snprintf(path, sizeof path, "%s/%s", directory, folder);
-    (void)mkdir(path, 0700);
-    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    (void)mkdir(PACK_FILE(directory, folder), 0700);
     const enum tally_err err =
         zip_find(fd, entry, &at) && file_read_at(fd, content, (size_t)entry->size, at)
-            ? file_write_unsynced(path, bytes_of(content, (size_t)entry->size), 0600, diag)
+            ? file_write_unsynced(PACK_FILE(directory, name),
+                                  bytes_of(content, (size_t)entry->size), 0600, diag)
             : TALLY_E_MALFORMED;
     free(content);
     return err;

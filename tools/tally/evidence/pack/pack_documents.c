@@ -1,6 +1,5 @@
 #include "evidence/pack/pack_documents.h"
 
-#include <dirent.h>
 #include <jansson.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,9 +10,8 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
-#include "ledger/replay/replay.h"
 
-enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE, DATA_CLASS_PERSONAL = 4 };
+enum { DATA_CLASS_PERSONAL = 4 };
 
 static const char *const extensions[] = {".txt", ".pdf", ".zip", ".bin"};
 
@@ -40,7 +38,7 @@ const char *pack_document_extension(const struct document *document)
 
 /* The records are read from the newest to the oldest. */
 struct listing {
-    const struct pack_folder *folder;
+    struct pack *pack;
     struct pack_document *items;
     uint32_t count;
     MAP_OF(struct pack_file) files; /* by stem */
@@ -51,7 +49,7 @@ struct listing {
 static enum tally_err add_document(struct listing *listing, uint32_t position,
                                    const struct event *event, const struct event_document *from)
 {
-    struct arena *arena = listing->folder->arena;
+    struct arena *arena = listing->pack->arena;
     char stem[PACK_STEM_SIZE];
     struct pack_document document = {
         .position = position,
@@ -75,30 +73,26 @@ static enum tally_err list_record(struct listing *listing, uint32_t position,
     if (!item->record.event.decision.allowed) return TALLY_OK;
     if (event->type == EVENT_PRINCIPAL_NAMED) {
         if (MAP_GET(&listing->named, event->subject) != NULL) return TALLY_OK;
-        if (MAP_PUT(listing->folder->arena, &listing->named, event->subject) == NULL)
+        if (MAP_PUT(listing->pack->arena, &listing->named, event->subject) == NULL)
             return TALLY_E_NO_MEMORY;
     }
-    enum tally_err err = event_documents(event, listing->folder->scratch, &documents);
+    enum tally_err err = event_documents(event, listing->pack->scratch, &documents);
     for (uint32_t i = documents.count; i-- > 0 && err == TALLY_OK;)
         err = add_document(listing, position, event, &documents.items[i]);
     return err == TALLY_OK ? erasure_index_add(&listing->erasures, item->record.index, event)
                            : err;
 }
 
-enum tally_err pack_list_documents(const struct pack_folder *folder)
+enum tally_err pack_list_documents(struct pack *pack)
 {
-    struct pack *pack = folder->pack;
-    struct listing listing = {.folder = folder};
-    struct replay_item item;
+    struct listing listing = {.pack = pack};
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = pack->count; i-- > 0 && err == TALLY_OK;) {
-        arena_reset(folder->scratch, 0);
-        err = replay_decode(pack->records[i].leaf, pack->records[i].index, folder->scratch,
-                            &item, NULL);
-        if (err == TALLY_OK) err = list_record(&listing, i, &item);
+        arena_reset(pack->scratch, 0);
+        err = list_record(&listing, i, pack->records[i].item);
     }
-    struct pack_document *items = arena_zalloc(folder->arena, listing.count + 1, sizeof *items);
+    struct pack_document *items = arena_zalloc(pack->arena, listing.count + 1, sizeof *items);
     if (items == NULL) err = TALLY_E_NO_MEMORY;
     for (uint32_t i = listing.count; i-- > 0 && err == TALLY_OK;)
         items[pack->documents_count++] = listing.items[i];
@@ -110,37 +104,28 @@ enum tally_err pack_list_documents(const struct pack_folder *folder)
 /* ---- the files --------------------------------------------------------------------------- */
 
 struct reading {
-    const struct pack_folder *folder;
+    struct pack *pack;
     json_t *known;   /* the set of paths that were checked */
     size_t excerpts; /* bytes so far */
 };
 
-static const char *full_path(const struct reading *reading, const char *name,
-                             char to[PATH_SIZE])
-{
-    (void)snprintf(to, PATH_SIZE, "%s/%s", reading->folder->directory, name);
-    return to;
-}
-
 /* Refuses a link, which could lead out of the pack, and a pipe, which could block. */
 static enum tally_err check_file(struct reading *reading, const char *name)
 {
-    char path[PATH_SIZE];
     struct stat info;
 
     if (json_object_set_new(reading->known, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
-    if (lstat(full_path(reading, name, path), &info) != 0)
-        return pack_fault(reading->folder->faults, name, TALLY_E_NOT_FOUND,
-                          "the file is missing");
+    if (lstat(PACK_FILE(reading->pack->directory, name), &info) != 0)
+        return pack_missing(reading->pack, name);
     if (S_ISREG(info.st_mode) && info.st_size <= DOCUMENT_SIZE_MAX) return TALLY_OK;
-    return pack_fault(reading->folder->faults, name, TALLY_E_MISMATCH,
+    return pack_fault(reading->pack, name, TALLY_E_MISMATCH,
                       "it is not a regular file of at most %d bytes", DOCUMENT_SIZE_MAX);
 }
 
 static enum tally_err keep_file(struct reading *reading, const char *name,
                                 const struct document *document, struct pack_file *file)
 {
-    struct arena *arena = reading->folder->arena;
+    struct arena *arena = reading->pack->arena;
     size_t size = reading->excerpts < PACK_EXCERPTS_MAX ? PACK_EXCERPT_MAX : PACK_EXCERPT_MIN;
 
     file->size = document->size;
@@ -157,9 +142,9 @@ static enum tally_err keep_file(struct reading *reading, const char *name,
 static enum tally_err read_file(struct reading *reading, const struct pack_document *entry,
                                 const char *stem, const char *name)
 {
-    const struct pack_folder *folder = reading->folder;
+    struct pack *pack = reading->pack;
     const struct document_id *id = &entry->file->id;
-    char path[PATH_SIZE], salt_name[PACK_PATH_SIZE];
+    char salt_name[PACK_PATH_SIZE];
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct document document = {0};
     struct tally_diag diag = {""};
@@ -168,20 +153,20 @@ static enum tally_err read_file(struct reading *reading, const struct pack_docum
     enum tally_err err = id->salted ? check_file(reading, salt_name) : TALLY_OK;
     const enum tally_err content = check_file(reading, name);
     if (err != TALLY_OK || content != TALLY_OK) return err != TALLY_OK ? err : content;
-    if (id->salted) err = document_salt_read(full_path(reading, salt_name, path), salt, NULL);
+    if (id->salted)
+        err = document_salt_read(PACK_FILE(reading->pack->directory, salt_name), salt, NULL);
     if (err != TALLY_OK)
-        return pack_fault(folder->faults, salt_name, TALLY_E_MISMATCH,
-                          "the file is not a salt");
-    err = document_load(full_path(reading, name, path), id->salted ? salt : NULL, &document,
-                        &diag);
-    if (err != TALLY_OK) return pack_fault(folder->faults, name, err, "%s", diag.text);
+        return pack_fault(pack, salt_name, TALLY_E_MISMATCH, "the file is not a salt");
+    err = document_load(PACK_FILE(reading->pack->directory, name), id->salted ? salt : NULL,
+                        &document, &diag);
+    if (err != TALLY_OK) return pack_fault(pack, name, err, "%s", diag.text);
     if (document.data == NULL || !hash_equal(&document.id.hash, &id->hash))
-        err = pack_fault(folder->faults, name, TALLY_E_MISMATCH,
+        err = pack_fault(pack, name, TALLY_E_MISMATCH,
                          "the document%s was changed: it is not the one that record %llu names",
                          id->salted ? " or its salt" : "",
-                         (unsigned long long)folder->pack->records[entry->position].index);
+                         (unsigned long long)pack->records[entry->position].index);
     else if (strcmp(strrchr(name, '.'), pack_document_extension(&document)) != 0)
-        err = pack_fault(folder->faults, name, TALLY_E_MISMATCH,
+        err = pack_fault(pack, name, TALLY_E_MISMATCH,
                          "the file was renamed; its name must end in %s",
                          pack_document_extension(&document));
     else
@@ -192,64 +177,44 @@ static enum tally_err read_file(struct reading *reading, const struct pack_docum
 
 static enum tally_err find_file(struct reading *reading, const struct pack_document *document)
 {
-    char stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE], path[PATH_SIZE];
+    char stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE];
 
     (void)pack_document_stem(&document->file->id, stem);
     for (size_t i = 0; i < COUNT(extensions); i++) {
         (void)snprintf(name, sizeof name, "%s%s", stem, extensions[i]);
-        if (disk_exists(full_path(reading, name, path)))
+        if (disk_exists(PACK_FILE(reading->pack->directory, name)))
             return read_file(reading, document, stem, name);
     }
     return TALLY_OK;
 }
 
-/* Explains a file that find_file() did not accept. */
-static enum tally_err refuse_file(const struct pack_folder *folder, const char *name)
+/* Refuses and explains a file unless find_file() has checked it. */
+static enum tally_err refuse_file(void *context, const char *name)
 {
+    const struct reading *reading = context;
+    const struct pack *pack = reading->pack;
     char stem[PACK_STEM_SIZE];
 
-    for (uint32_t i = 0; i < folder->pack->documents_count; i++) {
-        const struct pack_document *document = &folder->pack->documents[i];
+    if (json_object_get(reading->known, name) != NULL) return TALLY_OK;
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_document *document = &pack->documents[i];
 
         (void)pack_document_stem(&document->file->id, stem);
         if (!text_begins(name, stem) || document->file->path != NULL) continue;
         if (document->erased_by != 0)
-            return pack_fault(folder->faults, name, TALLY_E_MISMATCH,
+            return pack_fault(pack, name, TALLY_E_MISMATCH,
                               "record %llu reports the erasure of this document; remove it",
                               (unsigned long long)document->erased_by);
         if (strcmp(name + strlen(stem), ".salt") == 0)
-            return pack_fault(folder->faults, name, TALLY_E_NOT_FOUND,
+            return pack_fault(pack, name, TALLY_E_NOT_FOUND,
                               "the document that belongs to this salt is missing");
     }
-    return pack_foreign(folder->faults, name);
+    return pack_foreign(pack, name);
 }
 
-static enum tally_err find_foreign(const struct reading *reading)
+enum tally_err pack_read_documents(struct pack *pack)
 {
-    char path[PATH_SIZE];
-    enum tally_err result = TALLY_OK;
-    const struct dirent *entry;
-    DIR *directory = opendir(full_path(reading, PACK_DOCUMENTS, path));
-
-    if (directory == NULL)
-        return disk_exists(path) ? pack_foreign(reading->folder->faults, PACK_DOCUMENTS)
-                                 : TALLY_OK;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): own stream */
-    while ((entry = readdir(directory)) != NULL) {
-        const char *name = entry->d_name;
-
-        (void)snprintf(path, sizeof path, PACK_DOCUMENTS "/%s", name);
-        if (pack_ignores(name) || json_object_get(reading->known, path) != NULL) continue;
-        result = pack_either(result, refuse_file(reading->folder, path));
-    }
-    (void)closedir(directory);
-    return result;
-}
-
-enum tally_err pack_read_documents(const struct pack_folder *folder)
-{
-    const struct pack *pack = folder->pack;
-    struct reading reading = {.folder = folder, .known = json_object()};
+    struct reading reading = {.pack = pack, .known = json_object()};
     enum tally_err first = TALLY_OK, err;
 
     for (uint32_t i = 0; i < pack->documents_count; i++)
@@ -262,7 +227,7 @@ enum tally_err pack_read_documents(const struct pack_folder *folder)
         err = find_file(&reading, document);
         if (first == TALLY_OK) first = err;
     }
-    err = find_foreign(&reading);
+    err = pack_each_file(pack, PACK_DOCUMENTS, refuse_file, &reading);
     json_decref(reading.known);
     return first == TALLY_OK ? err : first;
 }
@@ -273,7 +238,7 @@ static enum tally_err get_document(const struct documents *store, const struct d
                                    struct document *ret_document, struct tally_diag *diag)
 {
     const struct pack *pack = store->context;
-    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+    char path[PACK_FILE_SIZE], stem[PACK_STEM_SIZE];
     uint8_t salt[DOCUMENT_SALT_SIZE];
 
     for (uint32_t i = 0; i < pack->documents_count; i++) {

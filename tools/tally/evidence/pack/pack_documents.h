@@ -39,11 +39,11 @@ static inline bool pack_document_present(const struct pack_document *document)
 
 /* Fill pack->documents from the records, in their order, as absent. Errors:
  * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_list_documents(const struct pack_folder *folder);
+TALLY_NODISCARD enum tally_err pack_list_documents(struct pack *pack);
 /* Verify the files in the pack's folder, and append a fault for each that is changed, erased or
  * foreign. Errors: TALLY_E_MISMATCH, TALLY_E_NOT_FOUND (a salt), TALLY_E_IO,
  * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err pack_read_documents(const struct pack_folder *folder);
+TALLY_NODISCARD enum tally_err pack_read_documents(struct pack *pack);
 
 /* The documents that pack_read_documents() has verified, as a store that can only be read. */
 struct documents pack_store(const struct pack *pack);

@@ -3,27 +3,25 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 
 enum { KEY_SIZE = 2 * OUT_HEX_SIZE };
 
-enum tally_err pack_hunks_read(struct pack_hunks *hunks, const struct pack_folder *folder)
+enum tally_err pack_hunks_read(struct pack_hunks *hunks, struct pack *pack)
 {
-    char path[DISK_PATH_MAX + PACK_PATH_SIZE];
+    const char *path = PACK_FILE(pack->directory, PACK_DIFF);
     struct tally_diag diag = {""};
 
-    (void)snprintf(path, sizeof path, "%s/" PACK_DIFF, folder->directory);
     if (!disk_exists(path)) return TALLY_OK;
     const enum tally_err err =
-        disk_read(path, PACK_DIFF_SIZE_MAX, folder->arena, &hunks->file, &diag);
+        disk_read(path, PACK_DIFF_SIZE_MAX, pack->arena, &hunks->file, &diag);
 
-    if (err != TALLY_OK) return pack_fault(folder->faults, PACK_DIFF, err, "%s", diag.text);
+    if (err != TALLY_OK) return pack_fault(pack, PACK_DIFF, err, "%s", diag.text);
     hunks->given = json_loadb((const char *)hunks->file.data, hunks->file.size,
                               JSON_REJECT_DUPLICATES, NULL);
     if (json_object_size(hunks->given) > 0) return TALLY_OK;
-    return pack_fault(folder->faults, PACK_DIFF, TALLY_E_MALFORMED,
+    return pack_fault(pack, PACK_DIFF, TALLY_E_MALFORMED,
                       "the file was changed: it is not a JSON object with hunks");
 }
 
@@ -82,10 +80,10 @@ enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct arena *arena,
     return ret_file->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-enum tally_err pack_hunks_check(const struct pack_hunks *hunks, struct json_t *faults)
+enum tally_err pack_hunks_check(const struct pack_hunks *hunks, const struct pack *pack)
 {
     if (hunks->given == NULL || json_equal(hunks->given, hunks->used)) return TALLY_OK;
-    return pack_fault(faults, PACK_DIFF, TALLY_E_MISMATCH,
+    return pack_fault(pack, PACK_DIFF, TALLY_E_MISMATCH,
                       "the file was changed: it has hunks that do not turn an old text of this "
                       "pack into its new one");
 }

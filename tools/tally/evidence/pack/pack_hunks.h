@@ -24,8 +24,7 @@ struct pack_hunks {
 
 /* Read the file, if the pack has one. Errors, with a fault: TALLY_E_MALFORMED and those of
  * disk_read(). */
-TALLY_NODISCARD enum tally_err pack_hunks_read(struct pack_hunks *hunks,
-                                               const struct pack_folder *folder);
+TALLY_NODISCARD enum tally_err pack_hunks_read(struct pack_hunks *hunks, struct pack *pack);
 struct line_method pack_hunks_method(struct pack_hunks *hunks);
 /* Get the file that was read or, after the last comparison, the one to write. It is empty if
  * there is none. Errors: TALLY_E_NO_MEMORY. */
@@ -34,7 +33,7 @@ TALLY_NODISCARD enum tally_err pack_hunks_file(struct pack_hunks *hunks, struct 
 /* Check, after the page was generated, that it used the whole file. Errors, with a fault:
  * TALLY_E_MISMATCH. */
 TALLY_NODISCARD enum tally_err pack_hunks_check(const struct pack_hunks *hunks,
-                                                struct json_t *faults);
+                                                const struct pack *pack);
 void pack_hunks_free(struct pack_hunks *hunks);
 
 #endif

@@ -4,13 +4,11 @@
  * also tells how the ledger judges the version's results, so the page does not have to infer
  * that from the records. The page uses only stable identifiers, because the wording of an
  * answer may change. */
-#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/os/clock.h"
-#include "base/os/disk.h"
 #include "evidence/pack/pack.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
@@ -134,14 +132,14 @@ enum pack_use pack_use_of(const struct pack *pack, uint64_t index)
 
 /* Fills the question from the file's name, and returns the version's root. Returns NULL if the
  * name is not that of a question about a version in the pack. */
-static const uint8_t *take_name(const struct pack *pack, const char *name, struct arena *arena,
+static const uint8_t *take_name(const struct pack *pack, const char *name,
                                 struct pack_verdict *verdict)
 {
     const char *at = strrchr(name, '@'), *end = strrchr(name, '.');
     char path[PACK_PATH_SIZE];
 
     if (at == NULL || end == NULL || end < at) return NULL;
-    verdict->environment = arena_printf(arena, "%.*s", (int)(end - at - 1), at + 1);
+    verdict->environment = arena_printf(pack->arena, "%.*s", (int)(end - at - 1), at + 1);
     if (verdict->environment == NULL || !event_segment_valid(verdict->environment)) return NULL;
     for (uint32_t i = 0; i < pack->subjects_count; i++) {
         const struct pack_subject *subject = &pack->subjects[i];
@@ -149,9 +147,9 @@ static const uint8_t *take_name(const struct pack *pack, const char *name, struc
         if (subject->root == NULL || !pack_asks(pack, subject->name, verdict->environment))
             continue;
         (void)pack_verdict_path(subject->name, verdict->environment, path);
-        if (strcmp(path + sizeof PACK_STATUS, name) != 0) continue;
+        if (strcmp(path, name) != 0) continue;
         verdict->version = subject->name;
-        verdict->file = arena_strdup(arena, path);
+        verdict->file = arena_strdup(pack->arena, path);
         return verdict->file == NULL ? NULL : subject->root;
     }
     return NULL;
@@ -169,49 +167,44 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
 }
 
 /* A proof under another checkpoint could be a yes from before a revocation. */
-static enum tally_err check_checkpoint(const struct pack_folder *folder, struct bytes file,
+static enum tally_err check_checkpoint(struct pack *pack, struct bytes file,
                                        struct tally_diag *diag)
 {
-    struct tlogproof *proof = arena_alloc(folder->scratch, sizeof *proof);
+    struct tlogproof *proof = arena_alloc(pack->scratch, sizeof *proof);
     const enum tally_err err =
         proof == NULL ? TALLY_E_NO_MEMORY : tlogproof_parse(file.data, file.size, proof, diag);
 
-    if (err != TALLY_OK || bytes_equal(proof->checkpoint, folder->pack->checkpoint)) return err;
+    if (err != TALLY_OK || bytes_equal(proof->checkpoint, pack->checkpoint)) return err;
     return fail(diag, TALLY_E_MISMATCH,
                 "its checkpoint differs from the checkpoint of the receipts");
 }
 
-static enum tally_err read_verdict(const struct pack_folder *folder, const uint8_t *root,
+static enum tally_err read_verdict(struct pack *pack, const uint8_t *root,
                                    struct pack_verdict *verdict)
 {
     const struct tally_question question = {.check = {.manifest_root = root,
                                                       .environment = verdict->environment,
                                                       .version = verdict->version}};
-    char path[DISK_PATH_MAX + PACK_PATH_SIZE];
+    const char *path = PACK_FILE(pack->directory, verdict->file);
     struct tally_status *status = NULL;
     struct tally_diag diag = {""};
     struct bytes file;
 
-    arena_reset(folder->scratch, 0);
-    (void)snprintf(path, sizeof path, "%s/%s", folder->directory, verdict->file);
-    enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, folder->scratch, &file, &diag);
-    if (err == TALLY_OK) err = check_checkpoint(folder, file, &diag);
+    arena_reset(pack->scratch, 0);
+    enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, pack->scratch, &file, &diag);
+    if (err == TALLY_OK) err = check_checkpoint(pack, file, &diag);
     if (err == TALLY_OK)
-        err = tally_status_verify_at(folder->trust.data, folder->trust.size, file.data,
-                                     file.size, &question, clock_wall_ms(), &status, &diag);
+        err = tally_status_verify_at(pack->trust.data, pack->trust.size, file.data, file.size,
+                                     &question, clock_wall_ms(), &status, &diag);
     /* A yes that has ended is still evidence about the time of the pack. */
     verdict->expired = err == TALLY_E_STALE;
     if (verdict->expired)
-        err =
-            tally_status_verify_at(folder->trust.data, folder->trust.size, file.data, file.size,
-                                   &question, folder->pack->time_ms, &status, &diag);
-    if (err == TALLY_OK) err = take_answer(status->details, folder->arena, verdict);
-    if (err == TALLY_OK && folder->pack->edition >= 3)
-        err = take_results(status, folder->arena, verdict);
+        err = tally_status_verify_at(pack->trust.data, pack->trust.size, file.data, file.size,
+                                     &question, pack->time_ms, &status, &diag);
+    if (err == TALLY_OK) err = take_answer(status->details, pack->arena, verdict);
+    if (err == TALLY_OK && pack->edition >= 3) err = take_results(status, pack->arena, verdict);
     tally_status_free(status);
-    if (err == TALLY_OK) return TALLY_OK;
-    return pack_fault(folder->faults, verdict->file, err, "%s%s%s", tally_err_text(err),
-                      diag.text[0] == '\0' ? "" : ": ", diag.text);
+    return err == TALLY_OK ? err : pack_refused(pack, verdict->file, err, &diag);
 }
 
 static int compare_verdicts(const void *a, const void *b)
@@ -220,37 +213,25 @@ static int compare_verdicts(const void *a, const void *b)
                   ((const struct pack_verdict *)b)->file);
 }
 
-enum tally_err pack_read_verdicts(const struct pack_folder *folder)
+static enum tally_err add_verdict(void *context, const char *path)
 {
-    struct pack *pack = folder->pack;
-    struct pack_verdict *verdicts =
-        arena_zalloc(folder->arena, PACK_RECORDS_MAX, sizeof *verdicts);
-    char path[DISK_PATH_MAX + PACK_PATH_SIZE];
-    enum tally_err result = TALLY_OK;
-    const struct dirent *entry;
+    struct pack *pack = context;
+    struct pack_verdict verdict = {0};
+    const uint8_t *root = take_name(pack, path, &verdict);
 
-    if (verdicts == NULL) return TALLY_E_NO_MEMORY;
-    (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, folder->directory);
-    DIR *directory = opendir(path);
-    if (directory == NULL)
-        return disk_exists(path) ? pack_foreign(folder->faults, PACK_STATUS) : result;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): own stream */
-    while ((entry = readdir(directory)) != NULL) {
-        const char *name = entry->d_name;
-        struct pack_verdict verdict = {0};
+    if (root == NULL || pack->verdicts_count == PACK_RECORDS_MAX)
+        return pack_foreign(pack, path);
+    const enum tally_err err = read_verdict(pack, root, &verdict);
 
-        if (pack_ignores(name)) continue;
-        const uint8_t *root = take_name(pack, name, folder->arena, &verdict);
-        (void)snprintf(path, sizeof path, PACK_STATUS "/%s", name);
-        const enum tally_err err = root == NULL || pack->verdicts_count == PACK_RECORDS_MAX
-                                       ? pack_foreign(folder->faults, path)
-                                       : read_verdict(folder, root, &verdict);
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(pack->arena, pack->verdicts, pack->verdicts_count, verdict);
+}
 
-        if (err == TALLY_OK) verdicts[pack->verdicts_count++] = verdict;
-        result = pack_either(result, err);
-    }
-    (void)closedir(directory);
-    qsort(verdicts, pack->verdicts_count, sizeof *verdicts, compare_verdicts);
-    pack->verdicts = verdicts;
-    return result;
+enum tally_err pack_read_verdicts(struct pack *pack)
+{
+    const enum tally_err err = pack_each_file(pack, PACK_STATUS, add_verdict, pack);
+
+    if (pack->verdicts_count > 1)
+        qsort(pack->verdicts, pack->verdicts_count, sizeof *pack->verdicts, compare_verdicts);
+    return err;
 }

@@ -9,7 +9,6 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "base/text/out_values.h"
 #include "client/build/register/folder.h"
@@ -17,24 +16,21 @@
 #include "evidence/pack/pack_hunks.h"
 #include "formats/event/event_types.h"
 #include "formats/note/trust_history.h"
-#include "ledger/replay/replay.h"
 #include "log/recoveries.h"
 #include "output/out.h"
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,
-    PATH_SIZE = DISK_PATH_MAX + sizeof PACK_PAGE,
     EXCERPT_SIZE = 60,
 };
 
 struct check {
     struct output *output;
-    const char *directory;
     struct bytes page; /* as it is in the folder */
     struct pack pack;
     struct pack_hunks hunks;
     struct pack_model model;
-    json_t *faults, *recoveries;
+    json_t *recoveries;
     json_t *matches; /* the versions that have the model's files */
 };
 
@@ -68,7 +64,7 @@ static enum tally_err take_question(struct check *check)
     uint64_t edition = 0;
 
     if (!bytes_begin_with(check->page, bytes_of(begin, sizeof begin - 1)))
-        return pack_fault(check->faults, PACK_PAGE, TALLY_E_MALFORMED,
+        return pack_fault(&check->pack, PACK_PAGE, TALLY_E_MALFORMED,
                           "the file does not start with the header of an evidence page");
     const struct bytes number = next_word(&at), subject = next_word(&at);
     const bool whole =
@@ -78,7 +74,7 @@ static enum tally_err take_question(struct check *check)
         take_limit(&at, &question->has_to, &question->to_ms);
 
     if (whole && edition > PACK_EDITION)
-        return pack_fault(check->faults, PACK_PAGE, TALLY_E_LEVEL,
+        return pack_fault(&check->pack, PACK_PAGE, TALLY_E_LEVEL,
                           "the page has edition %llu, which this release does not support; "
                           "verify it with a newer tally",
                           (unsigned long long)edition);
@@ -88,21 +84,18 @@ static enum tally_err take_question(struct check *check)
         return TALLY_OK;
     }
     return pack_fault(
-        check->faults, PACK_PAGE, TALLY_E_MALFORMED,
+        &check->pack, PACK_PAGE, TALLY_E_MALFORMED,
         "the second line of the page is not a valid header (edition, subject and interval)");
 }
 
-static enum tally_err read_page(struct check *check, struct arena *arena)
+static enum tally_err read_page(struct check *check)
 {
-    char path[PATH_SIZE];
-    struct tally_diag diag = {""};
+    const struct pack *pack = &check->pack;
+    const enum tally_err err = disk_read(PACK_FILE(pack->directory, PACK_PAGE), PAGE_SIZE_MAX,
+                                         pack->arena, &check->page, NULL);
 
-    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, check->directory);
-    const enum tally_err err = disk_read(path, PAGE_SIZE_MAX, arena, &check->page, &diag);
-    if (err != TALLY_OK)
-        return pack_fault(check->faults, PACK_PAGE, err, "%s",
-                          err == TALLY_E_NOT_FOUND ? "the file is missing"
-                                                   : tally_err_text(err));
+    if (err == TALLY_E_NOT_FOUND) return pack_missing(pack, PACK_PAGE);
+    if (err != TALLY_OK) return pack_fault(pack, PACK_PAGE, err, "%s", tally_err_text(err));
     return take_question(check);
 }
 
@@ -146,20 +139,18 @@ static enum tally_err compare_receipts(struct check *check)
     const struct pack *pack = &check->pack;
     struct numbers rows = numbers_behind(check->page, "<li id=r");
     struct numbers links = numbers_behind(check->page, "href=\"" PACK_RECEIPTS "/");
-    char name[PACK_PATH_SIZE], path[PATH_SIZE + PACK_PATH_SIZE];
+    char name[PACK_PATH_SIZE];
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < rows.count; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", check->directory,
-                       pack_path(rows.items[i], name));
-        if (has_number(&links, rows.items[i]) && !disk_exists(path))
-            err = pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
-    }
+    for (size_t i = 0; i < rows.count; i++)
+        if (has_number(&links, rows.items[i]) &&
+            !disk_exists(PACK_FILE(pack->directory, pack_path(rows.items[i], name))))
+            err = pack_missing(pack, name);
     for (uint32_t i = 0; i < pack->count; i++)
         if (!has_number(&rows, pack->records[i].index) &&
             !has_number(&links, pack->records[i].index))
             err =
-                pack_fault(check->faults, pack_path(pack->records[i].index, name),
+                pack_fault(&check->pack, pack_path(pack->records[i].index, name),
                            TALLY_E_MISMATCH, "the page does not list this receipt; remove it");
     free(rows.items);
     free(links.items);
@@ -172,7 +163,7 @@ static enum tally_err compare_verdicts(struct check *check)
 {
     static const char mark[] = "href=\"" PACK_STATUS "/";
     const char *at = (const char *)check->page.data, *end = at + check->page.size;
-    char name[PACK_PATH_SIZE] = "", path[PATH_SIZE + PACK_PATH_SIZE];
+    char name[PACK_PATH_SIZE] = "", path[PACK_FILE_SIZE];
     uint32_t links = 0;
 
     while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
@@ -180,11 +171,11 @@ static enum tally_err compare_verdicts(struct check *check)
         const int size = (int)strcspn(at, "\"");
 
         links++;
-        (void)snprintf(path, sizeof path, "%s/%.*s", check->directory, size, at);
+        (void)snprintf(path, sizeof path, "%s/%.*s", check->pack.directory, size, at);
         if (!disk_exists(path)) (void)snprintf(name, sizeof name, "%.*s", size, at);
     }
     if (name[0] == '\0' || links <= check->pack.verdicts_count) return TALLY_OK;
-    return pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
+    return pack_missing(&check->pack, name);
 }
 
 /* Detects documents that were removed after the page was generated. */
@@ -207,7 +198,7 @@ static enum tally_err compare_documents(struct check *check)
         const char *path = out_text_or_null(linked, pack_document_stem(&file->id, stem));
 
         if (file->path != NULL || path == NULL) continue;
-        err = pack_fault(check->faults, path, TALLY_E_NOT_FOUND, "the file is missing");
+        err = pack_missing(&check->pack, path);
         (void)json_object_del(linked, stem);
     }
     json_decref(linked);
@@ -215,31 +206,30 @@ static enum tally_err compare_documents(struct check *check)
 }
 
 /* Reads the diff file, which must exist if the page links to it. */
-static enum tally_err read_diff(struct check *check, const struct pack_folder *folder)
+static enum tally_err read_diff(struct check *check)
 {
     static const char link[] = "href=\"" PACK_DIFF "\"";
-    const enum tally_err err = pack_hunks_read(&check->hunks, folder);
+    const enum tally_err err = pack_hunks_read(&check->hunks, &check->pack);
 
     if (err != TALLY_OK || check->hunks.given != NULL ||
         memmem(check->page.data, check->page.size, link, strlen(link)) == NULL)
         return err;
-    return pack_fault(check->faults, PACK_DIFF, TALLY_E_NOT_FOUND, "the file is missing");
+    return pack_missing(&check->pack, PACK_DIFF);
 }
 
 /* Changed instructions could send a reader to a false verifier. */
-static enum tally_err compare_guide(struct check *check, struct arena *arena)
+static enum tally_err compare_guide(struct check *check)
 {
-    char path[PATH_SIZE + sizeof PACK_GUIDE];
+    const char *path = PACK_FILE(check->pack.directory, PACK_GUIDE);
     struct bytes text;
 
     if (check->pack.edition < 4) return TALLY_OK;
-    (void)snprintf(path, sizeof path, "%s/" PACK_GUIDE, check->directory);
-    const enum tally_err err = disk_read(path, strlen(pack_guide), arena, &text, NULL);
+    const enum tally_err err =
+        disk_read(path, strlen(pack_guide), check->pack.arena, &text, NULL);
 
-    if (err == TALLY_E_NOT_FOUND)
-        return pack_fault(check->faults, PACK_GUIDE, err, "the file is missing");
+    if (err == TALLY_E_NOT_FOUND) return pack_missing(&check->pack, PACK_GUIDE);
     if (err == TALLY_OK && bytes_equal(text, text_bytes(pack_guide))) return TALLY_OK;
-    return pack_fault(check->faults, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
+    return pack_fault(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
 }
 
 /* Copies the rest of the line from the first byte that differs. */
@@ -261,16 +251,16 @@ static enum tally_err compare_page(struct check *check)
     size_t at = 0, line = 1;
     const enum tally_err err = pack_page(&check->pack, &page);
 
-    if (err != TALLY_OK) return pack_fault(check->faults, PACK_PAGE, err, "%s", "");
+    if (err != TALLY_OK) return pack_fault(&check->pack, PACK_PAGE, err, "%s", "");
     while (at < page.size && at < check->page.size && page.data[at] == check->page.data[at])
         line += page.data[at++] == '\n';
     const bool same = at == page.size && at == check->page.size;
     excerpt(check->page, at, says);
     excerpt(page, at, should);
     free((void *)page.data);
-    if (pack_hunks_check(&check->hunks, check->faults) != TALLY_OK) return TALLY_E_MISMATCH;
+    if (pack_hunks_check(&check->hunks, &check->pack) != TALLY_OK) return TALLY_E_MISMATCH;
     return same ? TALLY_OK
-                : pack_fault(check->faults, PACK_PAGE, TALLY_E_MISMATCH,
+                : pack_fault(&check->pack, PACK_PAGE, TALLY_E_MISMATCH,
                              "line %zu does not match the records: '%s' should be '%s'", line,
                              says, should);
 }
@@ -301,7 +291,7 @@ static enum tally_err compare_model(struct check *check)
     tally_manifest_free(&whole);
     folder_tell(&check->output->reporter, model->manifest);
     if (json_array_size(check->matches) > 0) return TALLY_OK;
-    return pack_fault(check->faults, model->directory, TALLY_E_MISMATCH,
+    return pack_fault(&check->pack, model->directory, TALLY_E_MISMATCH,
                       "these are not the files of %s; their manifest root is %s",
                       of_version ? pack->question.subject : "any version in the pack",
                       OUT_HEX(model->manifest->root.bytes));
@@ -311,28 +301,21 @@ static enum tally_err compare_model(struct check *check)
 
 /* A pack of an early edition may lack a recovery's record, and anybody can remove one and
  * generate the page again. The trust file's newest recovery is therefore listed too. */
-static enum tally_err find_recoveries(struct check *check, struct bytes trust)
+static enum tally_err find_recoveries(struct check *check)
 {
     const struct pack *pack = &check->pack;
     struct bytes_writer unused = bytes_writer(NULL, 0);
     struct trust_end newest = {0};
-    struct replay_item item;
-    struct arena *scratch = NULL;
-    enum tally_err err = arena_open(0, &scratch);
+    enum tally_err err = trust_history_read(pack->trust, &unused, &newest, NULL);
 
-    if (err == TALLY_OK) err = trust_history_read(trust, &unused, &newest, NULL);
     for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
-        struct tally_diag diag;
+        const struct replay_item *item = pack->records[i].item;
 
-        arena_reset(scratch, 0);
-        err =
-            replay_decode(pack->records[i].leaf, pack->records[i].index, scratch, &item, &diag);
-        if (err != TALLY_OK || !item.record.event.decision.allowed) continue;
-        if (item.event.type == EVENT_LEDGER_RECOVERED && item.record.index == newest.records)
+        if (!item->record.event.decision.allowed) continue;
+        if (item->event.type == EVENT_LEDGER_RECOVERED && item->record.index == newest.records)
             newest.time_ms = 0;
-        err = recoveries_learn(check->recoveries, &item.event);
+        err = recoveries_learn(check->recoveries, &item->event);
     }
-    arena_close(scratch);
     if (err != TALLY_OK || newest.time_ms == 0 || newest.records >= pack->size) return err;
     return recoveries_add(check->recoveries, newest.records, newest.time_ms);
 }
@@ -415,12 +398,13 @@ static enum tally_err print_json(const struct check *check, enum tally_err err)
         if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
     return out_json(
         check->output,
-        json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O}", "ok",
-                  err == TALLY_OK, "pack", check->directory, "subject", pack->question.subject,
-                  "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
-                  out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts,
-                  "documents", err == TALLY_OK ? documents_json(pack) : json_array(), "faults",
-                  check->faults, "recoveries", check->recoveries, "matches", check->matches));
+        json_pack(
+            "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O}", "ok",
+            err == TALLY_OK, "pack", check->pack.directory, "subject", pack->question.subject,
+            "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
+            out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts,
+            "documents", err == TALLY_OK ? documents_json(pack) : json_array(), "faults",
+            check->pack.faults, "recoveries", check->recoveries, "matches", check->matches));
 }
 
 static void print_verdict(struct output *output, const struct pack_verdict *verdict)
@@ -468,7 +452,7 @@ static enum tally_err check_expiry(const struct check *check)
 {
     if (check->pack.expires_s == 0 || clock_wall_ms() / 1000 < check->pack.expires_s)
         return TALLY_OK;
-    return pack_fault(check->faults, "trust file", TALLY_E_STALE, "it expired at %s",
+    return pack_fault(&check->pack, "trust file", TALLY_E_STALE, "it expired at %s",
                       OUT_TIME_S(check->pack.expires_s));
 }
 
@@ -481,7 +465,7 @@ static enum tally_err print_result(const struct check *check, enum tally_err err
     } else if (err == TALLY_OK) {
         print_text(check);
     }
-    JSON_EACH (check->faults, fault)
+    JSON_EACH (check->pack.faults, fault)
         output_note(check->output, "%s", out_text_or_null(fault, "message"));
     return err;
 }
@@ -489,42 +473,37 @@ static enum tally_err print_result(const struct check *check, enum tally_err err
 enum tally_err pack_verify(struct output *output, const char *directory, struct bytes trust,
                            struct pack_model model)
 {
-    struct check check = {.output = output, .directory = directory, .model = model};
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
+    struct check check = {
+        .output = output, .pack = {.directory = directory, .trust = trust}, .model = model};
+    enum tally_err err = arena_open(0, &check.pack.arena);
 
     if (err != TALLY_OK) return output_fail(output, err, NULL);
-    check.faults = json_array();
+    check.pack.faults = json_array();
     check.recoveries = json_array();
     check.matches = json_array();
     check.pack.hunks = &check.hunks;
-    const enum tally_err page = read_page(&check, arena);
-    err = pack_read(output, directory, trust, arena, &check.pack, check.faults);
+    const enum tally_err page = read_page(&check);
+    err = pack_read(output, &check.pack);
     if (page == TALLY_OK && check.pack.size > 0) {
-        const struct pack_folder folder = {.directory = directory,
-                                           .trust = trust,
-                                           .pack = &check.pack,
-                                           .arena = arena,
-                                           .faults = check.faults};
         const enum tally_err missing = compare_receipts(&check);
 
         if (err == TALLY_OK) err = missing;
-        if (err == TALLY_OK) err = pack_read_attachments(folder);
-        if (err == TALLY_OK) err = read_diff(&check, &folder);
+        if (err == TALLY_OK) err = pack_read_attachments(&check.pack);
+        if (err == TALLY_OK) err = read_diff(&check);
         if (err == TALLY_OK) err = compare_verdicts(&check);
         if (err == TALLY_OK) err = compare_documents(&check);
         if (err == TALLY_OK) err = compare_page(&check);
-        if (err == TALLY_OK) err = compare_guide(&check, arena);
+        if (err == TALLY_OK) err = compare_guide(&check);
     }
     if (err == TALLY_OK) err = page;
     if (err == TALLY_OK) err = check_expiry(&check);
     if (err == TALLY_OK) err = compare_model(&check);
-    if (err == TALLY_OK) err = find_recoveries(&check, trust);
+    if (err == TALLY_OK) err = find_recoveries(&check);
     err = print_result(&check, err);
     pack_hunks_free(&check.hunks);
     json_decref(check.matches);
     json_decref(check.recoveries);
-    json_decref(check.faults);
-    arena_close(arena);
+    json_decref(check.pack.faults);
+    arena_close(check.pack.arena);
     return err;
 }

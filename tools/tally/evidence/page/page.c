@@ -5,9 +5,7 @@
  * policies, the names of rules, the judgement of thresholds, the classes of files behind a
  * weight digest, and compare/. It must not call a report, the review or the live diff, whose
  * wording is free to change; tools/dev/layers.py enforces that, and tests/released verifies
- * stored pages.
- *
- * Each record is decoded once, into an arena that lives as long as the page. */
+ * stored pages. */
 #include "evidence/page/page.h"
 
 #include <jansson.h>
@@ -108,10 +106,8 @@ static enum tally_err learn_record(struct page *page, uint32_t position)
     const struct pack_record *record = &page->pack->records[position];
     struct page_event *to = &page->events[position];
     const struct event *event = &to->item.event;
-    enum tally_err err =
-        replay_decode(record->leaf, record->index, page->arena, &to->item, NULL);
 
-    if (err != TALLY_OK) return err;
+    to->item = *record->item;
     to->index = record->index;
     to->time_ms = to->item.record.time_ms;
     to->type = event->type;
@@ -119,7 +115,7 @@ static enum tally_err learn_record(struct page *page, uint32_t position)
     to->allowed = to->item.record.event.decision.allowed;
     to->subject = event->subject;
     learn_hashes(page, position, &to->item);
-    err = learn_policy(page, to);
+    const enum tally_err err = learn_policy(page, to);
     return err == TALLY_OK && page->pack->edition >= 2 ? page_learn_meaning(page, event, to)
                                                        : err;
 }
@@ -159,16 +155,16 @@ static enum tally_err page_open(const struct pack *pack, FILE *to, struct page *
 
 /* ---- the records ------------------------------------------------------------------------- */
 
-void page_number(struct page *page, uint64_t index)
+void page_number(struct page *page, const char *before, uint64_t index, const char *after)
 {
-    (void)fprintf(page->to, "<a href=\"#r%llu\">%llu</a>", (unsigned long long)index,
-                  (unsigned long long)index);
+    page_put(page, "%s<a href=\"#r%llu\">%llu</a>%s", before, (unsigned long long)index,
+             (unsigned long long)index, after);
 }
 
 void page_mark(struct page *page, uint64_t index)
 {
-    (void)fprintf(page->to, "\xc2\xa0<a class=mark href=\"#r%llu\">%llu</a>",
-                  (unsigned long long)index, (unsigned long long)index);
+    page_put(page, "\xc2\xa0<a class=mark href=\"#r%llu\">%llu</a>", (unsigned long long)index,
+             (unsigned long long)index);
 }
 
 void page_rules(struct page *page, const struct record_decision *decision)
@@ -210,58 +206,51 @@ bool page_is_compromised(const struct page *page, const struct record *record)
     return false;
 }
 
-static void put_key_compromise(struct page *page, const struct tally_hash *key_id,
-                               uint64_t index)
-{
-    const struct page_event *event = compromise_of(page, key_id, index);
-
-    if (event == NULL) return;
-    (void)fputs(" <b class=denied>with a key that record ", page->to);
-    page_number(page, event->index);
-    (void)fprintf(page->to, " %s</b>", page->edition->texts.compromised);
-}
-
 static void put_signers(struct page *page, const struct replay_item *item)
 {
     const struct record *record = &item->record;
     const uint64_t policy = record->event.decision.policy_version;
     char hex[OUT_HEX_SIZE];
 
-    (void)fputs("<p class=signed>Signed by ", page->to);
+    page_put(page, "<p class=signed>Signed by ");
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *signer = &record->event.signers[i];
         const char *whose = out_text_or_null(page->keys, out_hex(signer->key_id.bytes, hex));
 
-        if (i > 0) (void)fputs(", ", page->to);
+        if (i > 0) page_put(page, ", ");
         page_actor(page, whose == NULL ? hex : whose);
-        (void)fprintf(page->to,
-                      page->pack->edition == 1 ? " (%s)"
-                                               : " with the meaning \xe2\x80\x9c%s\xe2\x80\x9d",
-                      event_meaning_name(signer->meaning));
+        page_put(page,
+                 page->pack->edition == 1 ? " (%s)"
+                                          : " with the meaning \xe2\x80\x9c%s\xe2\x80\x9d",
+                 event_meaning_name(signer->meaning));
         if (signer->assertion != NULL)
-            (void)fprintf(page->to, " by passkey (user %s, %s)",
-                          webauthn_has_flag(signer->assertion, WEBAUTHN_USER_VERIFIED)
-                              ? "verified"
-                              : "not verified",
-                          webauthn_has_flag(signer->assertion, WEBAUTHN_BACKUP_ELIGIBLE)
-                              ? "may be synced"
-                              : "device-bound");
-        put_key_compromise(page, &signer->key_id, record->index);
+            page_put(page, " by passkey (user %s, %s)",
+                     webauthn_has_flag(signer->assertion, WEBAUTHN_USER_VERIFIED)
+                         ? "verified"
+                         : "not verified",
+                     webauthn_has_flag(signer->assertion, WEBAUTHN_BACKUP_ELIGIBLE)
+                         ? "may be synced"
+                         : "device-bound");
+        const struct page_event *reported = compromise_of(page, &signer->key_id, record->index);
+
+        if (reported == NULL) continue;
+        page_number(page, " <b class=denied>with a key that record ", reported->index, "");
+        page_put(page, " %s</b>", page->edition->texts.compromised);
     }
     if (page->pack->edition >= 2 && item->event.on_behalf_of[0] != '\0') {
-        (void)fputs(" \xc2\xb7 on behalf of ", page->to);
+        page_put(page, " \xc2\xb7 on behalf of ");
         page_actor(page, item->event.on_behalf_of);
     }
     const struct page_event *delegated = page_delegation_of(page, item);
     if (delegated != NULL) {
-        (void)fputs(" \xc2\xb7 within a delegation by ", page->to);
+        page_put(page, " \xc2\xb7 within a delegation by ");
         page_actor(page, delegated->delegation->actor);
         page_mark(page, delegated->index);
     }
     if (policy > 0)
-        (void)fprintf(page->to, " \xc2\xb7 %s version %llu of the policy",
-                      page->edition->texts.decided, (unsigned long long)policy);
-    (void)fputs("</p>\n", page->to);
+        page_put(page, " \xc2\xb7 %s version %llu of the policy", page->edition->texts.decided,
+                 (unsigned long long)policy);
+    page_put(page, "</p>\n");
 }
 
 static enum tally_err put_record(struct page *page, uint32_t position)
@@ -270,24 +259,24 @@ static enum tally_err put_record(struct page *page, uint32_t position)
     const struct replay_item *item = &event->item;
 
     arena_reset(page->scratch, 0);
-    (void)fprintf(page->to,
-                  "<li id=r%llu%s><a class=number href=\"" PACK_RECEIPTS
-                  "/%llu.tlog-proof\">%llu</a><time>%s</time>\n<div><p>",
-                  (unsigned long long)event->index, event->allowed ? "" : " class=no",
-                  (unsigned long long)event->index, (unsigned long long)event->index,
-                  PAGE_TIME(event->time_ms) + strlen("2026-12-19 "));
+    page_put(page,
+             "<li id=r%llu%s><a class=number href=\"" PACK_RECEIPTS
+             "/%llu.tlog-proof\">%llu</a><time>%s</time>\n<div><p>",
+             (unsigned long long)event->index, event->allowed ? "" : " class=no",
+             (unsigned long long)event->index, (unsigned long long)event->index,
+             PAGE_TIME(event->time_ms) + strlen("2026-12-19 "));
     page_sentence(page, item);
-    (void)fputs("</p>\n", page->to);
+    page_put(page, "</p>\n");
     if (!event->allowed) {
-        (void)fprintf(page->to, "<p class=denied>%s ", page->edition->texts.denied_by);
+        page_put(page, "<p class=denied>%s ", page->edition->texts.denied_by);
         page_rules(page, &item->record.event.decision);
-        (void)fputs("</p>\n", page->to);
+        page_put(page, "</p>\n");
     }
     const enum tally_err err = page_details(page, item);
 
     page_quotes(page, position);
     put_signers(page, item);
-    (void)fputs("</div></li>\n", page->to);
+    page_put(page, "</div></li>\n");
     return err;
 }
 
@@ -303,8 +292,8 @@ static enum tally_err put_records(struct page *page, bool people)
         if ((event->group == PAGE_PEOPLE) != people) continue;
         page_time(event->time_ms, time)[strlen("2026-12-19")] = '\0';
         if (strcmp(day, time) != 0)
-            (void)fprintf(page->to, "%s<h3>%s</h3>\n<ol class=records>\n",
-                          day[0] == '\0' ? "" : "</ol>\n", time);
+            page_put(page, "%s<h3>%s</h3>\n<ol class=records>\n",
+                     day[0] == '\0' ? "" : "</ol>\n", time);
         memcpy(day, time, sizeof day);
         err = put_record(page, i);
     }
@@ -337,28 +326,27 @@ static void put_complete(struct page *page)
 {
     const struct pack *pack = page->pack;
 
-    (void)fprintf(page->to, "<section id=complete>\n<h2>%s</h2>\n",
-                  page->edition->texts.complete);
+    page_put(page, "<section id=complete>\n<h2>%s</h2>\n", page->edition->texts.complete);
     page_recoveries(page);
     if (pack_count_complete(pack) == 0) {
-        (void)fprintf(page->to, "<p>%s</p>\n", page->edition->texts.none_complete);
+        page_put(page, "<p>%s</p>\n", page->edition->texts.none_complete);
     } else {
-        (void)fprintf(page->to,
-                      "<p>%s Receipt <a href=\"" PACK_RECEIPTS
-                      "/%llu.tlog-proof\">%llu</a> %s</p>\n<ul class=complete>\n",
-                      page->edition->texts.listed_complete, (unsigned long long)pack->size - 1,
-                      (unsigned long long)pack->size - 1, page->edition->texts.proves);
+        page_put(page,
+                 "<p>%s Receipt <a href=\"" PACK_RECEIPTS
+                 "/%llu.tlog-proof\">%llu</a> %s</p>\n<ul class=complete>\n",
+                 page->edition->texts.listed_complete, (unsigned long long)pack->size - 1,
+                 (unsigned long long)pack->size - 1, page->edition->texts.proves);
         for (uint32_t i = 0; i < pack->subjects_count; i++) {
             if (!pack->subjects[i].complete) continue;
             html_between(page->to, "<li>", pack->subjects[i].name, "");
-            (void)fprintf(page->to, ": %llu</li>\n",
-                          (unsigned long long)pack->subjects[i].story.records);
+            page_put(page, ": %llu</li>\n",
+                     (unsigned long long)pack->subjects[i].story.records);
         }
-        (void)fputs("</ul>\n", page->to);
+        page_put(page, "</ul>\n");
     }
     if (page->edition->texts.findings != NULL)
-        (void)fprintf(page->to, "<p>%s</p>\n", page->edition->texts.findings);
-    (void)fprintf(page->to, "<p>%s</p>\n</section>\n", page->edition->texts.selection);
+        page_put(page, "<p>%s</p>\n", page->edition->texts.findings);
+    page_put(page, "<p>%s</p>\n</section>\n", page->edition->texts.selection);
 }
 
 /* Escape each line separately, because html_text() would write a newline as [U+000A]. */
@@ -366,8 +354,8 @@ static enum tally_err put_checkpoint(struct page *page)
 {
     const char *at = (const char *)page->pack->checkpoint.data;
 
-    (void)fprintf(page->to, "<section class=whole>\n<h2>%s</h2>\n<p>%s</p>\n<pre>",
-                  page->edition->texts.checkpoint, page->edition->texts.checkpoint_note);
+    page_put(page, "<section class=whole>\n<h2>%s</h2>\n<p>%s</p>\n<pre>",
+             page->edition->texts.checkpoint, page->edition->texts.checkpoint_note);
     while (*at != '\0') {
         const size_t size = strcspn(at, "\n");
         char *line = strndup(at, size);
@@ -378,7 +366,7 @@ static enum tally_err put_checkpoint(struct page *page)
         free(line);
         at += size + (at[size] == '\n');
     }
-    (void)fputs("</pre>\n</section>\n", page->to);
+    page_put(page, "</pre>\n</section>\n");
     return TALLY_OK;
 }
 
@@ -391,17 +379,16 @@ static enum tally_err write_page(struct page *page)
     page_lineage(page);
     page_timeline(page);
     page_documents(page);
-    (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.records,
-                  page->edition->texts.times);
+    page_put(page, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.records,
+             page->edition->texts.times);
     err = put_records(page, false);
-    (void)fprintf(page->to, "</section>\n<section>\n<h2>%s</h2>\n",
-                  page->edition->texts.governance);
+    page_put(page, "</section>\n<section>\n<h2>%s</h2>\n", page->edition->texts.governance);
     if (err == TALLY_OK) err = put_records(page, true);
-    (void)fputs("</section>\n", page->to);
+    page_put(page, "</section>\n");
     page_requirements(page);
     put_complete(page);
     if (err == TALLY_OK) err = put_checkpoint(page);
-    (void)fputs("</body>\n</html>\n", page->to);
+    page_put(page, "</body>\n</html>\n");
     return err;
 }
 

@@ -296,8 +296,10 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event);
 struct page_event *page_entry(const struct page *page, const struct tally_hash *event);
 /* Like page_find(), for the record with this index. */
 uint32_t page_position(const struct page *page, uint64_t index);
-/* Write a record's number as a link to its row. */
-void page_number(struct page *page, uint64_t index);
+/* Write HTML as printf() does. Nothing is escaped. */
+#define page_put(page, ...) ((void)fprintf((page)->to, __VA_ARGS__))
+/* Write a record's number as a link to its row, between two pieces of HTML. */
+void page_number(struct page *page, const char *before, uint64_t index, const char *after);
 /* Write that link as a reference after a sentence. */
 void page_mark(struct page *page, uint64_t index);
 /* Write the names of the rules that denied a record. */

@@ -351,7 +351,7 @@ static void put_settings(struct page *page, const struct training *old,
         page->err = TALLY_E_NO_MEMORY;
     const size_t count = json_array_size(keys);
 
-    (void)fputs("different files", page->to);
+    page_put(page, "different files");
     if (count == 0)
         html_between(page->to, "; ", keys == NULL ? reason : "every key has the same value",
                      "");
@@ -363,7 +363,7 @@ static void put_settings(struct page *page, const struct training *old,
                   "(absent)");
     }
     if (count > KEYS_MAX)
-        (void)fprintf(page->to, "</dd>\n<dd class=hint>and %zu more", count - KEYS_MAX);
+        page_put(page, "</dd>\n<dd class=hint>and %zu more", count - KEYS_MAX);
     json_decref(keys);
     document_free(&before);
     document_free(&after);
@@ -381,20 +381,20 @@ static void put_part(struct page *page, const struct training *old, const struct
     if ((part != MERGE && old->run == new->run) ||
         (both &&
          (part == CODE ? json_equal(old->code, new->code) : strcmp(before, after) == 0)))
-        (void)fputs("the same", page->to);
+        page_put(page, "the same");
     else if (both && part == SETTINGS)
         put_settings(page, old, new);
     else if (before == NULL && after == NULL)
-        (void)fputs("not recorded", page->to);
+        page_put(page, "not recorded");
     else
         page_pair(page->to, before, after, "not recorded");
-    (void)fputs("</dd>\n", page->to);
+    page_put(page, "</dd>\n");
 }
 
 static void put_training(struct page *page, const struct training *old,
                          const struct training *new)
 {
-    (void)fputs("<dt>Training</dt>\n", page->to);
+    page_put(page, "<dt>Training</dt>\n");
     if (old->run != NULL && new->run != NULL) {
         for (enum part part = METHOD; part < MERGE; part++) put_part(page, old, new, part);
     } else {
@@ -445,8 +445,7 @@ static enum tally_err put_diff(struct page *page, const char *other)
     if (page->err == TALLY_OK) (void)fwrite(text, 1, size, page->to);
     free(text);
     if (page->err != TALLY_E_NOT_FOUND) return page->err;
-    (void)fputs("<p class=denied>This pack lacks a record that the comparison needs.</p>\n",
-                page->to);
+    page_put(page, "<p class=denied>This pack lacks a record that the comparison needs.</p>\n");
     return TALLY_OK;
 }
 
@@ -459,13 +458,12 @@ static enum tally_err put_diff_file(struct page *page)
 
     if (err != TALLY_OK || file.size == 0) return err;
     hash_sha256(file.data, file.size, &digest);
-    (void)fprintf(
-        page->to,
-        "<p class=hint>The lines are aligned as in <a href=\"" PACK_DIFF "\">" PACK_DIFF
-        "</a>, whose SHA-256 is <code>%s</code>. Its hunks turn each old text into the "
-        "new one, so they omit no change. The writer of this pack chose them, and may "
-        "have shown equal lines as replaced.</p>\n",
-        OUT_HEX(digest.bytes));
+    page_put(page,
+             "<p class=hint>The lines are aligned as in <a href=\"" PACK_DIFF "\">" PACK_DIFF
+             "</a>, whose SHA-256 is <code>%s</code>. Its hunks turn each old text into the "
+             "new one, so they omit no change. The writer of this pack chose them, and may "
+             "have shown equal lines as replaced.</p>\n",
+             OUT_HEX(digest.bytes));
     return TALLY_OK;
 }
 
@@ -475,9 +473,8 @@ static void put_approval(struct page *page, const struct pack_use_record *approv
     html_between(page->to, "<p>At its approval for ", approval->environment, "");
     page_mark(page, approval->index);
     if (in_use == NULL) {
-        (void)fputs(", this pack shows no other version of the model as live or approved "
-                    "there, so everything is listed as new.</p>\n",
-                    page->to);
+        page_put(page, ", this pack shows no other version of the model as live or approved "
+                       "there, so everything is listed as new.</p>\n");
         return;
     }
     if (in_use->place != NULL) {
@@ -489,7 +486,7 @@ static void put_approval(struct page *page, const struct pack_use_record *approv
                      in_use->version, "</b> was the last other version that had been approved");
     }
     page_mark(page, in_use->index);
-    (void)fputs(".</p>\n", page->to);
+    page_put(page, ".</p>\n");
 }
 
 static const char *version_of(const struct pack_use_record *in_use)
@@ -512,7 +509,7 @@ static enum tally_err put_approvals(struct page *page, const struct pack_in_use 
         in_use[count++] = pack_in_use_find(uses, &uses->items[i]);
     }
     if (count == 0) return TALLY_OK;
-    (void)fputs("<section id=changes>\n<h2>What changed</h2>\n", page->to);
+    page_put(page, "<section id=changes>\n<h2>What changed</h2>\n");
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         if (approvals[i] == NULL) continue;
         for (uint32_t k = count; k-- > i;) {
@@ -525,14 +522,13 @@ static enum tally_err put_approvals(struct page *page, const struct pack_in_use 
         err = put_diff(page, in_use[i] == NULL ? NULL : in_use[i]->version);
     }
     if (omitted > 0)
-        (void)fprintf(page->to, "<p>Older approvals that are not compared: %u.</p>\n", omitted);
+        page_put(page, "<p>Older approvals that are not compared: %u.</p>\n", omitted);
     if (err == TALLY_OK && page->pack->edition >= 4) err = put_diff_file(page);
-    (void)fputs(
-        "<p class=hint>The files and their texts are verified against the manifest roots. "
-        "The weights, the inputs and the training are signed statements of the authors. "
-        "The records in this pack tell which version was in use; they cannot prove that "
-        "no other deployment or approval was left out.</p>\n</section>\n",
-        page->to);
+    page_put(page,
+             "<p class=hint>The files and their texts are verified against the manifest roots. "
+             "The weights, the inputs and the training are signed statements of the authors. "
+             "The records in this pack tell which version was in use; they cannot prove that "
+             "no other deployment or approval was left out.</p>\n</section>\n");
     return err;
 }
 

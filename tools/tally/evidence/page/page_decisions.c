@@ -38,13 +38,13 @@ static void put_events(struct page *page, const char *word, const struct tally_h
         if (positions[count] != UINT32_MAX) count++;
     }
     qsort(positions, count, sizeof *positions, compare_u32);
-    if (count > 0) (void)fprintf(page->to, "<dt>%s</dt>\n", word);
+    if (count > 0) page_put(page, "<dt>%s</dt>\n", word);
     for (uint32_t i = 0; i < count; i++) {
-        (void)fputs("<dd>", page->to);
+        page_put(page, "<dd>");
         page_sentence(page, &page->events[positions[i]].item);
         page_mark(page, page->events[positions[i]].index);
         page_quotes(page, positions[i]);
-        (void)fputs("</dd>\n", page->to);
+        page_put(page, "</dd>\n");
     }
 }
 
@@ -79,16 +79,16 @@ static void put_decision(struct page *page, uint32_t position)
     const struct page_event *event = &page->events[position];
 
     arena_reset(page->scratch, 0);
-    (void)fprintf(page->to, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
+    page_put(page, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
     page_sentence(page, &event->item);
     page_mark(page, event->index);
-    (void)fputs("</p>\n", page->to);
+    page_put(page, "</p>\n");
     page_quotes(page, position);
-    (void)fputs("<dl>\n", page->to);
+    page_put(page, "<dl>\n");
     if (!event->allowed) {
-        (void)fprintf(page->to, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
+        page_put(page, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
         page_rules(page, &event->item.record.event.decision);
-        (void)fputs("</dd>\n", page->to);
+        page_put(page, "</dd>\n");
     }
     if (page_shares_weights(page, event->subject)) {
         html_between(page->to, "<dt>Weights</dt><dd>", page->pack->question.subject,
@@ -98,24 +98,22 @@ static void put_decision(struct page *page, uint32_t position)
         put_transition(page, &event->item.event.transition);
     else if (event->decides)
         put_ended(page, &event->item.event);
-    (void)fputs("</dl></li>\n", page->to);
+    page_put(page, "</dl></li>\n");
 }
 
 void page_decisions(struct page *page)
 {
     uint32_t count = 0;
 
-    (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<ol class=decisions>\n",
-                  page->edition->texts.decisions);
+    page_put(page, "<section>\n<h2>%s</h2>\n<ol class=decisions>\n",
+             page->edition->texts.decisions);
     for (uint32_t i = 0; i < page->pack->count; i++) {
         if (!decides(page->events[i].type) && !page->events[i].decides) continue;
         count++;
         put_decision(page, i);
     }
-    if (count == 0)
-        (void)fprintf(page->to, "<li><p>%s</p></li>\n", page->edition->texts.no_decisions);
-    (void)fputs("</ol>\n", page->to);
-    if (count > 0)
-        (void)fprintf(page->to, "<p class=hint>%s</p>\n", page->edition->texts.rules_hint);
-    (void)fputs("</section>\n", page->to);
+    if (count == 0) page_put(page, "<li><p>%s</p></li>\n", page->edition->texts.no_decisions);
+    page_put(page, "</ol>\n");
+    if (count > 0) page_put(page, "<p class=hint>%s</p>\n", page->edition->texts.rules_hint);
+    page_put(page, "</section>\n");
 }

@@ -113,19 +113,17 @@ enum tally_err page_learn_names(struct page *page)
 static void put_absence(struct page *page, const struct pack_document *document)
 {
     if (document->erased_by == 0) {
-        (void)fputs("not in this pack", page->to);
+        page_put(page, "not in this pack");
         return;
     }
-    (void)fputs("erased, as record ", page->to);
-    page_number(page, document->erased_by);
-    (void)fputs(" reports", page->to);
+    page_number(page, "erased, as record ", document->erased_by, " reports");
 }
 
 void page_document_link(struct page *page, const struct pack_document *document)
 {
-    (void)fprintf(page->to, "<a href=\"#d%u\">", (unsigned)(document - page->pack->documents));
+    page_put(page, "<a href=\"#d%u\">", (unsigned)(document - page->pack->documents));
     put_title(page, document);
-    (void)fputs("</a>", page->to);
+    page_put(page, "</a>");
 }
 
 /* Only the first few documents of a record are quoted, which bounds the size of the page. */
@@ -149,15 +147,15 @@ static void put_quote(struct page *page, const struct pack_document *document)
                 page->to);
     page_document_link(page, document);
     if (!present) {
-        (void)fputs(" (", page->to);
+        page_put(page, " (");
         put_absence(page, document);
         (void)fputc(')', page->to);
     }
     (void)fputs(quoted ? ":</p><div dir=auto>" : ".</p>", page->to);
     if (!quoted) return;
     if (html_lines(page->to, file->text, QUOTE_MAX) < file->size)
-        (void)fputs(" [\xe2\x80\xa6]", page->to);
-    (void)fputs("</div></blockquote>", page->to);
+        page_put(page, " [\xe2\x80\xa6]");
+    page_put(page, "</div></blockquote>");
 }
 
 /* From edition 3 on, only the list of documents has those that the diff is made from. */
@@ -190,10 +188,10 @@ static void put_text(struct page *page, const struct pack_document *document)
     const bool open =
         file->size <= OPEN_MAX || page_document_kind(page, document) == PAGE_MODEL_CARD;
 
-    (void)fprintf(page->to, "<details%s><summary>%s</summary><pre class=text>\n",
-                  open ? " open" : "", whole ? "Text" : "Beginning of the text");
+    page_put(page, "<details%s><summary>%s</summary><pre class=text>\n", open ? " open" : "",
+             whole ? "Text" : "Beginning of the text");
     (void)html_lines(page->to, file->text, SIZE_MAX);
-    (void)fprintf(page->to, "%s</pre></details>\n", whole ? "" : " [\xe2\x80\xa6]");
+    page_put(page, "%s</pre></details>\n", whole ? "" : " [\xe2\x80\xa6]");
 }
 
 static void put_document(struct page *page, const struct pack_document *document)
@@ -201,26 +199,25 @@ static void put_document(struct page *page, const struct pack_document *document
     const struct page_event *event = &page->events[document->position];
     struct pack_file *file = document->file;
 
-    (void)fprintf(page->to, "<li id=d%u><p><b>The ",
-                  (unsigned)(document - page->pack->documents));
+    page_put(page, "<li id=d%u><p><b>The ", (unsigned)(document - page->pack->documents));
     put_title(page, document);
     html_between(page->to, "</b> in a record about ", event->subject, "");
     page_mark(page, event->index);
-    if (event->retracted) (void)fputs(" <b class=denied>(retracted)</b>", page->to);
-    (void)fputs(" \xc2\xb7 ", page->to);
+    if (event->retracted) page_put(page, " <b class=denied>(retracted)</b>");
+    page_put(page, " \xc2\xb7 ");
     if (!pack_document_present(document)) {
         put_absence(page, document);
-        (void)fputs("</p></li>\n", page->to);
+        page_put(page, "</p></li>\n");
         return;
     }
-    (void)fprintf(page->to, "<a href=\"%s\">file</a> of ", file->path);
+    page_put(page, "<a href=\"%s\">file</a> of ", file->path);
     page_amount(page->to, file->size, "byte");
-    (void)fputs("</p>\n", page->to);
+    page_put(page, "</p>\n");
     if (file->text != NULL && !file->visited) { /* several records can name one text */
         put_text(page, document);
         file->visited = true;
     }
-    (void)fputs("</li>\n", page->to);
+    page_put(page, "</li>\n");
 }
 
 void page_documents(struct page *page)
@@ -233,15 +230,14 @@ void page_documents(struct page *page)
         present += pack_document_present(&pack->documents[i]);
         pack->documents[i].file->visited = false;
     }
-    (void)fputs("<section id=documents>\n<h2>Documents</h2>\n<p>The allowed records name ",
-                page->to);
+    page_put(page, "<section id=documents>\n<h2>Documents</h2>\n<p>The allowed records name ");
     page_amount(page->to, pack->documents_count, "document");
-    (void)fprintf(page->to,
-                  ", of which this pack contains %u. Each file matches the hash in its record. "
-                  "That proves which document the signer meant, but not that its content is "
-                  "true or complete.</p>\n<ul class=documents>\n",
-                  present);
+    page_put(page,
+             ", of which this pack contains %u. Each file matches the hash in its record. "
+             "That proves which document the signer meant, but not that its content is "
+             "true or complete.</p>\n<ul class=documents>\n",
+             present);
     for (uint32_t i = 0; i < pack->documents_count; i++)
         put_document(page, &pack->documents[i]);
-    (void)fputs("</ul>\n</section>\n", page->to);
+    page_put(page, "</ul>\n</section>\n");
 }

@@ -209,7 +209,7 @@ static void put_part(struct page *page, const struct event_field *row, const jso
 
     if (row->part == &event_part_decimal) {
         put_decimal(page->to, object);
-        if (text_ends(row->name, "_flop")) (void)fputs(" floating-point operations", page->to);
+        if (text_ends(row->name, "_flop")) page_put(page, " floating-point operations");
         return;
     }
     if (row->part == &event_part_metric) {
@@ -245,7 +245,7 @@ static void put_value(struct page *page, const struct event_message *message,
 
     if (json_is_array(value)) {
         for (size_t i = 0; i < json_array_size(value); i++) {
-            if (i > 0) (void)fputs(", ", page->to);
+            if (i > 0) page_put(page, ", ");
             put_value(page, message, row, json_array_get(value, i));
         }
         return;
@@ -256,7 +256,7 @@ static void put_value(struct page *page, const struct event_message *message,
         page_hash(page, text, "");
         return;
     case FORM_BYTES:
-        (void)fputs("in the receipt", page->to);
+        page_put(page, "in the receipt");
         return;
     case FORM_ENUM:
         put_enum(page->to, message, row, text);
@@ -273,7 +273,7 @@ static void put_value(struct page *page, const struct event_message *message,
         return;
     case FORM_PART:
         if (row->part != NULL) put_part(page, row, value);
-        if (row->part == NULL) (void)fputs("in the receipt", page->to);
+        if (row->part == NULL) page_put(page, "in the receipt");
         return;
     default:
         put_text(page, row, text);
@@ -287,7 +287,7 @@ void page_field(struct page *page, enum event_type type, const char *name, const
     if (row_of(message, name) == NULL) message = &event_envelope;
     const struct event_field *row = row_of(message, name);
     if (row == NULL) {
-        (void)fputs("the ledger did not keep the rest of this denied event", page->to);
+        page_put(page, "the ledger did not keep the rest of this denied event");
         return;
     }
     put_label(page->to, name);

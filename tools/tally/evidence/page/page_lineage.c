@@ -3,10 +3,12 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/map.h"
 #include "base/text/out_values.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 
 enum {
     COLUMNS = PAGE_COLUMNS,
@@ -22,18 +24,17 @@ enum {
 };
 
 struct node {
-    const char *subject; /* "": there is none */
+    const char *subject; /* NULL: it did not fit */
     uint32_t column, row;
 };
 
 struct picture {
-    struct node nodes[COLUMNS * ROWS_MAX];
-    uint32_t nodes_count, rows[COLUMNS], hidden[COLUMNS];
+    MAP_OF(struct node) nodes; /* by subject */
+    uint32_t rows[COLUMNS], hidden[COLUMNS];
     struct {
         const struct node *from, *to;
     } edges[EDGES_MAX];
     uint32_t edges_count;
-    json_t *known;    /* subject -> its node, or -1 if it did not fit */
     json_t *deployed; /* endpoint and deployment -> version */
     struct page *page;
 };
@@ -61,23 +62,15 @@ static struct style style_of(const char *subject)
 /* Returns NULL if the node does not fit in the diagram. */
 static const struct node *node_of(struct picture *picture, const char *subject, uint32_t column)
 {
-    const json_t *known = json_object_get(picture->known, subject);
-    json_int_t number = -1;
+    const bool known = MAP_GET(&picture->nodes, subject) != NULL;
+    struct node *node = MAP_PUT(picture->page->arena, &picture->nodes, subject);
 
-    if (known == NULL && picture->rows[column] < ROWS_MAX) {
-        number = picture->nodes_count++;
-        picture->nodes[number] =
-            (struct node){.subject = arena_strdup(picture->page->arena, subject),
-                          .column = column,
-                          .row = picture->rows[column]++};
-    } else if (known == NULL) {
+    if (node == NULL) return NULL;
+    if (!known && picture->rows[column] < ROWS_MAX)
+        *node = (struct node){map_key(node), column, picture->rows[column]++};
+    else if (!known)
         picture->hidden[column]++;
-    } else {
-        number = json_integer_value(known);
-    }
-    if (known == NULL) (void)json_object_set_new(picture->known, subject, json_integer(number));
-    return number < 0 || picture->nodes[number].subject == NULL ? NULL
-                                                                : &picture->nodes[number];
+    return node->subject == NULL ? NULL : node;
 }
 
 static void add_edge(struct picture *picture, const char *from, const char *to)
@@ -131,8 +124,7 @@ static void add_deployment(struct picture *picture, const struct event *event)
 
     (void)snprintf(key, sizeof key, "%s %s", event->subject, event->deployment.deployment);
     if (event->type == EVENT_DEPLOYMENT_STARTED)
-        (void)json_object_set_new(picture->deployed, key,
-                                  json_string(event->deployment.version));
+        out_put(picture->deployed, key, json_string(event->deployment.version));
     version = out_text_or_null(picture->deployed, key);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
         version =
@@ -188,20 +180,19 @@ static void put_node(struct page *page, const struct node *node)
     const bool asked = strcmp(node->subject, page->pack->question.subject) == 0;
     const uint32_t x = x_of(node), y = y_of(node);
 
+    if (event != NULL) page_put(page, "<a href=\"#r%llu\">", (unsigned long long)event->index);
+    page_put(page,
+             "<rect class=\"box%s\" x=\"%u\" y=\"%u\" width=\"%d\" height=\"%d\" "
+             "rx=\"4\"/><text class=\"small\" x=\"%u\" y=\"%u\">%s",
+             asked ? " asked" : "", x, y, BOX_WIDTH, BOX_HEIGHT, x + 9, y + 14,
+             style_of(node->subject).label);
     if (event != NULL)
-        (void)fprintf(page->to, "<a href=\"#r%llu\">", (unsigned long long)event->index);
-    (void)fprintf(page->to,
-                  "<rect class=\"box%s\" x=\"%u\" y=\"%u\" width=\"%d\" height=\"%d\" "
-                  "rx=\"4\"/><text class=\"small\" x=\"%u\" y=\"%u\">%s",
-                  asked ? " asked" : "", x, y, BOX_WIDTH, BOX_HEIGHT, x + 9, y + 14,
-                  style_of(node->subject).label);
-    if (event != NULL)
-        (void)fprintf(page->to, " \xc2\xb7 record %llu", (unsigned long long)event->index);
-    (void)fprintf(page->to, "</text><text x=\"%u\" y=\"%u\">", x + 9, y + 28);
+        page_put(page, " \xc2\xb7 record %llu", (unsigned long long)event->index);
+    page_put(page, "</text><text x=\"%u\" y=\"%u\">", x + 9, y + 28);
     put_name(page->to, node->subject);
-    (void)fputs("</text><title>", page->to);
+    page_put(page, "</text><title>");
     html_text(page->to, node->subject);
-    (void)fprintf(page->to, "</title>%s\n", event != NULL ? "</a>" : "");
+    page_put(page, "</title>%s\n", event != NULL ? "</a>" : "");
 }
 
 static void put_picture(struct picture *picture)
@@ -235,22 +226,21 @@ static void put_picture(struct picture *picture)
         (void)fprintf(to, "<path class=\"edge\" d=\"M%u %uC%u %u %u %u %u %u\"/>\n", x, y,
                       middle, y, middle, y2, x2, y2);
     }
-    for (uint32_t i = 0; i < picture->nodes_count; i++)
-        put_node(picture->page, &picture->nodes[i]);
+    MAP_EACH (&picture->nodes, node)
+        if (node->subject != NULL) put_node(picture->page, node);
     (void)fputs("</svg>\n", to);
 }
 
 void page_lineage(struct page *page)
 {
-    struct picture picture = {.known = json_object(), .deployed = json_object(), .page = page};
+    struct picture picture = {.deployed = json_object(), .page = page};
 
     for (uint32_t i = 0; i < page->pack->count; i++)
         if (page->events[i].allowed) add_event(&picture, &page->events[i].item.event);
-    if (picture.nodes_count > 0) {
-        (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n", page->edition->texts.lineage);
+    if (picture.nodes.map.count > 0) {
+        page_put(page, "<section>\n<h2>%s</h2>\n", page->edition->texts.lineage);
         put_picture(&picture);
-        (void)fputs("</section>\n", page->to);
+        page_put(page, "</section>\n");
     }
-    json_decref(picture.known);
     json_decref(picture.deployed);
 }

@@ -97,15 +97,15 @@ static void put_identifier(FILE *to, const char *const (*table)[2], const char *
 static void put_headline(struct page *page, const char *class, const char *version,
                          const char *verdict, const char *environment, uint64_t until_ms)
 {
-    (void)fprintf(page->to, "<li class=%s><p><b>", class);
+    page_put(page, "<li class=%s><p><b>", class);
     if (strcmp(version, page->pack->question.subject) == 0)
-        (void)fputs("This version", page->to);
+        page_put(page, "This version");
     else
         html_word(page->to, version);
-    (void)fprintf(page->to, " %s in ", verdict);
+    page_put(page, " %s in ", verdict);
     html_word(page->to, environment);
-    if (until_ms != 0) (void)fprintf(page->to, " until %s UTC", PAGE_TIME(until_ms));
-    (void)fputs(".</b></p>\n", page->to);
+    if (until_ms != 0) page_put(page, " until %s UTC", PAGE_TIME(until_ms));
+    page_put(page, ".</b></p>\n");
 }
 
 static void put_approval(struct page *page, const struct pack_verdict *verdict)
@@ -114,13 +114,13 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     const uint32_t position = page_position(page, answer->check.index);
     const char *recipe = answer->recipe[0] == '\0' ? NULL : answer->recipe;
 
-    (void)fprintf(page->to, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
-                  PAGE_TIME(answer->check.time_ms));
+    page_put(page, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
+             PAGE_TIME(answer->check.time_ms));
     if (recipe != NULL) {
         html_between(page->to, ", because it matches ", recipe,
                      ". That needed no vote on this version; the recipe was approved");
     }
-    if (answer->check.approvers_count == 0) (void)fputs(" without a vote", page->to);
+    if (answer->check.approvers_count == 0) page_put(page, " without a vote");
     for (size_t i = 0; i < answer->check.approvers_count; i++) {
         const bool last = i + 1 == answer->check.approvers_count;
 
@@ -130,12 +130,10 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     (void)fputc('.', page->to);
     if (position != UINT32_MAX) page_mark(page, answer->check.index);
     if (page->pack->edition >= 3)
-        (void)fprintf(
-            page->to, " This verdict is as of %s UTC%s.", PAGE_TIME(page->pack->time_ms),
-            answer->valid_until_ms != 0 ? ", and gives no permission after its end" : "");
+        page_put(page, " This verdict is as of %s UTC%s.", PAGE_TIME(page->pack->time_ms),
+                 answer->valid_until_ms != 0 ? ", and gives no permission after its end" : "");
     else if (answer->valid_until_ms != 0)
-        (void)fprintf(page->to, " This permission ends on %s UTC.",
-                      PAGE_TIME(answer->valid_until_ms));
+        page_put(page, " This permission ends on %s UTC.", PAGE_TIME(answer->valid_until_ms));
 }
 
 static void put_verdict(struct page *page, const struct pack_verdict *verdict)
@@ -149,22 +147,22 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
     if (yes) {
         put_approval(page, verdict);
     } else {
-        (void)fputs("<p>", page->to);
+        page_put(page, "<p>");
         put_identifier(page->to, reasons, verdict->reason);
     }
-    (void)fprintf(page->to, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
+    page_put(page, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
     for (size_t i = 0; i < verdict->answer->warnings_count; i++) {
         const struct tally_warning *warning = &verdict->answer->warnings[i];
         const bool wider =
             page->pack->edition >= 4 && sentence_in(wider_warnings, warning->type) != NULL;
 
-        (void)fputs("<p class=denied>Warning: ", page->to);
+        page_put(page, "<p class=denied>Warning: ");
         put_identifier(page->to, wider ? wider_warnings : warnings, warning->type);
         if (warning->index != 0 && page_position(page, warning->index) != UINT32_MAX)
             page_mark(page, warning->index);
-        (void)fputs("</p>\n", page->to);
+        page_put(page, "</p>\n");
     }
-    (void)fputs("</li>\n", page->to);
+    page_put(page, "</li>\n");
 }
 
 /* Is it the first approval of a version in an environment for which the pack has no proof? */
@@ -206,12 +204,12 @@ static void put_totals(struct page *page)
         yes += pack->verdicts[i].reason[0] == '\0';
         if (until_ms != 0 && (first_ms == 0 || until_ms < first_ms)) first_ms = until_ms;
     }
-    (void)fprintf(page->to, "<p class=lead>This pack has a proof for ");
+    page_put(page, "<p class=lead>This pack has a proof for ");
     page_amount(page->to, pack->verdicts_count, "version");
-    (void)fprintf(page->to, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
+    page_put(page, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
     if (pack->edition >= 3 && first_ms != 0)
-        (void)fprintf(page->to, " The first permission ends on %s UTC.", PAGE_TIME(first_ms));
-    (void)fputs("</p>\n", page->to);
+        page_put(page, " The first permission ends on %s UTC.", PAGE_TIME(first_ms));
+    page_put(page, "</p>\n");
 }
 
 static void page_verdict(struct page *page)
@@ -219,36 +217,35 @@ static void page_verdict(struct page *page)
     enum { RANKS = 4 };
     const struct pack *pack = page->pack;
 
-    (void)fputs("<section id=verdict>\n<h2>Verdict</h2>\n", page->to);
+    page_put(page, "<section id=verdict>\n<h2>Verdict</h2>\n");
     if (pack->verdicts_count == 0)
-        (void)fputs("<p class=lead>This pack does not prove whether any version may run.</p>\n",
-                    page->to);
+        page_put(page,
+                 "<p class=lead>This pack does not prove whether any version may run.</p>\n");
     else if (event_subject_kind(pack->question.subject, NULL) != SUBJECT_VERSION)
         put_totals(page);
-    (void)fputs("<ul class=verdicts>\n", page->to);
+    page_put(page, "<ul class=verdicts>\n");
     for (uint32_t i = 0; i < pack->count; i++) {
         const struct page_event *event = &page->events[i];
 
         if (!lacks_proof(page, event)) continue;
         put_headline(page, "open", event->subject, "has no proven status", event->environment,
                      0);
-        (void)fputs("<p>The pack has an approval, but no proof that it still applies.",
-                    page->to);
+        page_put(page, "<p>The pack has an approval, but no proof that it still applies.");
         page_mark(page, event->index);
-        (void)fputs("</p></li>\n", page->to);
+        page_put(page, "</p></li>\n");
     }
     for (uint32_t rank = 0; rank < RANKS; rank++)
         for (uint32_t i = 0; i < pack->verdicts_count; i++)
             if (rank_of(&pack->verdicts[i]) == rank) put_verdict(page, &pack->verdicts[i]);
-    (void)fputs("</ul>\n", page->to);
+    page_put(page, "</ul>\n");
     if (pack->verdicts_count > 0)
-        (void)fprintf(page->to,
-                      "<p class=hint>This is the answer of <code>tally check</code> at %s UTC. "
-                      "A later record can change it. It states what the ledger's rules permit, "
-                      "and not whether a model is good or lawful. <a href=\"#about\">Verify "
-                      "this page</a> before you rely on it.</p>\n",
-                      PAGE_TIME(pack->time_ms));
-    (void)fputs("</section>\n", page->to);
+        page_put(page,
+                 "<p class=hint>This is the answer of <code>tally check</code> at %s UTC. "
+                 "A later record can change it. It states what the ledger's rules permit, "
+                 "and not whether a model is good or lawful. <a href=\"#about\">Verify "
+                 "this page</a> before you rely on it.</p>\n",
+                 PAGE_TIME(pack->time_ms));
+    page_put(page, "</section>\n");
 }
 
 /* ---- the summary ------------------------------------------------------------------------- */
@@ -472,7 +469,7 @@ static void put_entry(struct page *page, enum row row, uint32_t position)
 {
     const struct replay_item *item = &page->events[position].item;
 
-    (void)fputs("<dd>", page->to);
+    page_put(page, "<dd>");
     if (row != ROW_INPUT && row != ROW_TEST_DATA) {
         page_sentence(page, item);
     } else if (item->event.type == EVENT_VERSION_REGISTERED) {
@@ -480,12 +477,12 @@ static void put_entry(struct page *page, enum row row, uint32_t position)
     } else {
         page_phrase(page, item, "{subject}[, with the declared licence {licence}]");
         if (!page_has_field(page, item, "licence"))
-            (void)fputs(", with no declared licence", page->to);
+            page_put(page, ", with no declared licence");
     }
     page_mark(page, page->events[position].index);
     if (row == ROW_INPUT || row == ROW_TEST_DATA) put_corrections(page, position);
     page_quotes(page, position);
-    (void)fputs("</dd>\n", page->to);
+    page_put(page, "</dd>\n");
 }
 
 static void put_row(const struct summary *summary, enum row row)
@@ -495,26 +492,13 @@ static void put_row(const struct summary *summary, enum row row)
 
     for (uint32_t i = 0; i < page->pack->count; i++) left += row_of(summary, i) == row;
     if (left == 0 && rows[row].none == NULL) return;
-    (void)fprintf(page->to, "<dt>%s</dt>\n", rows[row].label);
-    if (left == 0) (void)fprintf(page->to, "<dd class=hint>%s</dd>\n", rows[row].none);
+    page_put(page, "<dt>%s</dt>\n", rows[row].label);
+    if (left == 0) page_put(page, "<dd class=hint>%s</dd>\n", rows[row].none);
     if (rows[row].newest && left > ENTRIES_MAX)
-        (void)fprintf(page->to, "<dd class=hint>The newest %d of %u records:</dd>\n",
-                      ENTRIES_MAX, left);
+        page_put(page, "<dd class=hint>The newest %d of %u records:</dd>\n", ENTRIES_MAX, left);
     for (uint32_t i = 0; i < page->pack->count; i++)
         if (row_of(summary, i) == row && (left-- <= ENTRIES_MAX || !rows[row].newest))
             put_entry(page, row, i);
-}
-
-static enum tally_err put_version(struct page *page)
-{
-    struct summary summary = {.page = page,
-                              .model = SUBJECT_TOP(page->pack->question.subject),
-                              .parts = arena_zalloc(page->arena, page->pack->count, 1)};
-
-    if (summary.parts == NULL) return TALLY_E_NO_MEMORY;
-    find_parts(&summary);
-    for (enum row row = ROW_MODEL; row < ROWS; row++) put_row(&summary, row);
-    return TALLY_OK;
 }
 
 /* ---- the rows of an environment ---------------------------------------------------------- */
@@ -544,25 +528,30 @@ static void put_environment(struct page *page)
             count++;
             automatic += event->recipe != NULL;
         }
-        (void)fprintf(page->to, "<dt>%s</dt><dd>", totals[k].label);
+        page_put(page, "<dt>%s</dt><dd>", totals[k].label);
         page_amount(page->to, count, "record");
-        (void)fputs(" in this pack", page->to);
-        if (automatic > 0) (void)fprintf(page->to, ", %u of them automatic", automatic);
-        (void)fputs("</dd>\n", page->to);
+        page_put(page, " in this pack");
+        if (automatic > 0) page_put(page, ", %u of them automatic", automatic);
+        page_put(page, "</dd>\n");
     }
 }
 
 static enum tally_err page_summary(struct page *page)
 {
-    enum tally_err err = TALLY_OK;
+    struct summary summary = {.page = page,
+                              .model = SUBJECT_TOP(page->pack->question.subject),
+                              .parts = arena_zalloc(page->arena, page->pack->count, 1)};
 
-    (void)fputs("<section id=summary>\n<h2>Summary</h2>\n<dl class=facts>\n", page->to);
-    if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION)
-        err = put_version(page);
-    else
+    if (summary.parts == NULL) return TALLY_E_NO_MEMORY;
+    page_put(page, "<section id=summary>\n<h2>Summary</h2>\n<dl class=facts>\n");
+    if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION) {
+        find_parts(&summary);
+        for (enum row row = ROW_MODEL; row < ROWS; row++) put_row(&summary, row);
+    } else {
         put_environment(page);
-    (void)fputs("</dl>\n</section>\n", page->to);
-    return err;
+    }
+    page_put(page, "</dl>\n</section>\n");
+    return TALLY_OK;
 }
 
 /* ---- the head and the facts about the pack ----------------------------------------------- */
@@ -582,21 +571,20 @@ static void put_head(struct page *page)
     static const char *const styles[] = {edition1_css, edition2_css, edition3_css};
     const struct pack_question *question = &page->pack->question;
 
-    (void)fprintf(page->to, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
-                  question->subject);
+    page_put(page, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
+             question->subject);
     put_limit(page->to, question->has_from, question->from_ms);
     put_limit(page->to, question->has_to, question->to_ms);
-    (void)fputs(" -->\n<html lang=en>\n<head>\n<meta charset=utf-8>\n"
-                "<meta http-equiv=Content-Security-Policy "
-                "content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
-                "<meta name=viewport content=\"width=device-width, initial-scale=1\">\n"
-                "<meta name=color-scheme content=\"light dark\">\n<title>Evidence: ",
-                page->to);
+    page_put(page, " -->\n<html lang=en>\n<head>\n<meta charset=utf-8>\n"
+                   "<meta http-equiv=Content-Security-Policy "
+                   "content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
+                   "<meta name=viewport content=\"width=device-width, initial-scale=1\">\n"
+                   "<meta name=color-scheme content=\"light dark\">\n<title>Evidence: ");
     html_text(page->to, question->subject);
-    (void)fputs("</title>\n", page->to);
+    page_put(page, "</title>\n");
     for (size_t i = 0; i < COUNT(styles) && i < page->pack->edition; i++)
-        (void)fprintf(page->to, "<style>\n%s</style>\n", styles[i]);
-    (void)fputs("</head>\n<body>\n", page->to);
+        page_put(page, "<style>\n%s</style>\n", styles[i]);
+    page_put(page, "</head>\n<body>\n");
 }
 
 static void put_interval(const struct page *page)
@@ -620,23 +608,22 @@ static void put_about(struct page *page)
     uint32_t denied = 0;
 
     for (uint32_t i = 0; i < pack->count; i++) denied += !page->events[i].allowed;
-    (void)fprintf(page->to,
-                  pack->edition == 1 ? "<p class=lead>%s</p>\n<dl>\n"
-                                     : "<p>%s</p>\n<dl class=facts>\n",
-                  page->edition->texts.lead);
-    (void)fprintf(page->to, "<dt>Ledger</dt><dd><code>%.*s</code></dd>\n",
-                  (int)strcspn(origin, "\n"), origin);
-    (void)fprintf(page->to, "<dt>As of</dt><dd>%s UTC, %s %llu records</dd>\n",
-                  PAGE_TIME(pack->time_ms), page->edition->texts.size,
-                  (unsigned long long)pack->size);
+    page_put(page,
+             pack->edition == 1 ? "<p class=lead>%s</p>\n<dl>\n"
+                                : "<p>%s</p>\n<dl class=facts>\n",
+             page->edition->texts.lead);
+    page_put(page, "<dt>Ledger</dt><dd><code>%.*s</code></dd>\n", (int)strcspn(origin, "\n"),
+             origin);
+    page_put(page, "<dt>As of</dt><dd>%s UTC, %s %llu records</dd>\n", PAGE_TIME(pack->time_ms),
+             page->edition->texts.size, (unsigned long long)pack->size);
     put_interval(page);
-    (void)fprintf(page->to, "<dt>%s</dt><dd>%u record%s, %s %u denied attempt%s</dd>\n",
-                  page->edition->texts.contents, pack->count, pack->count == 1 ? "" : "s",
-                  page->edition->texts.including, denied, denied == 1 ? "" : "s");
-    (void)fprintf(page->to, "<dt>%s</dt><dd>%s (<a href=\"#complete\">%s</a>)</dd>\n",
-                  page->edition->texts.completeness, pack_tell_complete(pack, complete),
-                  page->edition->texts.completeness_link);
-    (void)fprintf(page->to, "</dl>\n<p class=check>%s</p>\n", page->edition->texts.verify_hint);
+    page_put(page, "<dt>%s</dt><dd>%u record%s, %s %u denied attempt%s</dd>\n",
+             page->edition->texts.contents, pack->count, pack->count == 1 ? "" : "s",
+             page->edition->texts.including, denied, denied == 1 ? "" : "s");
+    page_put(page, "<dt>%s</dt><dd>%s (<a href=\"#complete\">%s</a>)</dd>\n",
+             page->edition->texts.completeness, pack_tell_complete(pack, complete),
+             page->edition->texts.completeness_link);
+    page_put(page, "</dl>\n<p class=check>%s</p>\n", page->edition->texts.verify_hint);
 }
 
 void page_recoveries(struct page *page)
@@ -645,14 +632,13 @@ void page_recoveries(struct page *page)
         const struct event *event = &page->events[i].item.event;
 
         if (event->type != EVENT_LEDGER_RECOVERED || !page->events[i].allowed) continue;
-        (void)fprintf(page->to,
-                      "<p class=denied>Records may have been lost: the ledger was recovered "
-                      "from a snapshot on %s UTC, in record ",
-                      PAGE_TIME(event->recovered.time_ms));
-        page_number(page, event->recovered.size);
-        (void)fputs(". Records that were made between the snapshot and that time are in "
-                    "neither the ledger nor this pack, and no proof covers them.</p>\n",
-                    page->to);
+        page_put(page,
+                 "<p class=denied>Records may have been lost: the ledger was recovered "
+                 "from a snapshot on %s UTC, in record ",
+                 PAGE_TIME(event->recovered.time_ms));
+        page_number(page, "", event->recovered.size, "");
+        page_put(page, ". Records that were made between the snapshot and that time are in "
+                       "neither the ledger nor this pack, and no proof covers them.</p>\n");
     }
 }
 
@@ -663,17 +649,17 @@ enum tally_err page_opening(struct page *page)
                  page->pack->question.subject, "</h1>\n");
     if (page->pack->edition == 1) {
         put_about(page);
-        (void)fputs("</header>\n", page->to);
+        page_put(page, "</header>\n");
         return TALLY_OK;
     }
     page_recoveries(page);
-    (void)fputs("</header>\n", page->to);
+    page_put(page, "</header>\n");
     page_verdict(page);
     enum tally_err err = page_summary(page);
     if (err == TALLY_OK) err = page_changes(page);
     if (err == TALLY_OK) err = page_results(page);
-    (void)fputs("<section id=about>\n<h2>About this pack</h2>\n", page->to);
+    page_put(page, "<section id=about>\n<h2>About this pack</h2>\n");
     put_about(page);
-    (void)fputs("</section>\n", page->to);
+    page_put(page, "</section>\n");
     return err;
 }

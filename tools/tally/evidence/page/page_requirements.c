@@ -25,12 +25,10 @@ static void put_numbers(struct page *page, const struct page_requirement *row)
     for (uint32_t i = 0; i < page->pack->count; i++) {
         if (!is_of(row, &page->events[i])) continue;
         if (count++ >= NUMBERS_MAX) continue;
-        (void)fputs(count == 1 ? ": record " : ", ", page->to);
-        page_number(page, page->events[i].index);
+        page_number(page, count == 1 ? ": record " : ", ", page->events[i].index, "");
     }
-    if (count > NUMBERS_MAX) (void)fprintf(page->to, " and %u more", count - NUMBERS_MAX);
-    if (count == 0)
-        (void)fprintf(page->to, ": <em>%s</em>", page->edition->texts.no_such_record);
+    if (count > NUMBERS_MAX) page_put(page, " and %u more", count - NUMBERS_MAX);
+    if (count == 0) page_put(page, ": <em>%s</em>", page->edition->texts.no_such_record);
 }
 
 /* A document about another version, or one that was retracted, is no evidence. */
@@ -69,36 +67,35 @@ static void put_documents(struct page *page, const struct page_requirement *row)
         page_document_link(page, document);
         page_mark(page, page->events[document->position].index);
     }
-    if (present > NUMBERS_MAX) (void)fprintf(page->to, " and %u more", present - NUMBERS_MAX);
-    (void)fprintf(page->to, "</td><td>%s",
-                  present > 0 && documented->lacks != NULL ? documented->lacks : row->lacks);
+    if (present > NUMBERS_MAX) page_put(page, " and %u more", present - NUMBERS_MAX);
+    page_put(page, "</td><td>%s",
+             present > 0 && documented->lacks != NULL ? documented->lacks : row->lacks);
     if (absent == 0) return;
-    (void)fputs("; ", page->to);
+    page_put(page, "; ");
     page_amount(page->to, absent, "document");
-    (void)fputs(" that the records name but this pack lacks", page->to);
+    page_put(page, " that the records name but this pack lacks");
 }
 
 static void put_table(struct page *page, const struct page_table *table)
 {
     const struct page_requirement *rows = table->rows;
 
-    (void)fprintf(page->to,
-                  "<table>\n<caption>%s</caption>\n<thead><tr>%s</tr></thead>\n<tbody>\n",
-                  table->title, page->edition->texts.table_head);
+    page_put(page, "<table>\n<caption>%s</caption>\n<thead><tr>%s</tr></thead>\n<tbody>\n",
+             table->title, page->edition->texts.table_head);
     for (size_t i = 0; i < table->count; i++) {
-        (void)fprintf(page->to, "<tr><td><b>%s</b> %s</td><td>%s", rows[i].where, rows[i].asks,
-                      rows[i].here);
+        page_put(page, "<tr><td><b>%s</b> %s</td><td>%s", rows[i].where, rows[i].asks,
+                 rows[i].here);
         put_numbers(page, &rows[i]);
         put_documents(page, &rows[i]);
-        (void)fputs("</td></tr>\n", page->to);
+        page_put(page, "</td></tr>\n");
     }
-    (void)fputs("</tbody>\n</table>\n", page->to);
+    page_put(page, "</tbody>\n</table>\n");
 }
 
 void page_requirements(struct page *page)
 {
-    (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<p>%s</p>\n",
-                  page->edition->texts.requirements, page->edition->texts.requirements_note);
+    page_put(page, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.requirements,
+             page->edition->texts.requirements_note);
     for (size_t i = 0; i < PAGE_TABLES; i++) put_table(page, &page->edition->tables[i]);
-    (void)fputs("</section>\n", page->to);
+    page_put(page, "</section>\n");
 }

@@ -324,10 +324,10 @@ static void put_origin(struct page *page, const struct gate *gate)
                                          : " <span class=details>(rule ",
                  gate->name, "");
     if (gate->published != NULL && page->pack->edition >= 4 && !gate->in_force)
-        (void)fprintf(page->to, " in version %llu of the policy",
-                      (unsigned long long)gate->published->policy_version);
+        page_put(page, " in version %llu of the policy",
+                 (unsigned long long)gate->published->policy_version);
     if (gate->environment[0] != '\0') html_between(page->to, ", for ", gate->environment, "");
-    (void)fputs(")</span></div>", page->to);
+    page_put(page, ")</span></div>");
 }
 
 /* The pack cannot prove which version was in use, so the page does not judge a relative
@@ -347,21 +347,21 @@ static void put_threshold(struct page *page, const struct gate *gate,
     const enum threshold_outcome outcome =
         thresholds_judge(&(struct thresholds){1, threshold}, &metrics, NULL, NULL);
 
-    (void)fprintf(page->to, "<div>%s ", words[threshold->kind][0]);
+    page_put(page, "<div>%s ", words[threshold->kind][0]);
     page_decimal(page->to, threshold->limit.value, threshold->limit.exponent);
     (void)fputs(words[threshold->kind][1], page->to);
     if (is_level_5(page) && event->judged.verdict == RESULT_INCONCLUSIVE)
-        (void)fputs(": not judged, because the run is incomplete", page->to);
+        page_put(page, ": not judged, because the run is incomplete");
     else if (outcome == THRESHOLD_MISSED && page->pack->edition >= 4 && metrics.samples != 0 &&
              metrics.samples < thresholds_min_samples(&gate->need.thresholds))
-        (void)fputs(": <b class=denied>missed</b>, on too few samples", page->to);
+        page_put(page, ": <b class=denied>missed</b>, on too few samples");
     else if (outcome != THRESHOLD_MET)
-        (void)fprintf(page->to, ": <b class=denied>%s</b>",
-                      outcome == THRESHOLD_MISSED    ? "missed"
-                      : outcome == THRESHOLD_TOO_FEW ? "too few"
-                                                     : "not measured");
+        page_put(page, ": <b class=denied>%s</b>",
+                 outcome == THRESHOLD_MISSED    ? "missed"
+                 : outcome == THRESHOLD_TOO_FEW ? "too few"
+                                                : "not measured");
     else if (!threshold_is_relative(threshold->kind))
-        (void)fputs(": met", page->to);
+        page_put(page, ": met");
     put_origin(page, gate);
 }
 
@@ -380,7 +380,7 @@ static void put_metric(struct results *results, const struct event *event,
 
     begin_row(page->to, metric->name, metric->group);
     page_decimal(page->to, metric->value.value, metric->value.exponent);
-    (void)fputs("</td><td>", page->to);
+    page_put(page, "</td><td>");
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
         for (uint32_t i = 0; applies(results, gate, event) && i < gate->need.thresholds.count;
              i++) {
@@ -410,10 +410,10 @@ static void put_lacking(struct results *results, const struct event *event,
         if (threshold->kind == THRESHOLD_MIN_SAMPLES && event->metrics.samples != 0)
             page_decimal(page->to, (int64_t)event->metrics.samples, 0);
         else
-            (void)fputs("none", page->to);
-        (void)fputs("</td><td>", page->to);
+            page_put(page, "none");
+        page_put(page, "</td><td>");
         put_threshold(page, gate, threshold, event);
-        (void)fputs("</td></tr>\n", page->to);
+        page_put(page, "</td></tr>\n");
     }
 }
 
@@ -452,7 +452,7 @@ static void put_conditions(struct page *page, const struct gate *gate)
         "<tr><td colspan=2>Other conditions, which this page does not judge</td><td><div>",
         line + strlen("; "), "");
     put_origin(page, gate);
-    (void)fputs("</td></tr>\n", page->to);
+    page_put(page, "</td></tr>\n");
 }
 
 static const char *const uses[] = {
@@ -475,16 +475,16 @@ static void put_result(struct results *results, uint32_t position)
     const struct event *event = &page->events[position].item.event;
     bool has_rows = event->metrics.count > 0;
 
-    (void)fputs("<p>", page->to);
+    page_put(page, "<p>");
     page_sentence(page, &page->events[position].item);
     page_mark(page, page->events[position].index);
     put_run(page->to, event);
     if (page->events[position].retracted)
-        (void)fputs(" <b class=denied>This result was retracted.</b>", page->to);
+        page_put(page, " <b class=denied>This result was retracted.</b>");
     if (strcmp(event->subject, page->pack->question.subject) != 0)
-        (void)fputs(" It was recorded for another version.", page->to);
+        page_put(page, " It was recorded for another version.");
     (void)fputs(uses[pack_use_of(page->pack, page->events[position].index)], page->to);
-    (void)fputs("</p>\n", page->to);
+    page_put(page, "</p>\n");
     page_quotes(page, position);
     /* Other environments matter only if none with a request has thresholds for the result. */
     results->only_requested = false;
@@ -494,9 +494,8 @@ static void put_result(struct results *results, uint32_t position)
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
         has_rows |= applies(results, gate, event);
     if (!has_rows) return;
-    (void)fputs("<table class=results>\n<thead><tr><th>Metric</th><th>Value</th>"
-                "<th>Threshold</th></tr></thead>\n<tbody>\n",
-                page->to);
+    page_put(page, "<table class=results>\n<thead><tr><th>Metric</th><th>Value</th>"
+                   "<th>Threshold</th></tr></thead>\n<tbody>\n");
     for (uint32_t i = 0; i < event->metrics.count; i++)
         put_metric(results, event, &event->metrics.items[i]);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
@@ -504,7 +503,7 @@ static void put_result(struct results *results, uint32_t position)
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
         if (page->pack->edition >= 4 && applies(results, gate, event))
             put_conditions(page, gate);
-    (void)fputs("</tbody>\n</table>\n", page->to);
+    page_put(page, "</tbody>\n</table>\n");
 }
 
 enum tally_err page_results(struct page *page)
@@ -517,7 +516,7 @@ enum tally_err page_results(struct page *page)
     if (event_subject_kind(version, NULL) != SUBJECT_VERSION) return TALLY_OK;
     const enum tally_err err = find_gates(&results);
 
-    (void)fputs("<section id=results>\n<h2>Evaluations</h2>\n", page->to);
+    page_put(page, "<section id=results>\n<h2>Evaluations</h2>\n");
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         const struct page_event *event = &page->events[i];
 
@@ -528,10 +527,10 @@ enum tally_err page_results(struct page *page)
         count++;
         put_result(&results, i);
     }
-    if (count == 0)
-        (void)fputs("<p>This pack has no evaluation of this version.</p>\n", page->to);
+    if (count == 0) page_put(page, "<p>This pack has no evaluation of this version.</p>\n");
     if (count > 0 && results.first != NULL && page->pack->edition >= 4)
-        (void)fputs(
+        page_put(
+            page,
             "<p class=hint>The limits are those at the newest request and approval in each "
             "environment, and those of the newest policy in this pack that has taken effect, "
             "for "
@@ -540,15 +539,13 @@ enum tally_err page_results(struct page *page)
             "as "
             "passed. One that lacks a metric or has too few samples does not count for "
             "it. From feature level 6 on, a miss that states too few samples is inconclusive, "
-            "and fails no rule.</p>\n",
-            page->to);
+            "and fails no rule.</p>\n");
     else if (count > 0 && results.first != NULL)
-        (void)fputs(
-            "<p class=hint>The thresholds are those at the newest request or approval in "
-            "each environment, for the risk tier that these records give. A rule can "
-            "have further conditions, such as who ran the test. A result that misses a "
-            "threshold fails that rule, even if it was recorded as passed.</p>\n",
-            page->to);
-    (void)fputs("</section>\n", page->to);
+        page_put(page,
+                 "<p class=hint>The thresholds are those at the newest request or approval in "
+                 "each environment, for the risk tier that these records give. A rule can "
+                 "have further conditions, such as who ran the test. A result that misses a "
+                 "threshold fails that rule, even if it was recorded as passed.</p>\n");
+    page_put(page, "</section>\n");
     return err;
 }

@@ -116,22 +116,22 @@ void page_timeline(struct page *page)
     survey(page, &timeline);
     if (timeline.count == 0) return;
     fill(page, &timeline);
-    (void)fprintf(page->to,
-                  "<section>\n<h2>%s</h2>\n<p>From %s to %s UTC. %s %s</p>\n<svg "
-                  "class=timeline role=group aria-label=\"Timeline\" viewBox=\"0 0 %d %d\">\n",
-                  texts->timeline, PAGE_TIME(timeline.first_ms), PAGE_TIME(timeline.last_ms),
-                  timeline.single ? texts->single_columns : texts->span_columns, texts->hollow,
-                  WIDTH, TOP + LANES * LANE_HEIGHT + 44);
+    page_put(page,
+             "<section>\n<h2>%s</h2>\n<p>From %s to %s UTC. %s %s</p>\n<svg "
+             "class=timeline role=group aria-label=\"Timeline\" viewBox=\"0 0 %d %d\">\n",
+             texts->timeline, PAGE_TIME(timeline.first_ms), PAGE_TIME(timeline.last_ms),
+             timeline.single ? texts->single_columns : texts->span_columns, texts->hollow,
+             WIDTH, TOP + LANES * LANE_HEIGHT + 44);
     for (uint32_t lane = 0; lane < LANES; lane++) {
         const uint32_t y = TOP + lane * LANE_HEIGHT;
 
-        (void)fprintf(page->to,
-                      "<path class=\"lane\" d=\"M%d %uH%d\"/><text class=\"small\" x=\"0\" "
-                      "y=\"%u\">%s</text>\n",
-                      LEFT, y, WIDTH, y + 4, texts->lanes[lane]);
+        page_put(page,
+                 "<path class=\"lane\" d=\"M%d %uH%d\"/><text class=\"small\" x=\"0\" "
+                 "y=\"%u\">%s</text>\n",
+                 LEFT, y, WIDTH, y + 4, texts->lanes[lane]);
         for (uint32_t i = 0; i < timeline.columns; i++)
             put_cell(page->to, &timeline, &timeline.cells[lane][i], x_of(&timeline, i), y);
     }
     put_axis(page->to, &timeline);
-    (void)fputs("</svg>\n</section>\n", page->to);
+    page_put(page, "</svg>\n</section>\n");
 }

@@ -188,15 +188,15 @@ void page_sentence(struct page *page, const struct replay_item *item)
     page_actor(page, event->actor);
     (void)fputs(allowed ? " " : page->edition->texts.attempted, page->to);
     if (words != NULL) {
-        (void)fprintf(page->to, "%s ", allowed ? words->did : words->wanted);
+        page_put(page, "%s ", allowed ? words->did : words->wanted);
         put_what(page, &values, words->what);
     } else if (!is_first_edition(page)) {
-        (void)fprintf(page->to, "%s \xe2\x80\x9c", allowed ? "recorded" : "record");
+        page_put(page, "%s \xe2\x80\x9c", allowed ? "recorded" : "record");
         page_word(page->to, info == NULL ? "an event" : info->name);
         put_what(page, &values, "\xe2\x80\x9d about {subject}");
     } else {
-        (void)fprintf(page->to, "%s %s about ", allowed ? "recorded" : "record",
-                      info == NULL ? "something" : info->name);
+        page_put(page, "%s %s about ", allowed ? "recorded" : "record",
+                 info == NULL ? "something" : info->name);
         put_value(page, &values, "subject", strlen("subject"));
     }
     (void)fputc('.', page->to);
@@ -220,15 +220,14 @@ void page_hash(struct page *page, const char *hex, const char *about)
     const json_t *policy = json_object_get(page->policies, hex);
 
     if (position != NULL) {
-        (void)fputs("record ", page->to);
-        page_number(page, page->events[json_integer_value(position)].index);
+        page_number(page, "record ", page->events[json_integer_value(position)].index, "");
     } else if (policy != NULL) {
-        (void)fputs(page->edition->texts.same_policy, page->to);
-        page_number(page, (uint64_t)json_integer_value(policy));
+        page_number(page, page->edition->texts.same_policy,
+                    (uint64_t)json_integer_value(policy), "");
     } else if (owner != NULL && strcmp(owner, about) != 0) {
         html_between(page->to, page->edition->texts.same_artifact, owner, "");
     } else {
-        (void)fprintf(page->to, "<code>%s</code>", hex);
+        page_put(page, "<code>%s</code>", hex);
     }
 }
 
@@ -261,22 +260,6 @@ static bool put_decimal(FILE *to, const json_t *object)
     return true;
 }
 
-static void put_json(struct page *page, const char *name, const json_t *value);
-
-static void put_members(struct page *page, const json_t *object)
-{
-    const char *key;
-    json_t *member;
-    bool first = true;
-
-    json_object_foreach((json_t *)object, key, member)
-    {
-        if (!first) (void)fputs(", ", page->to);
-        first = false;
-        put_json(page, key, member);
-    }
-}
-
 /* Writes a field of edition 1 with all its nested values, such as "report digest 1a2b...". */
 static void put_json(struct page *page, const char *name, const json_t *value)
 {
@@ -288,20 +271,28 @@ static void put_json(struct page *page, const char *name, const json_t *value)
     if (text != NULL && is_hash(text)) {
         page_hash(page, text, "");
     } else if (text != NULL && strlen(text) > TEXT_MAX) {
-        (void)fprintf(page->to, "(%zu characters, in the receipt)", strlen(text));
+        page_put(page, "(%zu characters, in the receipt)", strlen(text));
     } else if (text != NULL) {
         html_word(page->to, text);
     } else if (json_is_integer(value) && text_ends(name, "_ms")) {
         (void)fputs(PAGE_TIME((uint64_t)json_integer_value(value)), page->to);
     } else if (json_is_integer(value)) {
-        (void)fprintf(page->to, "%lld", (long long)json_integer_value(value));
+        page_put(page, "%lld", (long long)json_integer_value(value));
     } else if (json_is_boolean(value)) {
         (void)fputs(json_is_true(value) ? "yes" : "no", page->to);
     } else if (json_is_object(value) && !put_decimal(page->to, value)) {
-        put_members(page, value);
+        const char *key, *separator = "";
+        json_t *member;
+
+        json_object_foreach((json_t *)value, key, member)
+        {
+            (void)fputs(separator, page->to);
+            separator = ", ";
+            put_json(page, key, member);
+        }
     }
     for (size_t i = 0; i < json_array_size(value); i++) {
-        if (i > 0) (void)fputs("; ", page->to);
+        if (i > 0) page_put(page, "; ");
         put_json(page, "", json_array_get(value, i));
     }
 }
@@ -312,7 +303,7 @@ static void put_refs(struct page *page, const json_t *refs)
     JSON_EACH (refs, ref) {
         const char *rel = out_text_or_null(ref, "rel");
 
-        if (ref_at > 0) (void)fputs("; ", page->to);
+        if (ref_at > 0) page_put(page, "; ");
         for (const char *c = rel + strlen("REL_"); *c != '\0'; c++)
             (void)fputc(*c == '_' ? ' ' : tolower((unsigned char)*c), page->to);
         (void)fputc(' ', page->to);
@@ -326,20 +317,20 @@ static void put_artifacts(struct page *page, const struct event *event)
     for (uint32_t i = 0; i < event->artifacts_count; i++) {
         const struct event_artifact *artifact = &event->artifacts[i];
 
-        if (i > 0) (void)fputs("; ", page->to);
+        if (i > 0) page_put(page, "; ");
         html_word(page->to, artifact->role);
         if (is_first_edition(page)) {
-            (void)fprintf(page->to, " of %llu file%s and %llu byte%s",
-                          (unsigned long long)artifact->file_count,
-                          artifact->file_count == 1 ? "" : "s",
-                          (unsigned long long)artifact->size, artifact->size == 1 ? "" : "s");
+            page_put(page, " of %llu file%s and %llu byte%s",
+                     (unsigned long long)artifact->file_count,
+                     artifact->file_count == 1 ? "" : "s", (unsigned long long)artifact->size,
+                     artifact->size == 1 ? "" : "s");
         } else {
-            (void)fputs(" of ", page->to);
+            page_put(page, " of ");
             page_amount(page->to, artifact->file_count, "file");
-            (void)fputs(" and ", page->to);
+            page_put(page, " and ");
             page_amount(page->to, artifact->size, "byte");
         }
-        (void)fputs(", manifest root ", page->to);
+        page_put(page, ", manifest root ");
         page_hash(page, OUT_HEX(artifact->manifest_root.bytes), event->subject);
     }
 }
@@ -347,19 +338,19 @@ static void put_artifacts(struct page *page, const struct event *event)
 /* "alice (admin, author), bob": the members' keys and the like are in the receipt. */
 static void put_founders(struct page *page, const struct event_genesis *genesis)
 {
-    (void)fprintf(page->to, "<p class=details>%u root key%s, of which %u %s ",
-                  genesis->root_keys_count, genesis->root_keys_count == 1 ? "" : "s",
-                  genesis->root_threshold, page->edition->texts.founders);
+    page_put(page, "<p class=details>%u root key%s, of which %u %s ", genesis->root_keys_count,
+             genesis->root_keys_count == 1 ? "" : "s", genesis->root_threshold,
+             page->edition->texts.founders);
     for (uint32_t i = 0; i < genesis->principals_count; i++) {
         const struct event_principal *principal = &genesis->principals[i];
 
-        if (i > 0) (void)fputs(", ", page->to);
+        if (i > 0) page_put(page, ", ");
         html_word(page->to, principal->id);
         for (uint32_t k = 0; k < principal->roles_count; k++)
             html_between(page->to, k == 0 ? " (" : ", ", principal->roles[k], "");
         if (principal->roles_count > 0) (void)fputc(')', page->to);
     }
-    (void)fputs("</p>\n", page->to);
+    page_put(page, "</p>\n");
 }
 
 /* The commitments of an allowed record appear as its documents, which show no retention. */
@@ -425,7 +416,7 @@ enum tally_err page_details(struct page *page, const struct replay_item *item)
             put_json(page, key, value);
         }
     }
-    if (!first) (void)fputs("</p>\n", page->to);
+    if (!first) page_put(page, "</p>\n");
     json_decref(fields);
     return TALLY_OK;
 }

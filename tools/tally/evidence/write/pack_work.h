@@ -20,15 +20,16 @@ struct pack_work {
     uint64_t certain;          /* records so far that a version's pack is certain to contain */
     MAP_OF(uint64_t) subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
-    struct json_t *upgrades;     /* a list of the records that set the feature level */
+    uint64_t *upgrades;          /* a list of the records that set the feature level */
     /* The records of the newest policy, which may not be in force yet, and of the one before
      * it; 0 is the genesis. */
     uint64_t policies[2];
     MAP_OF(bool) expanded; /* subjects whose describing records were selected */
     uint8_t *notes;        /* for each record of the log, its enum note */
     uint64_t notes_omitted;
-    struct json_t *recoveries;   /* the indexes of recoveries and their acknowledgements */
-    struct json_t *changes;      /* a list of the model's latest change requests */
+    uint64_t *recoveries; /* the indexes of recoveries and their acknowledgements */
+    uint64_t changes[PACK_CHANGES_MAX]; /* the model's latest change requests */
+    uint32_t upgrades_count, recoveries_count, changes_count;
     bool changes_used;           /* another version was registered after them */
     bool registered;             /* the pack's version was registered */
     struct tally_hash root;      /* its manifest root from then on */

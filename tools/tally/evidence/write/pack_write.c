@@ -18,8 +18,6 @@
 #include "evidence/write/pack_work.h"
 #include "output/out.h"
 
-enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
-
 /* ---- receipts and status proofs ---------------------------------------------------------- */
 
 static enum tally_err make_folder(const char *path, struct tally_diag *diag)
@@ -32,9 +30,7 @@ static enum tally_err make_folder(const char *path, struct tally_diag *diag)
 static enum tally_err write_file(const char *out, const char *name, struct bytes data,
                                  struct tally_diag *diag)
 {
-    char path[PATH_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/%s", out, name);
+    const char *path = PACK_FILE(out, name);
     FILE *file = fopen(path, "wbx");
     bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
 
@@ -75,11 +71,9 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
     struct output *output = work->report->output;
     const uint64_t size = work->report->checkpoint->checkpoint.size;
     struct progress progress = output_progress(output, PROGRESS_RECORDS);
-    char path[PATH_SIZE];
     enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
 
-    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
-    if (err == TALLY_OK) err = make_folder(path, &work->diag);
+    if (err == TALLY_OK) err = make_folder(PACK_FILE(out, PACK_RECEIPTS), &work->diag);
     qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
     for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
         err = write_receipt(work, out, work->records[i], NULL);
@@ -94,10 +88,9 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
 
 enum tally_err pack_write_files(struct pack_work *work, const char *out)
 {
-    char path[PATH_SIZE];
+    const char *path = PACK_FILE(out, PACK_STATUS);
     enum tally_err err = write_receipts(work, out);
 
-    (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
     MAP_EACH (&work->proofs, proof) {
         if (proof->size == 0) continue;
         if (err == TALLY_OK && !disk_exists(path)) err = make_folder(path, &work->diag);
@@ -111,7 +104,7 @@ enum tally_err pack_write_files(struct pack_work *work, const char *out)
 static enum tally_err write_document(const char *out, const struct document *document,
                                      struct tally_diag *diag)
 {
-    char path[PATH_SIZE], stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE];
+    char path[PACK_FILE_SIZE], stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
     enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
@@ -130,34 +123,29 @@ static enum tally_err write_document(const char *out, const struct document *doc
 static enum tally_err skip_void_names(const struct pack *pack)
 {
     struct naming_index naming = {0};
-    struct arena *scratch = NULL;
-    struct replay_item item;
-    enum tally_err err = arena_open(0, &scratch);
+    enum tally_err err = TALLY_OK;
 
     /* Backwards, because a compromise is declared after the name. */
     for (uint32_t at = pack->count; err == TALLY_OK && at-- > 0;) {
-        const struct pack_record *record = &pack->records[at];
+        const struct replay_item *item = pack->records[at].item;
 
-        arena_reset(scratch, 0);
-        err = replay_decode(record->leaf, record->index, scratch, &item, NULL);
-        if (err != TALLY_OK || !report_allowed(&item)) continue;
-        err = naming_add(&naming, record->index, &item.event);
-        if (item.event.type == EVENT_PRINCIPAL_NAMED &&
-            naming_is_compromised(&naming, item.event.actor, record->index, UINT64_MAX))
+        if (!report_allowed(item)) continue;
+        err = naming_add(&naming, item->record.index, &item->event);
+        if (item->event.type == EVENT_PRINCIPAL_NAMED &&
+            naming_is_compromised(&naming, item->event.actor, item->record.index, UINT64_MAX))
             for (uint32_t i = 0; i < pack->documents_count; i++)
                 if (pack->documents[i].position == at &&
                     strcmp(pack->documents[i].role, "name") == 0)
                     pack->documents[i].file->visited = true;
     }
     naming_free(&naming);
-    arena_close(scratch);
     return err == TALLY_OK ? naming.err : err;
 }
 
 /* Copies the documents from the store. One that the store cannot supply is left out, because
  * the page then says so. */
 static enum tally_err copy_documents(struct report *report, const struct documents *store,
-                                     const struct pack *pack, const char *out)
+                                     const struct pack *pack)
 {
     const bool anonymous = report->pack_without != NULL;
     uint32_t missing = 0, personal = 0;
@@ -176,7 +164,7 @@ static enum tally_err copy_documents(struct report *report, const struct documen
         file->visited = true;
         const enum tally_err found = documents_get(store, &file->id, &document, &diag);
         if (found == TALLY_OK)
-            err = write_document(out, &document, &report->refusal);
+            err = write_document(pack->directory, &document, &report->refusal);
         else if (documents_out_of_scope(store, found))
             report->pack_out_of_scope++;
         else if (found == TALLY_E_BUSY ||
@@ -213,21 +201,20 @@ static enum tally_err copy_documents(struct report *report, const struct documen
     return err;
 }
 
-static enum tally_err add_documents(struct report *report, const struct pack_folder *folder)
+static enum tally_err add_documents(struct report *report, struct pack *pack)
 {
     const char *without = report->pack_without;
     struct tally_diag diag = {""};
     struct documents store;
 
-    if (folder->pack->documents_count == 0 ||
-        (without != NULL && strcmp(without, "documents") == 0))
+    if (pack->documents_count == 0 || (without != NULL && strcmp(without, "documents") == 0))
         return TALLY_OK;
     if (report->pack_store != NULL) store = *report->pack_store;
     enum tally_err err =
         report->pack_store != NULL
             ? TALLY_OK
             : documents_choose(report->documents.client, report->documents.folder,
-                               &folder->pack->ledger_id, &store, &diag);
+                               &pack->ledger_id, &store, &diag);
     if (err != TALLY_OK && store.configured) {
         report->refusal = diag;
         return err;
@@ -236,8 +223,8 @@ static enum tally_err add_documents(struct report *report, const struct pack_fol
         output_note(report->output, "the pack has no documents: %s", diag.text);
         return TALLY_OK;
     }
-    err = copy_documents(report, &store, folder->pack, folder->directory);
-    return err == TALLY_OK ? pack_read_documents(folder) : err;
+    err = copy_documents(report, &store, pack);
+    return err == TALLY_OK ? pack_read_documents(pack) : err;
 }
 
 /* ---- the page ---------------------------------------------------------------------------- */
@@ -273,33 +260,28 @@ static void note_expired(const struct report *report, const struct pack *pack)
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
-    struct pack pack = {.edition = PACK_EDITION,
+    struct pack pack = {.directory = out,
+                        .arena = report->arena,
+                        .faults = json_array(),
+                        .edition = PACK_EDITION,
                         .hunks = &hunks,
                         .question = {.has_from = report->has_from,
                                      .has_to = report->has_to,
                                      .from_ms = report->from_ms,
                                      .to_ms = report->to_ms}};
-    struct bytes trust = {0}, page = {0}, diff = {0};
-    json_t *faults = json_array();
-    char path[PATH_SIZE];
+    struct bytes page = {0}, diff = {0};
     enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
-                                         report->arena, &trust, &report->refusal);
+                                         report->arena, &pack.trust, &report->refusal);
 
     (void)snprintf(pack.question.subject, sizeof pack.question.subject, "%s",
                    pack_subject_of(report));
-    if (err == TALLY_OK)
-        err = pack_read(report->output, out, trust, report->arena, &pack, faults);
-    const struct pack_folder folder = {.directory = out,
-                                       .trust = trust,
-                                       .pack = &pack,
-                                       .arena = report->arena,
-                                       .faults = faults};
-    if (err == TALLY_OK) err = pack_read_attachments(folder);
-    if (err == TALLY_OK) err = add_documents(report, &folder);
-    if (json_array_size(faults) > 0)
+    if (err == TALLY_OK) err = pack_read(report->output, &pack);
+    if (err == TALLY_OK) err = pack_read_attachments(&pack);
+    if (err == TALLY_OK) err = add_documents(report, &pack);
+    if (json_array_size(pack.faults) > 0)
         tally_diag_set(&report->refusal, "%s",
-                       out_text_or_null(json_array_get(faults, 0), "message"));
-    json_decref(faults);
+                       out_text_or_null(json_array_get(pack.faults, 0), "message"));
+    json_decref(pack.faults);
     if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
@@ -308,8 +290,8 @@ enum tally_err pack_write_page(struct report *report, const char *out)
         err = write_file(out, PACK_DIFF, diff, &report->refusal);
     if (err == TALLY_OK)
         err = write_file(out, PACK_GUIDE, text_bytes(pack_guide), &report->refusal);
-    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
-    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
+    if (err == TALLY_OK)
+        err = file_create(PACK_FILE(out, PACK_PAGE), page, 0644, &report->refusal);
     free((void *)page.data);
     return err == TALLY_OK ? add_rows(report, &pack) : err;
 }

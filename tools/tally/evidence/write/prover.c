@@ -1,7 +1,6 @@
 #include "evidence/write/prover.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
@@ -13,7 +12,7 @@
 #include "formats/receipt/receipt.h"
 #include "report/report.h"
 
-enum { LEVEL_BITS = 8, PAGES = 16 };
+enum { PAGES = 16 };
 
 struct hash_list {
     struct tally_hash *items;
@@ -40,6 +39,7 @@ struct prover {
         uint64_t used;                         /* value of `readings` at the last use */
     } pages[PAGES]; /* LRU cache; related records are usually adjacent */
     uint64_t readings;
+    struct tally_diag *diag; /* for read_node() */
     /* The event hashes of the most recently read batch, and their inner nodes. */
     uint64_t batch_first;
     uint32_t batch_count;
@@ -257,23 +257,18 @@ enum tally_err prover_key(const struct prover *prover, const struct tally_hash *
 
 /* ---- receipts ------------------------------------------------------------------------ */
 
-struct node_reader {
-    struct prover *prover;
-    struct tally_diag *diag;
-};
-
 static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)
 {
-    const struct node_reader *reader = context;
-    const uint32_t tile = level / LEVEL_BITS, height = level % LEVEL_BITS;
+    struct prover *prover = context;
+    const uint32_t tile = level / TILES_HEIGHT, height = level % TILES_HEIGHT;
     const uint64_t first = index << height;
     const struct cached *cached = NULL;
     const enum tally_err err =
-        tile > 0 ? TALLY_OK : find_page(reader->prover, first, &cached, reader->diag);
+        tile > 0 ? TALLY_OK : find_page(prover, first, &cached, prover->diag);
 
     if (err != TALLY_OK) return err;
-    merkle_root(tile > 0 ? &reader->prover->hashes[tile].items[first]
+    merkle_root(tile > 0 ? &prover->hashes[tile].items[first]
                          : &cached->hashes[first % TILES_WIDTH],
                 (size_t)1 << height, ret_hash);
     return TALLY_OK;
@@ -340,11 +335,10 @@ enum tally_err prover_receipt(struct prover *prover, uint64_t index,
                               const struct proof_extra *extra, struct arena *arena,
                               struct bytes *ret_file, struct tally_diag *diag)
 {
-    struct node_reader nodes = {.prover = prover, .diag = diag};
     const struct merkle_reader reader =
         prover->report->reader != NULL
             ? mirror_tree(prover->report->reader, diag)
-            : (struct merkle_reader){.ctx = &nodes, .read = read_node};
+            : (struct merkle_reader){.ctx = prover, .read = read_node};
     struct receipt_parts parts = {.index = index,
                                   .checkpoint = prover->report->checkpoint->note};
     struct replay_item *item = arena_alloc(arena, sizeof *item);
@@ -353,6 +347,7 @@ enum tally_err prover_receipt(struct prover *prover, uint64_t index,
         item == NULL ? TALLY_E_NO_MEMORY : prover_record(prover, index, arena, item, diag);
 
     if (err != TALLY_OK) return err;
+    prover->diag = diag;
     if (extra != NULL) parts.extra = *extra;
     parts.extra.record = item->leaf;
     if (item->record.kind == RECORD_EVENT)

@@ -76,7 +76,7 @@ static void need_endpoint(void *context, const struct replay_item *item)
     const struct deployed *deployed = context;
 
     if (json_object_get(deployed->endpoints, item->event.subject) != NULL) return;
-    (void)json_object_set_new(deployed->endpoints, item->event.subject, json_true());
+    out_put(deployed->endpoints, item->event.subject, json_true());
     for (const enum event_type *type = types; *type != 0; type++)
         needs_query(deployed->needs,
                     (struct mirror_query){MIRROR_SUBJECT, .text = item->event.subject,
@@ -159,10 +159,8 @@ static enum tally_err work_open(struct report *report)
     if (work->notes == NULL) return TALLY_E_NO_MEMORY;
     work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
     work->environments = json_array();
-    work->changes = json_array();
-    work->recoveries = json_array();
-    work->upgrades = json_pack("[i]", 0);
-    err = prover_open(report, &work->prover);
+    err = ARENA_APPEND(report->arena, work->upgrades, work->upgrades_count, 0);
+    if (err == TALLY_OK) err = prover_open(report, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
     return err;
@@ -176,9 +174,6 @@ static void pack_close(struct report *report)
     prover_close(work->prover);
     free(work->notes);
     json_decref(work->environments);
-    json_decref(work->upgrades);
-    json_decref(work->changes);
-    json_decref(work->recoveries);
     erasure_index_free(&work->erasures);
     arena_close(work->item);
     arena_close(work->other);
@@ -272,12 +267,12 @@ static enum tally_err choose_class(struct pack_work *work, enum note class)
 
 /* ---- the requested records --------------------------------------------------------------- */
 
-static enum tally_err choose_listed(struct pack_work *work, const json_t *indexes)
+static enum tally_err choose_listed(struct pack_work *work, const uint64_t *indexes,
+                                    size_t count)
 {
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < json_array_size(indexes) && err == TALLY_OK; i++)
-        err = pack_choose(work, (uint64_t)json_integer_value(json_array_get(indexes, i)));
+    for (size_t i = 0; i < count && err == TALLY_OK; i++) err = pack_choose(work, indexes[i]);
     return err;
 }
 
@@ -297,11 +292,12 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
         return;
     }
     if (strcmp(event->change_requested.model, model) != 0) return;
-    if (work->changes_used) (void)json_array_clear(work->changes);
+    if (work->changes_used) work->changes_count = 0;
     work->changes_used = false;
-    if (json_array_size(work->changes) == PACK_CHANGES_MAX)
-        (void)json_array_remove(work->changes, 0);
-    out_push(work->changes, out_json_number(item->record.index));
+    if (work->changes_count == PACK_CHANGES_MAX)
+        memmove(work->changes, work->changes + 1,
+                --work->changes_count * sizeof *work->changes);
+    work->changes[work->changes_count++] = item->record.index;
 }
 
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
@@ -316,7 +312,8 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     /* A recovery may have lost records about any subject and of any interval. */
     if (item->event.type == EVENT_LEDGER_RECOVERED ||
         item->event.type == EVENT_RECOVERY_ACKNOWLEDGED)
-        out_push(work->recoveries, out_json_number(item->record.index));
+        return ARENA_APPEND(work->report->arena, work->recoveries, work->recoveries_count,
+                            item->record.index);
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         out_push(work->environments, json_string(strchr(item->event.subject, '/') + 1));
     if (item->event.type == EVENT_POLICY_PUBLISHED && work->report->subject != NULL) {
@@ -324,7 +321,8 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
         work->policies[0] = item->record.index;
     }
     if (item->event.type == EVENT_LEDGER_UPGRADED)
-        out_push(work->upgrades, out_json_number(item->record.index));
+        return ARENA_APPEND(work->report->arena, work->upgrades, work->upgrades_count,
+                            item->record.index);
     if (item->event.type == EVENT_MONITORING_REPORTED && work->registered &&
         hash_equal(&item->event.monitoring.manifest_root, &work->root) &&
         report_inside(work->report, item->record.time_ms))
@@ -509,16 +507,6 @@ static enum tally_err choose_supporting(struct pack_work *work, uint64_t index)
 
 /* ---- the records on which the answers depend --------------------------------------------- */
 
-static enum tally_err choose_authorisation(struct pack_work *work,
-                                           const struct eligibility *eligibility)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < eligibility->records_count && err == TALLY_OK; i++)
-        err = pack_choose(work, eligibility->records[i]);
-    return err;
-}
-
 /* Without a proof, which a low feature level or a very large answer prevents, the page says
  * that the status is not proven. */
 static enum tally_err prove_answer(struct pack_work *work,
@@ -563,7 +551,8 @@ static enum tally_err choose_for_version(struct pack_work *work, const char *ver
     if (err != TALLY_OK || !subject_state.registered) return err;
     question.root = subject_state.manifest_root;
     err = replay_eligibility(work->report->replay, &question, &eligibility, &work->diag);
-    if (err == TALLY_OK) err = choose_authorisation(work, &eligibility);
+    if (err == TALLY_OK)
+        err = choose_listed(work, eligibility.records, eligibility.records_count);
     if (err != TALLY_OK || environment[0] == '\0') return err;
     /* The verifier takes the version's root from its registration. */
     err = pack_choose_subject(work, version);
@@ -589,7 +578,8 @@ static enum tally_err choose_for_target(struct report *report,
         if (report->has_to && item->time_ms >= report->to_ms) continue;
         err = pack_choose(report->work, item->index);
         if (err == TALLY_OK) err = report_serving_answer(report, target, item, &eligibility);
-        if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
+        if (err == TALLY_OK)
+            err = choose_listed(report->work, eligibility.records, eligibility.records_count);
     }
     return err;
 }
@@ -651,8 +641,8 @@ static enum tally_err choose_answers(struct pack_work *work)
         if (err == TALLY_OK && version != NULL)
             err = choose_for_version(work, version, json_string_value(value));
     }
-    if (err == TALLY_OK) err = choose_listed(work, work->changes);
-    return err == TALLY_OK ? choose_listed(work, work->upgrades) : err;
+    if (err == TALLY_OK) err = choose_listed(work, work->changes, work->changes_count);
+    return err == TALLY_OK ? choose_listed(work, work->upgrades, work->upgrades_count) : err;
 }
 
 /* A later record that the pack has for another reason must not seem to be still in effect. */
@@ -765,9 +755,8 @@ static enum tally_err pack_state(struct report *report)
                     "the subject has no records in this interval; check --from and --to");
     }
     if (err == TALLY_OK) err = choose_answers(work);
-    if (err == TALLY_OK) err = choose_listed(work, work->recoveries);
-    for (size_t i = 0; i < COUNT(work->policies) && err == TALLY_OK; i++)
-        err = pack_choose(work, work->policies[i]);
+    if (err == TALLY_OK) err = choose_listed(work, work->recoveries, work->recoveries_count);
+    if (err == TALLY_OK) err = choose_listed(work, work->policies, COUNT(work->policies));
     /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)MAP_PUT(report->arena, &work->subjects, pack_subject_of(report));
     if (err == TALLY_OK) err = choose_closure(work, 0, NOTE_OTHER);
