@@ -374,47 +374,36 @@ void impact_close(struct impact *impact)
 
 /* ---- steps, each from a user to what it uses --------------------------------------------- */
 
-enum how {
-    HOW_BASE,
-    HOW_TRAINED_ON,
-    HOW_SOURCE,
-    HOW_DERIVED_FROM,
-    HOW_INHERITED,
-    HOW_SAME_WEIGHTS,
-    HOW_SHARES_DATA,
-    HOW_RUN,
-    HOW_CODE,
-    HOW_SAME_CODE,
+struct how {
+    const char *name, *text;
 };
+static const struct how how_base = {"base", "is built on"};
+static const struct how how_trained_on = {"trained_on", "was trained on"};
+static const struct how how_source = {"source", "is made from"};
+static const struct how how_derived_from = {"derived_from", "is derived from"};
+static const struct how how_inherited = {"inherited", "has weights that were built from"};
+static const struct how how_same_weights = {"same_weights", "has weights of"};
+static const struct how how_shares_data = {"shares_data", "shares data with"};
+static const struct how how_run = {"run", "was produced by"};
+static const struct how how_code = {"code", "executed"};
+static const struct how how_same_code = {"same_code", "has the files of"};
 
-static json_t *step(const char *from, enum how how, const char *to)
+static json_t *step(const char *from, struct how how, const char *to)
 {
-    static const char *const words[][2] = {
-        [HOW_BASE] = {"base", "is built on"},
-        [HOW_TRAINED_ON] = {"trained_on", "was trained on"},
-        [HOW_SOURCE] = {"source", "is made from"},
-        [HOW_DERIVED_FROM] = {"derived_from", "is derived from"},
-        [HOW_INHERITED] = {"inherited", "has weights that were built from"},
-        [HOW_SAME_WEIGHTS] = {"same_weights", "has weights of"},
-        [HOW_SHARES_DATA] = {"shares_data", "shares data with"},
-        [HOW_RUN] = {"run", "was produced by"},
-        [HOW_CODE] = {"code", "executed"},
-        [HOW_SAME_CODE] = {"same_code", "has the files of"}};
-
-    return json_pack("{s:s, s:s, s:s, s:s}", "from", from, "to", to, "how", words[how][0],
-                     "text", words[how][1]);
+    return json_pack("{s:s, s:s, s:s, s:s}", "from", from, "to", to, "how", how.name, "text",
+                     how.text);
 }
 
 static json_t *input_step(const struct provenance_item *user,
                           const struct provenance_item *input)
 {
-    enum how how = input->what == ITEM_DATA   ? HOW_TRAINED_ON
-                   : input->what == ITEM_BASE ? HOW_BASE
-                                              : HOW_SOURCE;
+    struct how how = input->what == ITEM_DATA   ? how_trained_on
+                     : input->what == ITEM_BASE ? how_base
+                                                : how_source;
 
-    if (user->what == ITEM_DATA) how = HOW_DERIVED_FROM;
-    if (user->what == ITEM_BASE) how = HOW_SAME_WEIGHTS; /* it was a version first */
-    if (!names_have(&user->registration.inputs, input->subject)) how = HOW_INHERITED;
+    if (user->what == ITEM_DATA) how = how_derived_from;
+    if (user->what == ITEM_BASE) how = how_same_weights; /* it was a version first */
+    if (!names_have(&user->registration.inputs, input->subject)) how = how_inherited;
     return step(user->subject, how, input->subject);
 }
 
@@ -455,7 +444,7 @@ static void add_last_steps(const struct impact *impact, const struct provenance_
         const bool data =
             item->what == ITEM_DATA || event_subject_kind(subject, NULL) == SUBJECT_DATASET;
 
-        out_push(path, step(item->subject, data ? HOW_SHARES_DATA : HOW_SAME_WEIGHTS, subject));
+        out_push(path, step(item->subject, data ? how_shares_data : how_same_weights, subject));
         return;
     }
     const bool in_state = names_have(origins, impact->reach.first_code);
@@ -464,9 +453,9 @@ static void add_last_steps(const struct impact *impact, const struct provenance_
                *code = in_state && !names_have(origins, subject) ? impact->reach.first_code
                                                                  : subject;
 
-    out_push(path, step(item->subject, HOW_RUN, run));
-    out_push(path, step(run, HOW_CODE, code));
-    if (code != subject) out_push(path, step(code, HOW_SAME_CODE, subject));
+    out_push(path, step(item->subject, how_run, run));
+    out_push(path, step(run, how_code, code));
+    if (code != subject) out_push(path, step(code, how_same_code, subject));
 }
 
 /* Returns "it is built on base/b, which has weights of base/a"; NULL without memory. */
@@ -574,8 +563,8 @@ static void add_inputs(struct graph *graph, const struct provenance *provenance)
         for (uint32_t k = 0; k < origins->count && has_space(graph, 1, IMPACT_INPUT_NODES_MAX);
              k++)
             add_edge(graph,
-                     k == 0 ? step(item->subject, HOW_RUN, origins->items[0])
-                            : step(origins->items[0], HOW_CODE, origins->items[k]),
+                     k == 0 ? step(item->subject, how_run, origins->items[0])
+                            : step(origins->items[0], how_code, origins->items[k]),
                      "input");
     }
 }

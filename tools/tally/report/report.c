@@ -9,7 +9,6 @@
 
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/count.h"
 #include "base/fail.h"
@@ -21,7 +20,6 @@
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
-#include "log/mirror/mirror.h"
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "review/document_view.h"
@@ -61,9 +59,9 @@ static void report_documents_list(const struct report_documents *documents,
     for (uint32_t i = 0; i < named.count; i++)
         out_append(row, "documents",
                    json_pack("{s:s, s:o, s:b, s:o}", "role", named.items[i].role, "hash",
-                             out_json_hex(named.items[i].id.hash.bytes, TALLY_HASH_BYTES),
-                             "salted", named.items[i].id.salted, "event",
-                             out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES)));
+                             out_json_hash(named.items[i].id.hash.bytes), "salted",
+                             named.items[i].id.salted, "event",
+                             out_json_hash(item->event.hash.bytes)));
 }
 
 void report_documents_complete(struct report_documents *documents, struct json_t *row)
@@ -172,39 +170,22 @@ struct visitor {
     struct report *report;
     struct arena *scratch;
     report_item_fn *visit;
-
-    /* For report_history(), in place of `visit`. */
-    report_wanted_fn *wanted;
-    struct arena *arena;
-    struct history *history;
 };
 
 static enum tally_err visit_kept(void *context, uint64_t index, struct bytes leaf)
 {
     const struct visitor *visitor = context;
     struct replay_item item;
-    struct tally_diag diag;
 
     arena_reset(visitor->scratch, 0);
-    enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, &diag);
+    const enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, NULL);
 
-    if (err != TALLY_OK) return err;
-    if (visitor->visit != NULL) return visitor->visit(visitor->report, &item);
-    if (!visitor->wanted(visitor->report, &item)) return TALLY_OK;
-    const struct bytes copy = arena_copy(visitor->arena, leaf);
-
-    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    err = replay_decode(copy, index, visitor->arena, &item, &diag);
-    if (err != TALLY_OK) return err;
-    return ARENA_APPEND(visitor->arena, visitor->history->events, visitor->history->count,
-                        (struct history_event){.index = index,
-                                               .time_ms = item.record.time_ms,
-                                               .event = item.event});
+    return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
 }
 
-static enum tally_err each_kept(struct visitor visitor)
+enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
 {
-    struct report *report = visitor.report;
+    struct visitor visitor = {report, .visit = visit};
     enum tally_err err = arena_open(0, &visitor.scratch);
 
     if (err == TALLY_OK)
@@ -213,17 +194,20 @@ static enum tally_err each_kept(struct visitor visitor)
     return err;
 }
 
-enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
+enum tally_err report_history_add(struct history *history, struct arena *arena,
+                                  const struct replay_item *item)
 {
-    return each_kept((struct visitor){report, .visit = visit});
-}
+    const struct bytes leaf = arena_copy(arena, item->leaf);
+    struct replay_item copy;
 
-enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
-                              struct arena *arena, struct history *ret_history)
-{
-    *ret_history = (struct history){.count = 0};
-    return each_kept(
-        (struct visitor){report, .wanted = wanted, .arena = arena, .history = ret_history});
+    if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = replay_decode(leaf, item->record.index, arena, &copy, NULL);
+
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(arena, history->events, history->count,
+                        (struct history_event){.index = copy.record.index,
+                                               .time_ms = copy.record.time_ms,
+                                               .event = copy.event});
 }
 
 /* ---- the columns of an event ---- */
@@ -398,7 +382,7 @@ json_t *report_event(const struct report *report, const struct replay_item *item
         out_actor(event->actor), "on_behalf_of", event->on_behalf_of, "signed_by", signed_by,
         REPORT_SIGNERS, signers, "claimed_time",
         claimed ? out_json_time(event->claimed_time_ms) : json_string(""), "event_hash",
-        out_json_hex(event->hash.bytes, 32), "details", report_details(item));
+        out_json_hash(event->hash.bytes), "details", report_details(item));
     report_documents_list(&report->documents, item, row);
     return row;
 }

@@ -174,11 +174,9 @@ TALLY_NODISCARD enum tally_err report_each_kept(struct report *report, report_it
 /* Visit the records of the bundle, after the last record. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_bundle_each(struct report *report, report_item_fn *visit);
 
-/* Load into `arena` the kept records, which must be events, for which `wanted` returns true.
- * Errors: those of spool_each(). */
-typedef bool report_wanted_fn(struct report *report, const struct replay_item *item);
-TALLY_NODISCARD enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
-                                              struct arena *arena, struct history *ret_history);
+/* Append a copy of an event's record to a history in `arena`. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err report_history_add(struct history *history, struct arena *arena,
+                                                  const struct replay_item *item);
 
 /* The state of report->replay, as from replay_entries(). Its errors go to `refusal`. */
 const struct entries *report_entries(struct report *report);

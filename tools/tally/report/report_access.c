@@ -87,10 +87,10 @@ static void end_span(struct report *report, const char *name, const char *note)
 
     if (span == NULL) return;
     if (access->now_ms < span->until_ms) span->until_ms = access->now_ms;
-    (void)json_object_set_new(span->row, "until_index", out_json_number(access->now_index));
-    (void)json_object_set_new(span->row, "until", out_json_time(access->now_ms));
-    (void)json_object_set_new(span->row, "until_by", json_string(access->actor));
-    (void)json_object_set_new(span->row, "note", json_string(note));
+    out_put(span->row, "until_index", out_json_number(access->now_index));
+    out_put(span->row, "until", out_json_time(access->now_ms));
+    out_put(span->row, "until_by", json_string(access->actor));
+    out_put(span->row, "note", json_string(note));
     *MAP_GET(&access->open, name) = 0;
 }
 

@@ -15,6 +15,8 @@ struct group {
     uint64_t from; /* the first record that can open an emergency of this group */
     uint32_t count;
     struct tally_hash openings[GROUP_SIZE];
+    struct history all; /* their events, in `arena` */
+    struct arena *arena;
 };
 
 /* Returns the BreakglassAction that corresponds to an event type, or 0. */
@@ -120,7 +122,7 @@ static enum tally_err add_emergency(struct report *report, struct arena *arena,
 }
 
 /* Adds openings to the group until it is full, and selects the later events about them. */
-static bool is_in_group(struct report *report, const struct replay_item *item)
+static enum tally_err load_group(struct report *report, const struct replay_item *item)
 {
     struct group *group = report->state;
     const struct event *event = &item->event;
@@ -128,35 +130,35 @@ static bool is_in_group(struct report *report, const struct replay_item *item)
     if (event->type == EVENT_BREAKGLASS_OPENED) {
         if (group->count == GROUP_SIZE || item->record.index < group->from ||
             !report_inside(report, item->record.time_ms))
-            return false;
+            return TALLY_OK;
         group->openings[group->count++] = event->hash;
         group->from = item->record.index + 1;
-        return true;
+        return report_history_add(&group->all, group->arena, item);
     }
     const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
     const struct tally_hash *opening = action_of(event->type) != 0 && cause != NULL
                                            ? &cause->event_hash
                                            : &event->breakglass.opening;
 
-    return hash_among(opening, group->openings, group->count);
+    if (!hash_among(opening, group->openings, group->count)) return TALLY_OK;
+    return report_history_add(&group->all, group->arena, item);
 }
 
 static enum tally_err breakglass_end(struct report *report)
 {
     struct group *group = report->state;
-    struct arena *arena = NULL;
-    struct history all;
-    enum tally_err err = arena_open(0, &arena);
+    enum tally_err err = arena_open(0, &group->arena);
 
     for (bool more = true; more && err == TALLY_OK; more = group->count == GROUP_SIZE) {
-        arena_reset(arena, 0);
+        arena_reset(group->arena, 0);
         group->count = 0;
-        err = report_history(report, is_in_group, arena, &all);
-        for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++)
-            if (all.events[i].event.type == EVENT_BREAKGLASS_OPENED)
-                err = add_emergency(report, arena, &all, &all.events[i]);
+        group->all = (struct history){.count = 0};
+        err = report_each_kept(report, load_group);
+        for (uint32_t i = 0; i < group->all.count && err == TALLY_OK; i++)
+            if (group->all.events[i].event.type == EVENT_BREAKGLASS_OPENED)
+                err = add_emergency(report, group->arena, &group->all, &group->all.events[i]);
     }
-    arena_close(arena);
+    arena_close(group->arena);
     return err;
 }
 

@@ -33,18 +33,13 @@
 
 typedef MAP_OF(bool) text_set;
 
-/* What belongs to a bundle. */
-struct members {
+/* What belongs to a bundle. It is report->state, also of a pack. */
+struct bundle {
     struct arena *arena;
     text_set subjects;        /* with all their records */
     MAP_OF(uint64_t) records; /* individual ones, by their index in decimal */
-};
-
-/* report->state, also of a pack. */
-struct bundle {
-    struct members members;
-    struct tally_hash root; /* of the version; zeros until it is registered */
-    report_item_fn *visit;  /* during report_bundle_each() */
+    struct tally_hash root;   /* of the version; zeros until it is registered */
+    report_item_fn *visit;    /* during report_bundle_each() */
 };
 
 /* Returns NULL without memory. */
@@ -54,22 +49,22 @@ static struct bundle *bundle_open(struct report *report)
         report->state = arena_zalloc(report->arena, 1, sizeof(struct bundle));
     struct bundle *bundle = report->state;
 
-    if (bundle != NULL) bundle->members.arena = report->arena;
+    if (bundle != NULL) bundle->arena = report->arena;
     return bundle;
 }
 
-static enum tally_err add_subject(struct members *members, const char *subject)
+static enum tally_err add_subject(struct bundle *bundle, const char *subject)
 {
-    return MAP_PUT(members->arena, &members->subjects, subject) == NULL ? TALLY_E_NO_MEMORY
-                                                                        : TALLY_OK;
+    return MAP_PUT(bundle->arena, &bundle->subjects, subject) == NULL ? TALLY_E_NO_MEMORY
+                                                                      : TALLY_OK;
 }
 
-static enum tally_err add_record(struct members *members, uint64_t index)
+static enum tally_err add_record(struct bundle *bundle, uint64_t index)
 {
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    uint64_t *record = MAP_PUT(members->arena, &members->records, number);
+    uint64_t *record = MAP_PUT(bundle->arena, &bundle->records, number);
 
     if (record == NULL) return TALLY_E_NO_MEMORY;
     *record = index;
@@ -125,8 +120,7 @@ static bool may_be_shared(enum event_type type)
 
 /* A pass under another model does not count for the version. */
 static enum tally_err add_results(const struct entries *entries,
-                                  const struct provenance_item *version,
-                                  struct members *members)
+                                  const struct provenance_item *version, struct bundle *bundle)
 {
     const struct tally_hash *list = registration_results(&version->registration);
     uint64_t model = 0;
@@ -141,10 +135,10 @@ static enum tally_err add_results(const struct entries *entries,
 
         err = result_get(entries, list, i, &result);
         if (err != TALLY_OK || result.owning_subject != model) continue;
-        err = add_record(members, result.index);
+        err = add_record(bundle, result.index);
         if (err == TALLY_OK)
             err = retracted_get(entries, &result.event, &retracted, &retraction);
-        if (err == TALLY_OK && retracted) err = add_record(members, retraction);
+        if (err == TALLY_OK && retracted) err = add_record(bundle, retraction);
     }
     return err;
 }
@@ -155,7 +149,7 @@ static enum tally_err add_results(const struct entries *entries,
  * input. */
 static enum tally_err add_finding(const struct entries *entries,
                                   const struct provenance_item *version,
-                                  const struct finding *finding, struct members *members)
+                                  const struct finding *finding, struct bundle *bundle)
 {
     struct registration other;
     bool concerns = finding->kind <= FINDING_WITHDRAWAL ||
@@ -169,15 +163,15 @@ static enum tally_err add_finding(const struct entries *entries,
             err == TALLY_OK && registration_same_behaviour(&version->registration, &other);
     }
     if (!concerns) return err;
-    err = add_record(members, finding->index);
+    err = add_record(bundle, finding->index);
     for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK; i++)
-        err = add_record(members, finding->endings[i].index);
+        err = add_record(bundle, finding->endings[i].index);
     return err;
 }
 
 static enum tally_err add_findings(const struct entries *entries,
                                    const struct provenance_item *item, bool is_version,
-                                   struct members *members)
+                                   struct bundle *bundle)
 {
     enum tally_err err = TALLY_OK;
 
@@ -185,7 +179,7 @@ static enum tally_err add_findings(const struct entries *entries,
         const struct findings *findings = &item->contents[i].findings;
 
         for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
-            err = add_finding(entries, is_version ? item : NULL, &findings->items[k], members);
+            err = add_finding(entries, is_version ? item : NULL, &findings->items[k], bundle);
     }
     return err;
 }
@@ -278,11 +272,11 @@ static enum tally_err note_links(struct report *report, const struct event *even
         bundle->root = artifact->manifest_root;
     }
     if (is_it && named_incident(event) != NULL)
-        return add_subject(&bundle->members, named_incident(event));
+        return add_subject(bundle, named_incident(event));
     return event->type == EVENT_INCIDENT_OPENED &&
                    (strcmp(event->incident.about, report->subject) == 0 ||
                     refers(report, event))
-               ? add_subject(&bundle->members, event->subject)
+               ? add_subject(bundle, event->subject)
                : TALLY_OK;
 }
 
@@ -302,7 +296,7 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
 
     if (err != TALLY_OK) return err;
     if (refers(report, event) || deploys(&bundle->root, event)) {
-        err = add_record(&bundle->members, item->record.index);
+        err = add_record(bundle, item->record.index);
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0) {
         return may_be_shared(event->type) || text_begins(event->subject, "incident/")
@@ -319,23 +313,23 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
 
 static enum tally_err add_origin(struct report *report, const char *subject)
 {
-    return add_subject(&((struct bundle *)report->state)->members, subject);
+    return add_subject(report->state, subject);
 }
 
 /* Returns whether a kept event belongs to the bundle. */
 static bool in_bundle(const struct report *report, const struct replay_item *item)
 {
-    const struct members *members = &((const struct bundle *)report->state)->members;
+    const struct bundle *bundle = report->state;
     const struct event *event = &item->event;
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-    if (MAP_GET(&members->records, number) != NULL) return true;
+    if (MAP_GET(&bundle->records, number) != NULL) return true;
     /* Of a source version's results, only those that can be failures belong to it. */
     if (may_be_shared(event->type) && !may_fail(event) &&
         event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
         return strcmp(event->subject, report->subject) == 0;
-    return MAP_GET(&members->subjects, event->subject) != NULL;
+    return MAP_GET(&bundle->subjects, event->subject) != NULL;
 }
 
 /* Does the version have the artifact of `other`, or contain its weights? Errors, here and
@@ -364,9 +358,7 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
     if (may_fail(&item->event)) err = has_weights_of(report, item->event.subject, &concerns);
     if (err != TALLY_OK || !concerns) return err;
     err = judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
-    return err == TALLY_OK && judgement.adverse
-               ? add_record(&bundle->members, item->record.index)
-               : err;
+    return err == TALLY_OK && judgement.adverse ? add_record(bundle, item->record.index) : err;
 }
 
 /* Does an event of this type name origins of its subject? */
@@ -382,7 +374,7 @@ static enum tally_err find_origins(struct report *report, const struct replay_it
     const bool made = report_allowed(item) && has_origins(item->event.type);
 
     /* An event that only refers to the version does not add its own origins. */
-    return made && MAP_GET(&bundle->members.subjects, item->event.subject) != NULL
+    return made && MAP_GET(&bundle->subjects, item->event.subject) != NULL
                ? lineage_each_origin(report, resolve, &item->event, add_origin)
                : TALLY_OK;
 }
@@ -396,7 +388,7 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
 
     if (event_recipe(&item->event) != NULL && in_bundle(report, item)) {
         (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(&item->event));
-        return add_subject(&bundle->members, recipe);
+        return add_subject(bundle, recipe);
     }
     if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
         return TALLY_OK;
@@ -404,7 +396,7 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
         const char *subject = subject_of(report, &item->event.refs[i]);
 
         if (item->event.refs[i].rel == REL_TESTED_ON && subject != NULL)
-            err = add_subject(&bundle->members, subject);
+            err = add_subject(bundle, subject);
     }
     return err;
 }
@@ -433,7 +425,7 @@ static enum tally_err visit_member(struct report *report, const struct replay_it
 
 /* Adds the incidents that concerned the version at any time since record `since`. */
 static enum tally_err add_incidents(struct report *report, uint64_t since,
-                                    struct members *members)
+                                    struct bundle *bundle)
 {
     const struct incident_query query = {.version = report->subject, .since = since};
     struct names found = {.count = 0};
@@ -444,12 +436,12 @@ static enum tally_err add_incidents(struct report *report, uint64_t since,
         err = incidents_find(&report->incidents, report_entries(report), &query, report->arena,
                              &found);
     for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++)
-        err = add_subject(members, found.items[i]);
+        err = add_subject(bundle, found.items[i]);
     return err;
 }
 
 static enum tally_err add_inputs(const struct entries *entries,
-                                 const struct provenance *provenance, struct members *members)
+                                 const struct provenance *provenance, struct bundle *bundle)
 {
     enum tally_err err = TALLY_OK;
 
@@ -457,16 +449,15 @@ static enum tally_err add_inputs(const struct entries *entries,
         const struct provenance_item *item = &provenance->items[i];
 
         /* What others attribute is no input of the version, but its findings still count. */
-        if (provenance_by_makers(item)) err = add_subject(members, item->subject);
-        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, members);
+        if (provenance_by_makers(item)) err = add_subject(bundle, item->subject);
+        if (err == TALLY_OK) err = add_findings(entries, item, i == 0, bundle);
     }
     return err;
 }
 
 /* Where a version on a movable identifier is approved, its answer has further bases. */
 static enum tally_err add_located(struct inquiry *inquiry,
-                                  const struct provenance_item *version,
-                                  struct members *members)
+                                  const struct provenance_item *version, struct bundle *bundle)
 {
     struct approved_artifacts approved;
     enum tally_err err =
@@ -478,13 +469,13 @@ static enum tally_err add_located(struct inquiry *inquiry,
         err = verdict_find(inquiry, version->subject,
                            text_bytes(approved.environments.items[i]), &verdict);
         if (err == TALLY_OK)
-            err = add_inputs(inquiry->entries, &verdict.concerns.provenance, members);
+            err = add_inputs(inquiry->entries, &verdict.concerns.provenance, bundle);
     }
     return err;
 }
 
 /* Adds the version's model, and what the ledger's state attributes to the version. */
-static enum tally_err add_from_state(struct report *report, struct members *members)
+static enum tally_err add_from_state(struct report *report, struct bundle *bundle)
 {
     struct provenance provenance;
     struct governance governance;
@@ -493,17 +484,16 @@ static enum tally_err add_from_state(struct report *report, struct members *memb
 
     if (err == TALLY_OK) err = governance_get(entries, &governance);
     if (err == TALLY_OK && governance.level >= LEVEL_EVIDENCE)
-        err = add_results(entries, provenance.items, members);
-    if (err == TALLY_OK) err = add_inputs(entries, &provenance, members);
+        err = add_results(entries, provenance.items, bundle);
+    if (err == TALLY_OK) err = add_inputs(entries, &provenance, bundle);
     if (err == TALLY_OK && provenance.items->registration.hosted != NULL) {
         struct inquiry inquiry = inquiry_of(entries, &governance, report_moment(report));
 
-        err = add_located(&inquiry, provenance.items, members);
+        err = add_located(&inquiry, provenance.items, bundle);
     }
-    if (err == TALLY_OK) err = add_subject(members, SUBJECT_TOP(report->subject));
-    return err == TALLY_OK
-               ? add_incidents(report, provenance.items->registration.index, members)
-               : err;
+    if (err == TALLY_OK) err = add_subject(bundle, SUBJECT_TOP(report->subject));
+    return err == TALLY_OK ? add_incidents(report, provenance.items->registration.index, bundle)
+                           : err;
 }
 
 enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
@@ -511,10 +501,10 @@ enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
     struct bundle *bundle = bundle_open(report);
 
     if (bundle == NULL) return TALLY_E_NO_MEMORY;
-    enum tally_err err = add_from_state(report, &bundle->members);
+    enum tally_err err = add_from_state(report, bundle);
 
-    for (size_t before = 0; err == TALLY_OK && bundle->members.subjects.map.count > before;) {
-        before = bundle->members.subjects.map.count;
+    for (size_t before = 0; err == TALLY_OK && bundle->subjects.map.count > before;) {
+        before = bundle->subjects.map.count;
         err = report_each_kept(report, find_origins);
     }
     if (err == TALLY_OK) err = report_each_kept(report, find_failures);
@@ -534,9 +524,9 @@ struct search {
     struct report *report;
     struct needs *needs;
     /* Both sets are queues, which grow while they are read. */
-    struct members members; /* the subjects whose records may all belong to the bundle */
-    text_set keys;          /* roots and content keys, in hexadecimal */
-    struct arena *arena;    /* for one subject or key */
+    struct bundle bundle; /* the subjects whose records may all belong to the bundle */
+    text_set keys;        /* roots and content keys, in hexadecimal */
+    struct arena *arena;  /* for one subject or key */
 };
 
 static void push(struct search *search, text_set *queue, const char *text)
@@ -559,12 +549,7 @@ static void push_subject(void *context, const struct replay_item *item)
 {
     struct search *search = context;
 
-    push(search, &search->members.subjects, item->event.subject);
-}
-
-static enum tally_err push_origin(struct report *report, const char *subject)
-{
-    return add_subject(&((struct search *)report->state)->members, subject);
+    push(search, &search->bundle.subjects, item->event.subject);
 }
 
 /* Follows a record that may be in the bundle to its incident, its recipe or its test data. */
@@ -578,7 +563,7 @@ static void follow_member(void *context, const struct replay_item *item)
     if (event->type == EVENT_INCIDENT_OPENED) push_subject(search, item);
     if (event_recipe(event) != NULL) {
         (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
-        push(search, &search->members.subjects, recipe);
+        push(search, &search->bundle.subjects, recipe);
     }
     for (uint32_t i = 0; i < event->refs_count; i++)
         if (event->type == EVENT_EVALUATION_RECORDED && event->refs[i].rel == REL_TESTED_ON)
@@ -591,7 +576,7 @@ static void follow_origins(void *context, const struct replay_item *item)
 
     lineage_need_references(search->needs, &item->event, push_subject, search);
     (void)needs_ok(search->needs,
-                   lineage_each_origin(search->report, NULL, &item->event, push_origin));
+                   lineage_each_origin(search->report, NULL, &item->event, add_origin));
 }
 
 /* Most records of a subject lead nowhere, and are not read here. */
@@ -619,7 +604,7 @@ static void follow_own(void *context, const struct replay_item *item)
 
     follow_member(search, item);
     if (named_incident(&item->event) != NULL)
-        push(search, &search->members.subjects, named_incident(&item->event));
+        push(search, &search->bundle.subjects, named_incident(&item->event));
     needs_each(search->needs, query, follow_member, search);
 }
 
@@ -674,21 +659,21 @@ static void follow_key(struct search *search, const char *hex)
 
 static void bundle_needs(struct report *report, struct needs *needs)
 {
-    struct search search = {.report = report, .needs = needs, .members.arena = report->arena};
+    struct search search = {.report = report, .needs = needs, .bundle.arena = report->arena};
     const struct mirror_query own = {MIRROR_SUBJECT, .text = report->subject};
     const struct mirror_query incidents = {MIRROR_INPUT_SUBJECT, .text = report->subject,
                                            .type = EVENT_INCIDENT_OPENED, .allowed = true};
 
-    report->state = &search;
+    report->state = &search.bundle;
     (void)needs_ok(needs, arena_open(0, &search.arena));
     needs_each(needs, own, follow_own, &search);
     needs_each(needs, incidents, follow_member, &search);
-    (void)needs_ok(needs, add_from_state(report, &search.members));
-    MAP_EACH (&search.members.records, index)
+    (void)needs_ok(needs, add_from_state(report, &search.bundle));
+    MAP_EACH (&search.bundle.records, index)
         needs_record(needs, *index, follow_member, &search);
     push_keys(&search, report->subject, true);
     follow_each(&search, &search.keys, follow_key);
-    follow_each(&search, &search.members.subjects, follow_subject);
+    follow_each(&search, &search.bundle.subjects, follow_subject);
     report->state = NULL;
     arena_close(search.arena);
 }

@@ -1,8 +1,8 @@
 /* The report `compromised`: the events that depend on a compromised key. */
 #include <jansson.h>
-#include <string.h>
 
 #include "base/text/out_values.h"
+#include "crypto/hash.h"
 #include "governance/state/auth_chain.h"
 #include "governance/state/people.h"
 #include "report/needs.h"
@@ -49,11 +49,12 @@ static enum tally_err compromised(struct report *report, const struct replay_ite
     all->size = item->record.index + 1;
     if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
         event->key_revoked.compromised) {
-        all->keys = arena_grow(report->arena, all->keys, all->count, sizeof *all->keys);
-        if (all->keys == NULL) return TALLY_E_NO_MEMORY;
-        all->keys[all->count++] =
-            (struct compromised){event->key_revoked.key_id,
-                                 event->key_revoked.compromised_since, item->record.index};
+        const struct compromised key = {event->key_revoked.key_id,
+                                        event->key_revoked.compromised_since,
+                                        item->record.index};
+
+        if (ARENA_APPEND(report->arena, all->keys, all->count, key) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
     return report_keep(report, item);
 }
@@ -106,9 +107,8 @@ static enum tally_err find_compromises(struct report *report)
 
 static bool signed_by(const struct record *record, const struct tally_hash *key_id)
 {
-    for (uint32_t i = 0; i < record->event.signers_count; i++) {
-        if (memcmp(record->event.signers[i].key_id.bytes, key_id->bytes, 32) == 0) return true;
-    }
+    for (uint32_t i = 0; i < record->event.signers_count; i++)
+        if (hash_equal(&record->event.signers[i].key_id, key_id)) return true;
     return false;
 }
 

@@ -17,9 +17,7 @@ struct sum {
 
 /* TABLE_BASES has the base of each base and version, by subject and by event hash. TABLE_RUNS
  * has the distinct bases of each run, numbered from 0. */
-struct compute {
-    MAP_OF(struct sum) sums; /* by "model base" */
-};
+typedef MAP_OF(struct sum) sum_map; /* by "model base" */
 
 static enum tally_err note_base(struct report *report, const struct event *event,
                                 const char *base)
@@ -52,11 +50,11 @@ static enum tally_err run_started(struct report *report, const struct event *eve
 /* Returns the sum for a base and the model of a run or a version; NULL without memory. */
 static struct sum *sum_of(struct report *report, const char *subject, const char *base)
 {
-    struct compute *compute = report->state;
+    sum_map *sums = report->state;
     char key[2 * (LIMIT_SUBJECT_SIZE + 1)];
 
     (void)snprintf(key, sizeof key, "%s %s", SUBJECT_TOP(subject), base);
-    return MAP_PUT(report->arena, &compute->sums, key);
+    return MAP_PUT(report->arena, sums, key);
 }
 
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
@@ -128,9 +126,9 @@ static enum tally_err compute_record(struct report *report, const struct replay_
 /* Six digits suffice, because the sum is of estimates. */
 static enum tally_err compute_end(struct report *report)
 {
-    const struct compute *compute = report->state;
+    const sum_map *sums = report->state;
 
-    MAP_EACH (&compute->sums, sum) {
+    MAP_EACH (sums, sum) {
         const char *key = map_key(sum);
         const enum tally_err err = report_add(
             report,
@@ -161,7 +159,7 @@ static const char *const columns[] = {
 const struct report_kind report_compute = {.command = "report compute",
                                            .columns = columns,
                                            .head = 3,
-                                           .state_size = sizeof(struct compute),
+                                           .state_size = sizeof(sum_map),
                                            .types = types,
                                            .record = compute_record,
                                            .end = compute_end};

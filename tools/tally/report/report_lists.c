@@ -84,9 +84,9 @@ static enum tally_err times(struct report *report, const struct replay_item *ite
         return TALLY_OK;
     row = report_event(report, item);
     if (row == NULL) return TALLY_E_NO_MEMORY;
-    (void)json_object_set_new(row, "difference_ms", out_json_number(difference));
-    (void)json_object_set_new(
-        row, "claimed", json_string(claimed < time ? "before its record" : "after its record"));
+    out_put(row, "difference_ms", out_json_number(difference));
+    out_put(row, "claimed",
+            json_string(claimed < time ? "before its record" : "after its record"));
     return report_add(report, row);
 }
 const struct report_kind report_times = {.command = "report times",

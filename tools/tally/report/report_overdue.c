@@ -25,103 +25,6 @@
 #include "report/report.h"
 #include "report/serving.h"
 
-/* ---- the evaluation suites of a serving version ---- */
-
-struct suite {
-    const char *name;
-    /* Its failure, or the newest result that counts, or else its newest result. */
-    struct tally_hash event;
-    uint64_t time_ms;
-    const char *fault; /* why that result is no pass; NULL: it is one */
-    bool fails;        /* that result is a failure */
-};
-struct suites {
-    uint32_t count;
-    struct suite *items;
-};
-
-enum { FAULT_SIZE = LIMIT_SUBJECT_SIZE + 1024 };
-
-#define NO_PASS "the newest evaluation of the suite '%s' did not pass%s%s"
-
-/* The texts of `suite` are copied. */
-static enum tally_err append_suite(struct arena *arena, struct suites *suites,
-                                   struct suite suite)
-{
-    const bool has_fault = suite.fault != NULL;
-
-    suite.name = arena_strdup(arena, suite.name);
-    if (has_fault) suite.fault = arena_strdup(arena, suite.fault);
-    if (suite.name == NULL || (has_fault && suite.fault == NULL)) return TALLY_E_NO_MEMORY;
-    return ARENA_APPEND(arena, suites->items, suites->count, suite);
-}
-
-/* ---- suites by their records ---- */
-
-/* Below feature level 5, or without a version: take the evaluations of an artifact from the
- * newest records of each suite. Errors: as judgement_of().
- *
- * A measured result counts unless the ledger made it a failure. */
-static enum tally_err suites_of_records(struct report *report, const struct history *newest,
-                                        const struct tally_hash *root,
-                                        struct suites *ret_suites)
-{
-    enum tally_err err = TALLY_OK;
-
-    *ret_suites = (struct suites){.count = 0};
-    for (uint32_t i = 0; i < newest->count && err == TALLY_OK; i++) {
-        const struct history_event *item = &newest->events[i];
-        const struct event *event = &item->event;
-        struct judgement judgement;
-        char fault[FAULT_SIZE];
-
-        if (event->type != EVENT_EVALUATION_RECORDED ||
-            !hash_equal(&event->judged.manifest_root, root))
-            continue;
-        err = judgement_of(report_entries(report), event, item->index, &judgement);
-        if (err != TALLY_OK) return err;
-        const bool passed = !judgement.adverse && (event->judged.verdict == RESULT_PASSED ||
-                                                   event->judged.verdict == METRIC_MEASURED);
-
-        (void)snprintf(fault, sizeof fault, NO_PASS, event->judged.suite,
-                       judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
-        err = append_suite(report->arena, ret_suites,
-                           (struct suite){event->judged.suite, event->hash, item->time_ms,
-                                          passed ? NULL : fault, !passed});
-    }
-    return err;
-}
-
-/* ---- suites by the ledger's state ---- */
-
-/* From feature level 5 on: judge the results of a version by the clauses of its approval.
- * Errors: those of the entries. */
-static enum tally_err suites_of_version(struct report *report, const char *version,
-                                        const char *environment, struct suites *ret_suites)
-{
-    struct judged_suites judged = {.count = 0};
-    struct inquiry inquiry;
-    struct verdict verdict;
-    enum tally_err err = inquiry_open(report_entries(report), report_moment(report), &inquiry);
-
-    *ret_suites = (struct suites){.count = 0};
-    if (err == TALLY_OK)
-        err = verdict_find(&inquiry, version, text_bytes(environment), &verdict);
-    if (err == TALLY_OK) err = judged_suites_find(&inquiry, &verdict, &judged);
-    for (uint32_t i = 0; err == TALLY_OK && i < judged.count; i++) {
-        const struct judged_suite *suite = &judged.items[i];
-
-        if (suite->basis != NULL)
-            err =
-                append_suite(inquiry.entries->arena, ret_suites,
-                             (struct suite){suite->name, suite->basis->event,
-                                            suite->basis->time_ms, suite->fault, suite->fails});
-    }
-    return err;
-}
-
-/* ---- rows ---- */
-
 enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
@@ -188,19 +91,18 @@ static enum tally_err add_duty(struct report *report, const struct duty *duty)
         .endpoint = "", .alias = "", .environment = ""};
     const struct report_target *target = duty->target == NULL ? &nowhere : duty->target;
     uint64_t late_ms = report_moment(report) - duty->due_ms;
-    char late[DURATION_TEXT_SIZE], root[OUT_HEX_SIZE] = "", event[OUT_HEX_SIZE] = "";
+    char late[DURATION_TEXT_SIZE];
 
     if (late_ms > MINUTE_MS) late_ms -= late_ms % MINUTE_MS;
-    if (duty->root != NULL) (void)out_hex(duty->root->bytes, root);
-    if (duty->event != NULL) (void)out_hex(duty->event->bytes, event);
     return report_add(
         report,
         json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "what", duty->what,
                   "subject", duty->subject, "due", out_json_time(duty->due_ms), "late_by",
                   duration_format(late_ms, late), "note", duty->note, "endpoint",
-                  target->endpoint, "environment", target->environment, "manifest_root", root,
-                  "event_hash", event, "alias", target->alias, "suite",
-                  duty->suite == NULL ? "" : duty->suite));
+                  target->endpoint, "environment", target->environment, "manifest_root",
+                  duty->root == NULL ? "" : OUT_HEX(duty->root->bytes), "event_hash",
+                  duty->event == NULL ? "" : OUT_HEX(duty->event->bytes), "alias",
+                  target->alias, "suite", duty->suite == NULL ? "" : duty->suite));
 }
 
 /* ---- serving artifacts ---- */
@@ -272,14 +174,91 @@ static enum tally_err note_newest(struct report *report, const struct replay_ite
     return TALLY_OK;
 }
 
-static bool is_newest(struct report *report, const struct replay_item *item)
+static enum tally_err load_newest(struct report *report, const struct replay_item *item)
 {
-    const struct overdue *overdue = report->state;
+    struct overdue *overdue = report->state;
     char series[SERIES_SIZE];
     const struct series_end *end =
         series_of(report, &item->event, series) ? MAP_GET(&overdue->ends, series) : NULL;
 
-    return end != NULL && end->index == item->record.index;
+    if (end == NULL || end->index != item->record.index) return TALLY_OK;
+    return report_history_add(&overdue->newest, report->arena, item);
+}
+
+/* Adds a row unless the result on which a suite depends is a recent pass. `fault` tells why it
+ * is no pass, or is NULL. */
+static enum tally_err check_suite(struct report *report, struct duty duty, const char *suite,
+                                  const struct tally_hash *event, uint64_t time_ms,
+                                  const char *fault)
+{
+    duty.event = event;
+    duty.due_ms = time_ms + (fault == NULL ? report->max_age_ms : 0);
+    duty.suite = suite;
+    duty.note = fault == NULL ? "the newest evaluation is too old" : fault;
+    return fault != NULL || report_moment(report) > duty.due_ms ? add_duty(report, &duty)
+                                                                : TALLY_OK;
+}
+
+struct suites {
+    bool any, any_failed;
+};
+
+/* Below feature level 5, or without a version: check the newest record of each suite of the
+ * artifact. A measured result counts unless the ledger made it a failure. */
+static enum tally_err suites_of_records(struct report *report, struct duty duty,
+                                        struct suites *suites)
+{
+    const struct history *newest = &((const struct overdue *)report->state)->newest;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < newest->count && err == TALLY_OK; i++) {
+        const struct history_event *item = &newest->events[i];
+        const struct event *event = &item->event;
+        struct judgement judgement;
+        char fault[NOTE_SIZE];
+
+        if (event->type != EVENT_EVALUATION_RECORDED ||
+            !hash_equal(&event->judged.manifest_root, duty.root))
+            continue;
+        err = judgement_of(report_entries(report), event, item->index, &judgement);
+        if (err != TALLY_OK) return err;
+        const bool passed = !judgement.adverse && (event->judged.verdict == RESULT_PASSED ||
+                                                   event->judged.verdict == METRIC_MEASURED);
+
+        (void)snprintf(
+            fault, sizeof fault, "the newest evaluation of the suite '%s' did not pass%s%s",
+            event->judged.suite, judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
+        suites->any = true;
+        suites->any_failed |= !passed;
+        err = check_suite(report, duty, event->judged.suite, &event->hash, item->time_ms,
+                          passed ? NULL : fault);
+    }
+    return err;
+}
+
+/* From feature level 5 on: judge the results of a version by the clauses of its approval. */
+static enum tally_err suites_of_version(struct report *report, struct duty duty,
+                                        struct suites *suites)
+{
+    struct judged_suites judged = {.count = 0};
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err = inquiry_open(report_entries(report), report_moment(report), &inquiry);
+
+    if (err == TALLY_OK)
+        err = verdict_find(&inquiry, duty.subject, text_bytes(duty.target->environment),
+                           &verdict);
+    if (err == TALLY_OK) err = judged_suites_find(&inquiry, &verdict, &judged);
+    for (uint32_t i = 0; err == TALLY_OK && i < judged.count; i++) {
+        const struct judged_suite *suite = &judged.items[i];
+
+        if (suite->basis == NULL) continue;
+        suites->any = true;
+        suites->any_failed |= suite->fails;
+        err = check_suite(report, duty, suite->name, &suite->basis->event,
+                          suite->basis->time_ms, suite->fault);
+    }
+    return err;
 }
 
 /* Each suite that has no pass, or one that is too old. A failure that the version's own results
@@ -297,31 +276,19 @@ static enum tally_err check_evaluations(struct report *report,
                         .target = target,
                         .root = &served->manifest_root};
     bool failed_elsewhere = strcmp(answer->reason, "evaluation_failed") == 0;
-    struct suites suites;
+    struct suites suites = {0};
 
     /* The answer lasts only until the replay is used again. */
     (void)snprintf(name, sizeof name, "%s", version);
     (void)snprintf(why, sizeof why, "%s", answer->check.why);
-    enum tally_err err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
-                             ? suites_of_version(report, name, target->environment, &suites)
-                             : suites_of_records(report, &overdue->newest, duty.root, &suites);
+    const enum tally_err err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
+                                   ? suites_of_version(report, duty, &suites)
+                                   : suites_of_records(report, duty, &suites);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < suites.count; i++) {
-        const struct suite *suite = &suites.items[i];
-
-        failed_elsewhere &= !suite->fails;
-        duty.event = &suite->event;
-        duty.due_ms = suite->time_ms + (suite->fault == NULL ? report->max_age_ms : 0);
-        duty.suite = suite->name;
-        duty.note = suite->fault == NULL ? "the newest evaluation is too old" : suite->fault;
-        if (suite->fault != NULL || report_moment(report) > duty.due_ms)
-            err = add_duty(report, &duty);
-    }
-    if (err != TALLY_OK || (suites.count > 0 && !failed_elsewhere)) return err;
+    failed_elsewhere &= !suites.any_failed;
+    if (err != TALLY_OK || (suites.any && !failed_elsewhere)) return err;
     duty.note = failed_elsewhere ? why : "this artifact has no evaluation";
     duty.due_ms = served->time_ms;
-    duty.event = NULL;
-    duty.suite = NULL;
     return add_duty(report, &duty);
 }
 
@@ -491,8 +458,7 @@ static enum tally_err overdue_state(struct report *report)
     overdue->level = governance.level;
     if (err == TALLY_OK) err = report_serving_visit(report, mark_serving);
     if (err == TALLY_OK) err = report_each_kept(report, note_newest);
-    if (err == TALLY_OK)
-        err = report_history(report, is_newest, report->arena, &overdue->newest);
+    if (err == TALLY_OK) err = report_each_kept(report, load_newest);
     if (err == TALLY_OK) err = report_serving_visit(report, check_target);
     return err == TALLY_OK ? report_each_kept(report, check_deadline) : err;
 }

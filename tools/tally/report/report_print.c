@@ -30,7 +30,6 @@ static void put_flat(FILE *to, const char *path, const json_t *value, bool brief
     char longer[256];
     const char *key;
     json_t *member;
-    size_t i;
 
     if (json_is_object(value)) {
         json_object_foreach((json_t *)value, key, member)
@@ -42,10 +41,9 @@ static void put_flat(FILE *to, const char *path, const json_t *value, bool brief
         return;
     }
     if (json_is_array(value)) {
-        json_array_foreach((json_t *)value, i, member)
-        {
-            (void)snprintf(longer, sizeof longer, "%s.%zu", path, i);
-            put_flat(to, longer, member, brief, first);
+        JSON_EACH (value, item) {
+            (void)snprintf(longer, sizeof longer, "%s.%zu", path, item_at);
+            put_flat(to, longer, item, brief, first);
         }
         return;
     }
@@ -75,12 +73,11 @@ static char *cell_text(const json_t *value, bool brief)
     } else if (json_is_object(value)) {
         put_flat(to, "", value, brief, &first);
     } else {
-        for (size_t i = 0; i < json_array_size(value); i++) { /* names, or typed warnings */
-            const json_t *member = json_array_get(value, i);
+        JSON_EACH (value, member) { /* names, or typed warnings */
             const json_t *name =
                 json_is_object(member) ? json_object_get(member, "type") : member;
 
-            (void)fprintf(to, "%s%s", i == 0 ? "" : " ", json_string_value(name));
+            (void)fprintf(to, "%s%s", member_at == 0 ? "" : " ", json_string_value(name));
         }
     }
     if (fclose(to) == 0) return text;
@@ -283,7 +280,7 @@ static json_t *json_cosigners(const struct source *source)
 
     for (uint32_t i = 0; source->trust != NULL && i < source->trust->witnesses_count; i++) {
         if ((source->found.witnesses >> i & 1) != 0)
-            (void)json_array_append_new(list, json_string(source->trust->witnesses[i].name));
+            out_push(list, json_string(source->trust->witnesses[i].name));
     }
     return list;
 }
@@ -300,7 +297,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         "s:b, s:s?, s:s?}",
         "from_size", 0, "to_size", out_json_number(result->size), "origin",
         (const char *)checkpoint->origin.data, checkpoint->origin.size, "root",
-        out_json_hex(result->root.bytes, 32), "root_is_the_checkpoints", true, "signatures",
+        out_json_hash(result->root.bytes), "root_is_the_checkpoints", true, "signatures",
         out_json_number(result->signatures), "newest_record", out_json_time(report->last_ms),
         "trust_file", source->trust_file, "cosigners", json_cosigners(source), "from",
         report->has_from ? out_json_time(report->from_ms) : json_null(), "to",
@@ -310,12 +307,12 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         text_or_null(report->scopes[REPORT_ENVIRONMENT].subject), "complete", why == NULL,
         "reason", why, "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
 
-    (void)json_object_set_new(covers, "current", json_boolean(source_is_current(source)));
+    out_put(covers, "current", json_boolean(source_is_current(source)));
     (void)json_object_set(covers, "recoveries", report->recoveries);
     if (report->filters != NULL) (void)json_object_set(covers, "filters", report->filters);
     if (report->mirror != NULL) {
-        (void)json_object_set_new(covers, "state", json_string(report->mirror));
-        (void)json_object_set_new(covers, "resumed", out_json_number(result->resumed));
+        out_put(covers, "state", json_string(report->mirror));
+        out_put(covers, "resumed", out_json_number(result->resumed));
     }
     return covers;
 }

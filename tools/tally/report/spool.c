@@ -31,21 +31,22 @@ enum tally_err spool_add(struct spool *spool, uint64_t number, struct bytes entr
     const struct head head = {.number = number, .size = entry.size};
 
     if (spool->file == NULL && sizeof head + entry.size <= SPOOL_MEMORY - spool->memory_size) {
-        if (spool->memory == NULL) spool->memory = malloc(SPOOL_MEMORY);
+        /* The stream ends its content with a NUL. */
+        if (spool->memory == NULL) spool->memory = fmemopen(NULL, SPOOL_MEMORY + 1, "w+");
         if (spool->memory == NULL) return TALLY_E_NO_MEMORY;
-        memcpy(spool->memory + spool->memory_size, &head, sizeof head);
-        memcpy(spool->memory + spool->memory_size + sizeof head, entry.data, entry.size);
         spool->memory_size += sizeof head + entry.size;
         spool->memory_count++;
-    } else {
-        const enum tally_err err = spool->file == NULL ? open_file(spool, diag) : TALLY_OK;
+    } else if (spool->file == NULL) {
+        const enum tally_err err = open_file(spool, diag);
 
         if (err != TALLY_OK) return err;
-        if (fwrite(&head, sizeof head, 1, spool->file) != 1 ||
-            fwrite(entry.data, 1, entry.size, spool->file) != entry.size)
-            return scratch_failed(strerror(errno), diag);
-        if (entry.size > spool->entry_size_max) spool->entry_size_max = entry.size;
     }
+    FILE *to = spool->file != NULL ? spool->file : spool->memory;
+
+    if (fwrite(&head, sizeof head, 1, to) != 1 ||
+        fwrite(entry.data, 1, entry.size, to) != entry.size)
+        return scratch_failed(strerror(errno), diag);
+    if (entry.size > spool->entry_size_max) spool->entry_size_max = entry.size;
     spool->count++;
     return TALLY_OK;
 }
@@ -56,19 +57,21 @@ enum tally_err spool_flush(struct spool *spool, struct tally_diag *diag)
     return scratch_failed(strerror(errno), diag);
 }
 
-static enum tally_err each_in_file(struct spool *spool, spool_visit_fn *visit, void *context,
-                                   struct tally_diag *diag)
+enum tally_err spool_each(struct spool *spool, spool_visit_fn *visit, void *context,
+                          struct tally_diag *diag)
 {
-    if (fseek(spool->file, 0, SEEK_SET) != 0) return scratch_failed(strerror(errno), diag);
+    if (spool->memory != NULL && fseek(spool->memory, 0, SEEK_SET) != 0) return TALLY_E_IO;
+    if (spool->file != NULL && fseek(spool->file, 0, SEEK_SET) != 0)
+        return scratch_failed(strerror(errno), diag);
     uint8_t *data = malloc(spool->entry_size_max + 1);
     enum tally_err err = data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    for (uint64_t i = spool->memory_count; i < spool->count && err == TALLY_OK; i++) {
+    for (uint64_t i = 0; i < spool->count && err == TALLY_OK; i++) {
+        FILE *from = i < spool->memory_count ? spool->memory : spool->file;
         struct head head;
 
-        if (fread(&head, sizeof head, 1, spool->file) != 1 ||
-            head.size > spool->entry_size_max ||
-            fread(data, 1, head.size, spool->file) != head.size)
+        if (fread(&head, sizeof head, 1, from) != 1 || head.size > spool->entry_size_max ||
+            fread(data, 1, head.size, from) != head.size)
             err = scratch_failed(strerror(EIO), diag);
         else
             err = visit(context, head.number, bytes_of(data, head.size));
@@ -77,26 +80,9 @@ static enum tally_err each_in_file(struct spool *spool, spool_visit_fn *visit, v
     return err;
 }
 
-enum tally_err spool_each(struct spool *spool, spool_visit_fn *visit, void *context,
-                          struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (size_t at = 0; at < spool->memory_size && err == TALLY_OK;) {
-        struct head head;
-
-        memcpy(&head, spool->memory + at, sizeof head);
-        at += sizeof head;
-        err = visit(context, head.number, bytes_of(spool->memory + at, head.size));
-        at += head.size;
-    }
-    if (err != TALLY_OK || spool->file == NULL) return err;
-    return each_in_file(spool, visit, context, diag);
-}
-
 void spool_close(struct spool *spool)
 {
     if (spool->file != NULL) (void)fclose(spool->file);
-    free(spool->memory);
+    if (spool->memory != NULL) (void)fclose(spool->memory);
     *spool = (struct spool){0};
 }

@@ -15,9 +15,9 @@
 enum { SPOOL_MEMORY = 1 << 20 };
 
 struct spool {
-    uint8_t *memory;
-    size_t memory_size, entry_size_max; /* bytes in use; the largest entry in the file */
+    FILE *memory;                       /* NULL until it has an entry */
     FILE *file;                         /* NULL until the memory is full */
+    size_t memory_size, entry_size_max; /* bytes in use; the largest entry */
     uint64_t count, memory_count;       /* all entries; those in memory */
 };
 

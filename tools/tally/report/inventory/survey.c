@@ -153,17 +153,6 @@ enum tally_err texts_load_subject(void *context, struct naming_index *index,
     return survey->err;
 }
 
-static const struct event_document *named_in(struct survey *survey,
-                                             const struct replay_item *item, const char *role)
-{
-    struct event_documents named;
-
-    return item != NULL && survey_ok(survey, event_documents(&item->event,
-                                                             survey->entries.arena, &named))
-               ? event_document(&named, role)
-               : NULL;
-}
-
 /* ---- purposes ---- */
 
 static json_t *purpose_json(const char *state, const char *text, size_t size, bool truncated,
@@ -171,12 +160,15 @@ static json_t *purpose_json(const char *state, const char *text, size_t size, bo
 {
     return json_pack("{s:s, s:s%, s:b, s:o}", "state", state, "text", text, size, "truncated",
                      truncated, "hash",
-                     hash == NULL ? json_null() : out_json_hex(hash->bytes, TALLY_HASH_BYTES));
+                     hash == NULL ? json_null() : out_json_hash(hash->bytes));
 }
 
 static json_t *purpose_of_note(struct survey *survey, const struct replay_item *note)
 {
-    const struct event_document *named = named_in(survey, note, "digest");
+    struct event_documents all;
+    const bool listed =
+        survey_ok(survey, event_documents(&note->event, survey->entries.arena, &all));
+    const struct event_document *named = listed ? event_document(&all, "digest") : NULL;
 
     if (named == NULL) return purpose_json("unavailable", "", 0, false, NULL);
     const bool erased = naming_is_erased(&survey->naming, &note->event, &named->id.hash);
