@@ -418,11 +418,13 @@ void cli_help_command(const struct cli_command *command, FILE *out)
 
 /* ---- the manual page ------------------------------------------------------------------- */
 
-/* Print text as roff: escape backslashes, dashes, and control characters that start a line. */
-static void roff(FILE *out, const char *text)
+/* Print text between two pieces of roff. Escape its backslashes, its dashes, and control
+ * characters that start a line. */
+static void roff(FILE *out, const char *before, const char *text, const char *after)
 {
     bool begin = true;
 
+    (void)fputs(before, out);
     for (; *text != '\0'; text++) {
         if (begin && (*text == '.' || *text == '\'')) (void)fputs("\\&", out);
         begin = *text == '\n';
@@ -435,6 +437,7 @@ static void roff(FILE *out, const char *text)
         else
             (void)fputc(*text, out);
     }
+    (void)fputs(after, out);
 }
 
 static void man_option(const struct cli_option *option, bool required, FILE *out)
@@ -442,37 +445,24 @@ static void man_option(const struct cli_option *option, bool required, FILE *out
     char text[CLI_SYNTAX_SIZE], help[1024];
 
     option_syntax(option, text);
-    (void)fputs(".TP\n.B ", out);
-    roff(out, text);
-    (void)fputc('\n', out);
-    roff(out, option_help(option, help, sizeof help));
-    (void)fputs(required ? " (required)\n" : "\n", out);
+    roff(out, ".TP\n.B ", text, "\n");
+    roff(out, "", option_help(option, help, sizeof help), required ? " (required)\n" : "\n");
 }
 
 static void man_command(const struct cli_command *command, FILE *out)
 {
     char summary[CLI_SENTENCE_SIZE], names[NAMES_SIZE];
 
-    (void)fputs(".SS ", out);
-    roff(out, command->name);
-    (void)fputc(' ', out);
-    if (command->arguments != NULL) roff(out, command->arguments);
-    (void)fputs("\n", out);
-    roff(out, summary_sentence(command, summary));
-    (void)fputs("\n.PP\n", out);
-    roff(out, command->description);
-    (void)fputc('\n', out);
+    roff(out, ".SS ", command->name, " ");
+    roff(out, "", command->arguments == NULL ? "" : command->arguments, "\n");
+    roff(out, "", summary_sentence(command, summary), "\n");
+    roff(out, ".PP\n", command->description, "\n");
     for (size_t i = 0; i < command->options_count; i++)
         if (!cli_is_common(&command->options[i]))
             man_option(&command->options[i], command->options[i].required, out);
-    if (common_names(command, false, names)[0] != '\0') {
-        (void)fputs(".PP\nCommon options: ", out);
-        roff(out, names);
-        (void)fputc('\n', out);
-    }
-    (void)fputs(".PP\nExamples:\n.PP\n.nf\n", out);
-    roff(out, command->examples);
-    (void)fputs("\n.fi\n", out);
+    if (common_names(command, false, names)[0] != '\0')
+        roff(out, ".PP\nCommon options: ", names, "\n");
+    roff(out, ".PP\nExamples:\n.PP\n.nf\n", command->examples, "\n.fi\n");
 }
 
 static void man_section(const struct cli_section *section, FILE *out)
@@ -490,18 +480,15 @@ static void man_section(const struct cli_section *section, FILE *out)
 
 void cli_help_man(FILE *out)
 {
-    const struct cli_section *section = NULL;
     const struct cli_option *option = NULL;
 
     (void)fputs(".TH TALLY 1 \"\" \"tally " TALLY_VERSION "\"\n.SH NAME\n"
                 "tally \\- an append\\-only audit ledger for changes to AI models\n"
                 ".SH SYNOPSIS\n.B tally\n.I COMMAND\n[\\-\\-option=value ...] [ARGUMENT ...]\n",
                 out);
-    (void)fputs(".SH COMMON OPTIONS\n", out);
-    roff(out, common_introduction);
-    (void)fputc('\n', out);
+    roff(out, ".SH COMMON OPTIONS\n", common_introduction, "\n");
     for (size_t n = 0; (option = cli_common_at(n)) != NULL; n++) man_option(option, false, out);
-    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) man_section(section, out);
+    for (size_t n = 0; n < COUNT(sections); n++) man_section(&sections[n], out);
     (void)fputs(".SH EXIT STATUS\nThe status is 64 if the command line is invalid. Otherwise "
                 "it is one of these:\n",
                 out);
@@ -800,8 +787,6 @@ static void print_exit_statuses(FILE *out)
 
 void cli_markdown(const char *variables, FILE *out)
 {
-    const struct cli_section *section = NULL;
-
     (void)fputs("# Command-line reference\n\n", out);
     print_paragraphs(
         out,
@@ -813,8 +798,7 @@ void cli_markdown(const char *variables, FILE *out)
         "go to standard output, and errors and notes go to standard error. Every command exits "
         "with status 0 on success and 64 if the command line is invalid.");
     (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);
-    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) {
-        if (section->title == NULL) continue;
+    for (const struct cli_section *section = sections; section->title != NULL; section++) {
         (void)fprintf(out, "- [%s]", section->title);
         print_anchor(out, "", section->title);
         (void)fputc('\n', out);
@@ -822,7 +806,7 @@ void cli_markdown(const char *variables, FILE *out)
     (void)fputs("- [Exit statuses](#exit-statuses)\n\n", out);
     print_common_options(out);
     (void)fprintf(out, "## Variables\n\n```text\n%s```\n\n", variables);
-    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++)
-        if (section->title != NULL) print_section(out, section);
+    for (const struct cli_section *section = sections; section->title != NULL; section++)
+        print_section(out, section);
     print_exit_statuses(out);
 }

@@ -230,25 +230,19 @@ static const char *const advice[FAULTS][2] = {
                  " (check the address and firewall, or wait if the node has just started)"},
 };
 
-struct voter_names {
-    uint32_t count;
-    char names[NAMES_SIZE];
-};
-
 /* One node's view of the voters, with the faulty ones grouped by reason. */
 struct voters {
     const struct tally_status_result *view;
     uint32_t count, working, needed;
-    struct voter_names faulty[FAULTS];
+    char faulty[FAULTS][NAMES_SIZE];
     uint32_t absent; /* unavailable voters, as a bit set over view->members */
 };
 
-static void add_voter(struct voter_names *list, const char *name)
+static void add_name(char names[NAMES_SIZE], const char *name)
 {
-    const size_t at = strlen(list->names);
+    const size_t at = strlen(names);
 
-    (void)snprintf(list->names + at, sizeof list->names - at, "%s%s",
-                   list->count++ == 0 ? "" : ", ", name);
+    (void)snprintf(names + at, NAMES_SIZE - at, "%s%s", at == 0 ? "" : ", ", name);
 }
 
 /* Uses the leader's view if there is one; otherwise contact with any node counts. */
@@ -298,7 +292,7 @@ static void look_at_voters(const struct nodes *nodes, const struct tally_status_
         voters->count++;
         if (own == NULL && !heard) fault = DOWN;
         if (own != NULL && leader != NULL && !heard) fault = UNHEARD;
-        if (fault < FAULTS) add_voter(&voters->faulty[fault], member->name);
+        if (fault < FAULTS) add_name(voters->faulty[fault], member->name);
         if (fault == FAULTS || fault == READS ||
             (fault == FULL && own->trouble_kind == TALLY_TROUBLE_DISK_LOW))
             voters->working++;
@@ -357,7 +351,7 @@ static void put_advice(struct text *text, const char *before, const char *names,
 static void advise_election(const struct nodes *nodes, const struct voters *voters,
                             struct text *todo)
 {
-    struct voter_names alone = {.count = 0};
+    char alone[NAMES_SIZE] = "";
 
     for (size_t i = 0; i < voters->view->members_count; i++) {
         const struct tally_member_status *member = &voters->view->members[i];
@@ -368,10 +362,10 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
         for (size_t k = 0; k < voters->view->members_count; k++)
             heard += k != i && voters->view->members[k].voter &&
                      nodes_hears(own, voters->view->members[k].id);
-        if (heard < voters->needed) add_voter(&alone, member->name);
+        if (heard < voters->needed) add_name(alone, member->name);
     }
-    if (alone.count > 0)
-        put_advice(todo, "too few other voters are reachable from ", alone.names,
+    if (alone[0] != '\0')
+        put_advice(todo, "too few other voters are reachable from ", alone,
                    " (check the addresses and firewalls)");
     else
         put_advice(
@@ -408,8 +402,8 @@ static void judge_health(const struct nodes *nodes, struct health *health, struc
     look_at_voters(nodes, leader, &voters);
     const bool delayed = look_at_receipts(nodes, &voters, &health->margin);
     for (int i = 0; i < FAULTS; i++)
-        if (voters.faulty[i].count > 0)
-            put_advice(todo, advice[i][0], voters.faulty[i].names, advice[i][1]);
+        if (voters.faulty[i][0] != '\0')
+            put_advice(todo, advice[i][0], voters.faulty[i], advice[i][1]);
     /* If a node follows a leader that we cannot reach, assume that the leader has a quorum. */
     if (newest != NULL && leader == NULL && voters.working < voters.needed)
         voters.working = voters.needed;
@@ -465,11 +459,6 @@ void health_of(const struct nodes *nodes, struct health *health)
 
 /* ---- who may read ------------------------------------------------------------------------ */
 
-static void put_name(struct text *names, const char *name)
-{
-    text_put(names, "%s%s", names->at == 0 ? "" : ", ", name);
-}
-
 static bool is_behind(const struct tally_status_result *status)
 {
     return (status->reading_flags & TALLY_READING_BEHIND) != 0;
@@ -489,7 +478,7 @@ static bool has_confirmed(const struct nodes *nodes, const struct tally_status_r
 }
 
 /* A node that refused access evidently has other rules. */
-static enum reading compare_readers(const struct nodes *nodes, struct text *open,
+static enum reading compare_readers(const struct nodes *nodes, char open[NAMES_SIZE],
                                     uint32_t *ret_flags)
 {
     uint32_t rules = 0;
@@ -502,11 +491,11 @@ static enum reading compare_readers(const struct nodes *nodes, struct text *open
         refused |= nodes->list[i].err == TALLY_E_ACCESS;
         if (status == NULL || is_behind(status)) continue;
         *ret_flags |= status->reading_flags;
-        if (status->readers == 0) put_name(open, status->node_name);
+        if (status->readers == 0) add_name(open, status->node_name);
         if (rules == 0) rules = status->readers;
         differs |= status->readers != 0 && status->readers != rules;
     }
-    if (open->at > 0) return rules != 0 || refused ? READING_PARTLY_OPEN : READING_OPEN;
+    if (open[0] != '\0') return rules != 0 || refused ? READING_PARTLY_OPEN : READING_OPEN;
     if (differs || refused) return READING_DIFFERS;
     return rules == 0 ? READING_UNCONFIRMED : READING_RESTRICTED;
 }
@@ -535,16 +524,15 @@ void restriction_of(const struct nodes *nodes, struct restriction *ret_restricti
                                         "differs"};
     const struct tally_status_result *best = nodes_furthest(nodes);
     struct restriction *to = ret_restriction;
-    char open_names[NAMES_SIZE] = "", silent_names[NAMES_SIZE] = "";
-    struct text open = text_begin(open_names, sizeof open_names);
-    struct text silent = text_begin(silent_names, sizeof silent_names);
+    char open[NAMES_SIZE] = "", silent[NAMES_SIZE] = "";
     struct text text = text_begin(to->text, sizeof to->text);
 
     for (size_t i = 0; i < best->members_count; i++)
         if (!has_confirmed(nodes, best, best->members[i].id))
-            put_name(&silent, best->members[i].name);
-    to->reading = compare_readers(nodes, &open, &to->flags);
-    if (to->reading == READING_RESTRICTED && silent.at > 0) to->reading = READING_UNCONFIRMED;
+            add_name(silent, best->members[i].name);
+    to->reading = compare_readers(nodes, open, &to->flags);
+    if (to->reading == READING_RESTRICTED && silent[0] != '\0')
+        to->reading = READING_UNCONFIRMED;
     to->name = names[to->reading];
     to->todo = restriction_advice(to, best);
     switch (to->reading) {
@@ -558,16 +546,15 @@ void restriction_of(const struct nodes *nodes, struct restriction *ret_restricti
         text_put(&text, "unconfirmed: no node is known to be open");
         break;
     case READING_PARTLY_OPEN:
-        text_put(&text, "warning: anyone can read from %s, unlike from the other nodes",
-                 open_names);
+        text_put(&text, "warning: anyone can read from %s, unlike from the other nodes", open);
         break;
     case READING_DIFFERS:
         text_put(&text, "warning: the nodes have different rules for readers; give them the "
                         "same 'readers' and the same files");
         break;
     }
-    if (silent.at > 0)
-        text_put(&text, "; not responding, or still catching up: %s", silent_names);
+    if (silent[0] != '\0')
+        text_put(&text, "; not responding, or still catching up: %s", silent);
 }
 
 /* ---- the view ---------------------------------------------------------------------------- */

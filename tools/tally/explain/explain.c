@@ -345,7 +345,7 @@ struct explain {
     char *text;
     size_t text_size;
     json_t *json;
-    struct policy_misses *misses;
+    struct policy_misses *misses; /* allocated with the decision */
 
     uint64_t asked; /* a record index, or UINT64_MAX for a draft */
     enum record_kind kind;
@@ -518,6 +518,8 @@ static enum tally_err take_decision(void *context, const struct replay_decision 
 {
     struct explain *explain = context;
 
+    if (explain->misses == NULL) explain->misses = malloc(sizeof *explain->misses);
+    if (explain->misses == NULL) return TALLY_E_NO_MEMORY;
     if (explain->output->json) {
         explain->json = json_decision(explain, decision);
         return explain->json == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -635,9 +637,6 @@ static enum tally_err explain_from_source(struct explain *explain, struct audit_
     sink.decision = take_decision;
     sink.asked = explain->asked;
     explain->quiet = *explain->output;
-    explain->misses = malloc(sizeof *explain->misses);
-    if (err == TALLY_OK && explain->misses == NULL)
-        err = output_fail(explain->output, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK && !is_draft(explain) && explain->asked >= size)
         err = output_failf(explain->output, TALLY_E_NOT_FOUND,
                            "there is no record with this index: the log has %llu records",
@@ -671,10 +670,7 @@ enum tally_err explain_mirrored(struct output *output, struct mirror_reader *rea
                             "there is no record with this index: the log has %llu records",
                             (unsigned long long)size);
     if (index == 0) return nothing_decided(&explain);
-    explain.misses = malloc(sizeof *explain.misses);
-    enum tally_err err = explain.misses == NULL
-                             ? TALLY_E_NO_MEMORY
-                             : saved_audit_decision(reader, &sink, &reached, diag);
+    enum tally_err err = saved_audit_decision(reader, &sink, &reached, diag);
 
     if (err == TALLY_OK) {
         const struct audit_result result = {.size = reached, .whole = reached == size};

@@ -43,7 +43,7 @@ json_t *recovery_notice_find(struct cluster cluster)
         notice =
             json_pack("{s:o, s:o, s:s, s:o}", "size", out_json_number(newest->index), "time",
                       out_json_time(newest->time_ms), "subject", newest->event.subject,
-                      "event_hash", out_json_hex(newest->event.hash.bytes, TALLY_HASH_BYTES));
+                      "event_hash", out_json_hash(newest->event.hash.bytes));
     arena_close(arena);
     return notice;
 }

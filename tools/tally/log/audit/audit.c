@@ -318,20 +318,6 @@ static enum tally_err audit_window_verify(struct audit_window *window, struct po
     return TALLY_OK;
 }
 
-/* Returns the first signature that failed, with its error, or NULL. Call it after waiting on
- * `verify`. */
-static const struct replay_signature *audit_window_failed(const struct audit_window *window,
-                                                          enum tally_err *ret_err)
-{
-    for (size_t i = 0; i < window->checks_count; i++) {
-        const struct audit_check *self = &window->checks[i];
-
-        *ret_err = self->err;
-        if (self->failed < self->count) return &self->signatures[self->failed];
-    }
-    return NULL;
-}
-
 /* ---- the state ------------------------------------------------------------------------- */
 
 enum { WINDOWS = 3 };
@@ -365,27 +351,24 @@ void audit_observe(void (*observe)(void *context, uint64_t done, uint64_t total)
 
 /* ---- faults ---------------------------------------------------------------------------- */
 
+#define NO_INDEX UINT64_MAX
+
 /* Keeps the fault with the smallest record index. A fault without an index is kept only if
  * there is no other. */
-static enum tally_err note_fault(struct audit *audit, enum tally_err err, bool has_index,
-                                 uint64_t index, const struct tally_diag *diag)
+static enum tally_err fault_at(struct audit *audit, enum tally_err err, uint64_t index,
+                               const struct tally_diag *diag)
 {
     struct audit_result *result = audit->result;
+    const bool has_index = index != NO_INDEX;
 
     if (result->err != TALLY_OK && (!has_index || (result->has_index && result->index < index)))
         return err;
     result->err = err;
     result->unread = false;
     result->has_index = has_index;
-    result->index = index;
+    result->index = has_index ? index : 0;
     result->diag = *diag;
     return err;
-}
-
-static enum tally_err fault_at(struct audit *audit, enum tally_err err, uint64_t index,
-                               const struct tally_diag *diag)
-{
-    return note_fault(audit, err, true, index, diag);
 }
 
 /* A failure of the state's files is not a fault of the log. */
@@ -459,12 +442,12 @@ static enum tally_err check_end(struct audit *audit)
 
     if (err != TALLY_OK) return fault_at(audit, err, replay_fault_index(audit->replay), &diag);
     err = tiles_finish(&audit->builder, compare_tile, audit, &diag);
-    if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
+    if (err != TALLY_OK) return fault_at(audit, err, NO_INDEX, &diag);
     tiles_root(&audit->builder, &audit->result->root);
     if (hash_equal(&audit->result->root, &checkpoint->root)) return TALLY_OK;
     tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s",
                    OUT_HEX(audit->result->root.bytes), OUT_HEX(checkpoint->root.bytes));
-    return note_fault(audit, TALLY_E_PROOF, false, 0, &diag);
+    return fault_at(audit, TALLY_E_PROOF, NO_INDEX, &diag);
 }
 
 /* ---- replay ---------------------------------------------------------------------------- */
@@ -524,7 +507,7 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
     if (index == 0) err = check_ledger(audit);
     if (err != TALLY_OK) return err;
     err = tiles_add(&audit->builder, &item->hash, compare_tile, audit, &diag);
-    if (err != TALLY_OK) return note_fault(audit, err, false, 0, &diag);
+    if (err != TALLY_OK) return fault_at(audit, err, NO_INDEX, &diag);
     count_record(audit->result, &item->record);
     err = tiles_check_seen(&audit->builder, audit->options->source->trust, &diag);
     if (err != TALLY_OK) return fault_at(audit, err, audit->builder.size - 1, &diag);
@@ -584,17 +567,20 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
 /* Waits for the window's signature checks and records the first failure. */
 static enum tally_err end_verify(struct audit *audit, struct audit_window *window)
 {
-    const struct replay_signature *failed;
-    enum tally_err err = TALLY_OK;
     struct tally_diag diag;
 
     pool_wait(audit->pool, &window->verify);
-    failed = audit_window_failed(window, &err);
-    if (failed == NULL) return TALLY_OK;
-    if (err != TALLY_E_SIGNATURE) return err;
-    tally_diag_set(&diag, "the signature by key %s is invalid",
-                   OUT_HEX(failed->signer.key_id.bytes));
-    return fault_at(audit, TALLY_E_SIGNATURE, failed->index, &diag);
+    for (size_t i = 0; i < window->checks_count; i++) {
+        const struct audit_check *done = &window->checks[i];
+        const struct replay_signature *failed = &done->signatures[done->failed];
+
+        if (done->failed == done->count) continue;
+        if (done->err != TALLY_E_SIGNATURE) return done->err;
+        tally_diag_set(&diag, "the signature by key %s is invalid",
+                       OUT_HEX(failed->signer.key_id.bytes));
+        return fault_at(audit, TALLY_E_SIGNATURE, failed->index, &diag);
+    }
+    return TALLY_OK;
 }
 
 /* Reads the window that starts at record `first`, and starts decoding it. */

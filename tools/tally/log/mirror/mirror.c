@@ -472,8 +472,7 @@ enum tally_err mirror_update(struct mirror *mirror, struct source *source,
                              struct audit_result *ret_result)
 {
     struct tally_diag diag = {""};
-    struct export_loss loss;
-    enum tally_err err = mirror_copy(mirror, source, &loss, &diag);
+    enum tally_err err = mirror_copy(mirror, source, NULL, &diag);
 
     if (err == TALLY_OK && !source->found.unwitnessed)
         err = tile_folder_publish(mirror->folder, source->checkpoint.note, &diag);
@@ -490,10 +489,7 @@ enum tally_err mirror_update(struct mirror *mirror, struct source *source,
 
 uint64_t mirror_size(struct mirror *mirror)
 {
-    (void)pthread_mutex_lock(&mirror->lock);
-    const uint64_t size = mirror->size;
-    (void)pthread_mutex_unlock(&mirror->lock);
-    return size;
+    return mirror_wait(mirror, UINT64_MAX, 0);
 }
 
 uint64_t mirror_wait(struct mirror *mirror, uint64_t size, uint64_t timeout_ms)

@@ -42,7 +42,7 @@ struct mirror {
 };
 
 /* Extends the copy. Errors: as for mirror_update(), without those of the audit. After
- * TALLY_E_LOST, *ret_loss is set. */
+ * TALLY_E_LOST, *ret_loss is set, unless it is NULL. */
 TALLY_NODISCARD enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
                                            struct export_loss *ret_loss,
                                            struct tally_diag *diag);

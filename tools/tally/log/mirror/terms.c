@@ -1,6 +1,5 @@
 #include "log/mirror/terms.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
