@@ -110,7 +110,7 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
         table->count = 0;
     const uint32_t width = table->count == 0 ? row.count : table->rows[0].count;
 
-    if (row.count > width || all < width)
+    if (table->count > 0 && (row.count > width || all < width))
         reader_fail(reader, TALLY_E_INVALID, "line %u has %u cells, but line %u has %u%s",
                     row.line, all, table->rows[0].line, width,
                     all > width && table->separator == ','

@@ -67,7 +67,7 @@ static char first_character(struct bytes text)
     return ((const char *)text.data)[strspn((const char *)text.data, " \t\r\n")];
 }
 
-/* Returns false if no parser knows the document. */
+/* Returns false if the document is left to plain_json_read(). */
 static bool read_tool_json(struct reader *reader, struct elements document)
 {
     if (harness_read(reader, document) || inspect_read(reader, document)) return true;

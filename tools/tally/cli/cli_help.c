@@ -798,15 +798,16 @@ void cli_markdown(const char *variables, FILE *out)
         "go to standard output, and errors and notes go to standard error. Every command exits "
         "with status 0 on success and 64 if the command line is invalid.");
     (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);
-    for (const struct cli_section *section = sections; section->title != NULL; section++) {
-        (void)fprintf(out, "- [%s]", section->title);
-        print_anchor(out, "", section->title);
+    for (size_t n = 0; n < COUNT(sections); n++) {
+        if (sections[n].title == NULL) continue;
+        (void)fprintf(out, "- [%s]", sections[n].title);
+        print_anchor(out, "", sections[n].title);
         (void)fputc('\n', out);
     }
     (void)fputs("- [Exit statuses](#exit-statuses)\n\n", out);
     print_common_options(out);
     (void)fprintf(out, "## Variables\n\n```text\n%s```\n\n", variables);
-    for (const struct cli_section *section = sections; section->title != NULL; section++)
-        print_section(out, section);
+    for (size_t n = 0; n < COUNT(sections); n++)
+        if (sections[n].title != NULL) print_section(out, &sections[n]);
     print_exit_statuses(out);
 }

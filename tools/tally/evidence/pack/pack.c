@@ -211,7 +211,8 @@ static bool is_part(const struct pack *pack, const char *name)
             (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }
 
-/* Lists the receipts or, with `top`, the files next to the page. Reports foreign files. */
+/* Lists the receipts or, with `top`, the files next to the page. Reports foreign files, because
+ * they could be mistaken for evidence. */
 static void list_folder(struct reader *reader, bool top)
 {
     DIR *directory = opendir(PACK_FILE(reader->pack->directory, top ? "" : PACK_RECEIPTS));

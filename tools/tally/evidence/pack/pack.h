@@ -163,7 +163,7 @@ enum tally_err pack_foreign(const struct pack *pack, const char *path);
 enum tally_err pack_missing(const struct pack *pack, const char *path);
 enum tally_err pack_refused(const struct pack *pack, const char *path, enum tally_err err,
                             const struct tally_diag *diag);
-/* Append a fault to `faults`. Returns `err`. */
+/* Append a fault to pack->faults. Returns `err`. */
 enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
                           const char *format, ...) __attribute__((format(printf, 4, 5)));
 

@@ -8,7 +8,7 @@
 
 enum { KEY_SIZE = 2 * OUT_HEX_SIZE };
 
-enum tally_err pack_hunks_read(struct pack_hunks *hunks, struct pack *pack)
+enum tally_err pack_hunks_read(struct pack_hunks *hunks, const struct pack *pack)
 {
     const char *path = PACK_FILE(pack->directory, PACK_DIFF);
     struct tally_diag diag = {""};

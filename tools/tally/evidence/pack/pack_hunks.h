@@ -24,7 +24,8 @@ struct pack_hunks {
 
 /* Read the file, if the pack has one. Errors, with a fault: TALLY_E_MALFORMED and those of
  * disk_read(). */
-TALLY_NODISCARD enum tally_err pack_hunks_read(struct pack_hunks *hunks, struct pack *pack);
+TALLY_NODISCARD enum tally_err pack_hunks_read(struct pack_hunks *hunks,
+                                               const struct pack *pack);
 struct line_method pack_hunks_method(struct pack_hunks *hunks);
 /* Get the file that was read or, after the last comparison, the one to write. It is empty if
  * there is none. Errors: TALLY_E_NO_MEMORY. */

@@ -167,7 +167,7 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
 }
 
 /* A proof under another checkpoint could be a yes from before a revocation. */
-static enum tally_err check_checkpoint(struct pack *pack, struct bytes file,
+static enum tally_err check_checkpoint(const struct pack *pack, struct bytes file,
                                        struct tally_diag *diag)
 {
     struct tlogproof *proof = arena_alloc(pack->scratch, sizeof *proof);
@@ -179,7 +179,7 @@ static enum tally_err check_checkpoint(struct pack *pack, struct bytes file,
                 "its checkpoint differs from the checkpoint of the receipts");
 }
 
-static enum tally_err read_verdict(struct pack *pack, const uint8_t *root,
+static enum tally_err read_verdict(const struct pack *pack, const uint8_t *root,
                                    struct pack_verdict *verdict)
 {
     const struct tally_question question = {.check = {.manifest_root = root,

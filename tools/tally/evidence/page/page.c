@@ -64,7 +64,7 @@ const struct page_event *page_policy(const struct page *page, uint64_t version)
 
 static enum tally_err learn_policy(struct page *page, struct page_event *to)
 {
-    const struct event *event = &to->item.event;
+    const struct event *event = &to->item->event;
     const bool founds = event->type == EVENT_LEDGER_GENESIS && event->genesis.policy.size > 0;
     struct tally_hash digest;
 
@@ -105,16 +105,16 @@ static enum tally_err learn_record(struct page *page, uint32_t position)
 {
     const struct pack_record *record = &page->pack->records[position];
     struct page_event *to = &page->events[position];
-    const struct event *event = &to->item.event;
+    const struct event *event = &record->item->event;
 
-    to->item = *record->item;
+    to->item = record->item;
     to->index = record->index;
-    to->time_ms = to->item.record.time_ms;
+    to->time_ms = to->item->record.time_ms;
     to->type = event->type;
     to->group = page_group_of(page, event);
-    to->allowed = to->item.record.event.decision.allowed;
+    to->allowed = to->item->record.event.decision.allowed;
     to->subject = event->subject;
-    learn_hashes(page, position, &to->item);
+    learn_hashes(page, position, to->item);
     const enum tally_err err = learn_policy(page, to);
     return err == TALLY_OK && page->pack->edition >= 2 ? page_learn_meaning(page, event, to)
                                                        : err;
@@ -193,7 +193,7 @@ static const struct page_event *compromise_of(const struct page *page,
 
     if (position == NULL) return NULL;
     const struct page_event *event = &page->events[json_integer_value(position)];
-    return index < event->item.event.key_revoked.compromised_since || index >= event->index
+    return index < event->item->event.key_revoked.compromised_since || index >= event->index
                ? NULL
                : event;
 }
@@ -256,7 +256,7 @@ static void put_signers(struct page *page, const struct replay_item *item)
 static enum tally_err put_record(struct page *page, uint32_t position)
 {
     const struct page_event *event = &page->events[position];
-    const struct replay_item *item = &event->item;
+    const struct replay_item *item = event->item;
 
     arena_reset(page->scratch, 0);
     page_put(page,

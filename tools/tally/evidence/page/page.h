@@ -173,7 +173,7 @@ static inline const struct page_edition *page_edition(uint32_t number)
 /* ---- the records ------------------------------------------------------------------------- */
 
 struct page_event {
-    struct replay_item item;
+    const struct replay_item *item; /* borrowed from the pack */
     uint64_t index, time_ms;
     enum event_type type; /* 0: it was cut */
     enum page_group group;

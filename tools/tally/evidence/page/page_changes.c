@@ -37,7 +37,7 @@ const struct event *page_referred(struct page *page, const struct event_ref *ref
 {
     const struct page_event *entry = page_entry(page, &ref->event_hash);
 
-    if (entry != NULL && entry->allowed) return &entry->item.event;
+    if (entry != NULL && entry->allowed) return &entry->item->event;
     if (page->err == TALLY_OK) page->err = TALLY_E_NOT_FOUND;
     return NULL;
 }
@@ -49,7 +49,7 @@ static const struct event *newest(const struct page *page, const char *subject,
     for (uint32_t i = page->pack->count; i-- > 0;)
         if (page->events[i].allowed && page->events[i].type == type &&
             strcmp(page->events[i].subject, subject) == 0)
-            return &page->events[i].item.event;
+            return &page->events[i].item->event;
     return NULL;
 }
 
@@ -545,9 +545,9 @@ enum tally_err page_changes(struct page *page)
         const struct page_event *event = &page->events[i];
 
         if (!event->allowed) continue;
-        err = pack_in_use_learn(&uses, event->index, &event->item.event);
+        err = pack_in_use_learn(&uses, event->index, &event->item->event);
         if (err == TALLY_OK)
-            err = erasure_index_add(&page->erasures, event->index, &event->item.event);
+            err = erasure_index_add(&page->erasures, event->index, &event->item->event);
     }
     page->store = pack_store(pack);
     if (err == TALLY_OK) err = put_approvals(page, &uses);

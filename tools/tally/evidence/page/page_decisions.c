@@ -41,7 +41,7 @@ static void put_events(struct page *page, const char *word, const struct tally_h
     if (count > 0) page_put(page, "<dt>%s</dt>\n", word);
     for (uint32_t i = 0; i < count; i++) {
         page_put(page, "<dd>");
-        page_sentence(page, &page->events[positions[i]].item);
+        page_sentence(page, page->events[positions[i]].item);
         page_mark(page, page->events[positions[i]].index);
         page_quotes(page, positions[i]);
         page_put(page, "</dd>\n");
@@ -56,7 +56,7 @@ static void put_transition(struct page *page, const struct event_transition *tra
 
     put_events(page, texts->request, &transition->request, 1);
     if (entry != NULL && entry->type == EVENT_APPROVAL_REQUESTED) {
-        const struct event_transition *request = &entry->item.event.transition;
+        const struct event_transition *request = &entry->item->event.transition;
 
         put_events(page, texts->evidence, request->named, request->named_count);
     }
@@ -80,14 +80,14 @@ static void put_decision(struct page *page, uint32_t position)
 
     arena_reset(page->scratch, 0);
     page_put(page, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
-    page_sentence(page, &event->item);
+    page_sentence(page, event->item);
     page_mark(page, event->index);
     page_put(page, "</p>\n");
     page_quotes(page, position);
     page_put(page, "<dl>\n");
     if (!event->allowed) {
         page_put(page, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
-        page_rules(page, &event->item.record.event.decision);
+        page_rules(page, &event->item->record.event.decision);
         page_put(page, "</dd>\n");
     }
     if (page_shares_weights(page, event->subject)) {
@@ -95,9 +95,9 @@ static void put_decision(struct page *page, uint32_t position)
                      " contains weights of this version.</dd>\n");
     }
     if (event->type == EVENT_STAGE_TRANSITIONED)
-        put_transition(page, &event->item.event.transition);
+        put_transition(page, &event->item->event.transition);
     else if (event->decides)
-        put_ended(page, &event->item.event);
+        put_ended(page, &event->item->event);
     page_put(page, "</dl></li>\n");
 }
 

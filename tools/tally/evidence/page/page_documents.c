@@ -99,7 +99,7 @@ enum tally_err page_learn_names(struct page *page)
         if (page_document_kind(page, document) != PAGE_NAME) continue;
         (void)json_object_del(page->people, event->subject);
         if (!pack_document_present(document) ||
-            page_is_compromised(page, &event->item.record) || name == NULL ||
+            page_is_compromised(page, &event->item->record) || name == NULL ||
             names_fault(event->subject, text_bytes(name)) != NULL)
             continue;
         if (json_object_set_new(page->people, event->subject, json_string(name)) != 0)

@@ -236,7 +236,7 @@ void page_lineage(struct page *page)
     struct picture picture = {.deployed = json_object(), .page = page};
 
     for (uint32_t i = 0; i < page->pack->count; i++)
-        if (page->events[i].allowed) add_event(&picture, &page->events[i].item.event);
+        if (page->events[i].allowed) add_event(&picture, &page->events[i].item->event);
     if (picture.nodes.map.count > 0) {
         page_put(page, "<section>\n<h2>%s</h2>\n", page->edition->texts.lineage);
         put_picture(&picture);

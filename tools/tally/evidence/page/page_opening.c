@@ -323,7 +323,7 @@ static void find_deployments(struct summary *summary, const struct tally_hash *r
     const struct page *page = summary->page;
 
     for (uint32_t i = 0; i < page->pack->count; i++) {
-        const struct event *event = &page->events[i].item.event;
+        const struct event *event = &page->events[i].item->event;
 
         if (event->type != EVENT_DEPLOYMENT_ACTIVATED &&
             event->type != EVENT_DEPLOYMENT_ROLLED_BACK &&
@@ -342,7 +342,7 @@ static void find_parts(struct summary *summary)
     const struct event_artifact *artifact = NULL;
 
     for (uint32_t i = page->pack->count; i-- > 0;) {
-        const struct event *event = &page->events[i].item.event;
+        const struct event *event = &page->events[i].item->event;
         const bool own = strcmp(event->subject, page->pack->question.subject) == 0;
 
         if (!page->events[i].allowed || (!own && strcmp(event->subject, summary->run) != 0))
@@ -424,7 +424,7 @@ static enum row row_of(const struct summary *summary, uint32_t position)
         return strcmp(event->subject, summary->model) == 0 ? ROW_MODEL : ROW_NONE;
     case EVENT_CHANGE_REQUESTED:
         if (part == PART_CHANGE) return ROW_CHANGE;
-        return strcmp(event->item.event.change_requested.model, summary->model) == 0
+        return strcmp(event->item->event.change_requested.model, summary->model) == 0
                    ? ROW_OTHER_CHANGE
                    : ROW_NONE;
     case EVENT_VERSION_REGISTERED:
@@ -460,14 +460,14 @@ static void put_corrections(struct page *page, uint32_t registration)
         if (!page->events[i].corrects_licence ||
             strcmp(page->events[i].subject, page->events[registration].subject) != 0)
             continue;
-        page_phrase(page, &page->events[i].item, "; the licence was corrected to {licence}");
+        page_phrase(page, page->events[i].item, "; the licence was corrected to {licence}");
         page_mark(page, page->events[i].index);
     }
 }
 
 static void put_entry(struct page *page, enum row row, uint32_t position)
 {
-    const struct replay_item *item = &page->events[position].item;
+    const struct replay_item *item = page->events[position].item;
 
     page_put(page, "<dd>");
     if (row != ROW_INPUT && row != ROW_TEST_DATA) {
@@ -629,7 +629,7 @@ static void put_about(struct page *page)
 void page_recoveries(struct page *page)
 {
     for (uint32_t i = 0; page->pack->edition >= 3 && i < page->pack->count; i++) {
-        const struct event *event = &page->events[i].item.event;
+        const struct event *event = &page->events[i].item->event;
 
         if (event->type != EVENT_LEDGER_RECOVERED || !page->events[i].allowed) continue;
         page_put(page,

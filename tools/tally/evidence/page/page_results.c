@@ -187,9 +187,9 @@ static const struct page_event *policy_in_force(const struct page *page)
     for (uint32_t i = page->pack->count; i-- > 0;) {
         const struct page_event *event = &page->events[i];
 
-        if (event->policy != NULL && !page_is_compromised(page, &event->item.record) &&
+        if (event->policy != NULL && !page_is_compromised(page, &event->item->record) &&
             (event->type == EVENT_LEDGER_GENESIS ||
-             event->item.event.policy_published.delay_ms <=
+             event->item->event.policy_published.delay_ms <=
                  page->pack->time_ms - event->time_ms))
             return event;
     }
@@ -219,7 +219,7 @@ static enum tally_err add_recipe(struct results *results, const struct page_even
     enum tally_err err = TALLY_OK;
 
     if (proposed == NULL) return TALLY_OK;
-    const struct recipe *recipe = &proposed->item.event.recipe;
+    const struct recipe *recipe = &proposed->item->event.recipe;
 
     for (uint32_t i = 0; err == TALLY_OK && i < recipe->suites_count; i++)
         err = add_gate(
@@ -261,7 +261,7 @@ static enum tally_err find_gates(struct results *results)
 
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         const struct page_event *known = &page->events[i];
-        const struct event *event = &known->item.event;
+        const struct event *event = &known->item->event;
 
         if (!known->allowed ||
             (strcmp(known->subject, version) != 0 && strcmp(known->subject, model) != 0))
@@ -275,7 +275,7 @@ static enum tally_err find_gates(struct results *results)
             results->kind = event->version_registered.kind;
         if (!is_newest_step(page, known)) continue;
         const struct policy_view view = view_at(results, known);
-        const uint64_t policy = known->item.record.event.decision.policy_version;
+        const uint64_t policy = known->item->record.event.decision.policy_version;
 
         err = add_policy(results, page_policy(page, policy), &view, false);
         if (err == TALLY_OK && known->recipe != NULL) err = add_recipe(results, known);
@@ -472,11 +472,11 @@ static void put_run(FILE *to, const struct event *event)
 static void put_result(struct results *results, uint32_t position)
 {
     struct page *page = results->page;
-    const struct event *event = &page->events[position].item.event;
+    const struct event *event = &page->events[position].item->event;
     bool has_rows = event->metrics.count > 0;
 
     page_put(page, "<p>");
-    page_sentence(page, &page->events[position].item);
+    page_sentence(page, page->events[position].item);
     page_mark(page, page->events[position].index);
     put_run(page->to, event);
     if (page->events[position].retracted)

@@ -282,6 +282,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
         tally_diag_set(&report->refusal, "%s",
                        out_text_or_null(json_array_get(pack.faults, 0), "message"));
     json_decref(pack.faults);
+    pack.faults = NULL;
     if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);

@@ -489,7 +489,10 @@ enum tally_err mirror_update(struct mirror *mirror, struct source *source,
 
 uint64_t mirror_size(struct mirror *mirror)
 {
-    return mirror_wait(mirror, UINT64_MAX, 0);
+    (void)pthread_mutex_lock(&mirror->lock);
+    const uint64_t size = mirror->size;
+    (void)pthread_mutex_unlock(&mirror->lock);
+    return size;
 }
 
 uint64_t mirror_wait(struct mirror *mirror, uint64_t size, uint64_t timeout_ms)
