@@ -173,7 +173,7 @@ static inline const struct page_edition *page_edition(uint32_t number)
 /* ---- the records ------------------------------------------------------------------------- */
 
 struct page_event {
-    struct replay_item item;
+    const struct replay_item *item; /* borrowed from the pack */
     uint64_t index, time_ms;
     enum event_type type; /* 0: it was cut */
     enum page_group group;
@@ -296,8 +296,10 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event);
 struct page_event *page_entry(const struct page *page, const struct tally_hash *event);
 /* Like page_find(), for the record with this index. */
 uint32_t page_position(const struct page *page, uint64_t index);
-/* Write a record's number as a link to its row. */
-void page_number(struct page *page, uint64_t index);
+/* Write HTML as printf() does. Nothing is escaped. */
+#define page_put(page, ...) ((void)fprintf((page)->to, __VA_ARGS__))
+/* Write a record's number as a link to its row, between two pieces of HTML. */
+void page_number(struct page *page, const char *before, uint64_t index, const char *after);
 /* Write that link as a reference after a sentence. */
 void page_mark(struct page *page, uint64_t index);
 /* Write the names of the rules that denied a record. */

@@ -472,8 +472,7 @@ enum tally_err mirror_update(struct mirror *mirror, struct source *source,
                              struct audit_result *ret_result)
 {
     struct tally_diag diag = {""};
-    struct export_loss loss;
-    enum tally_err err = mirror_copy(mirror, source, &loss, &diag);
+    enum tally_err err = mirror_copy(mirror, source, NULL, &diag);
 
     if (err == TALLY_OK && !source->found.unwitnessed)
         err = tile_folder_publish(mirror->folder, source->checkpoint.note, &diag);
