@@ -4,29 +4,28 @@
 #include "governance/state/auth_chain.h"
 #include "governance/state/subject.h"
 
-static enum tally_err is_compromised(const struct entries *entries,
-                                     const struct compromises *compromises,
-                                     const struct auth_chain_item *item, bool *ret_compromised)
+/* With `is_ending`, the record may be a release that was stored below feature level 4. */
+static enum tally_err check_chain(const struct entries *entries,
+                                  const struct compromises *compromises, uint64_t index,
+                                  bool is_ending, bool *ret_compromised)
 {
-    uint64_t since;
-    enum tally_err err;
+    struct auth_chain auth_chain;
 
-    *ret_compromised = item->line == compromises->line && item->index >= compromises->since;
-    if (*ret_compromised || item->index < compromises->from) return TALLY_OK;
-    err = key_compromise_get(entries, item->line, &since);
-    *ret_compromised = err == TALLY_OK && item->index >= since;
-    return err;
-}
+    *ret_compromised = false;
+    if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
+    enum tally_err err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &auth_chain);
 
-static enum tally_err has_compromised(const struct entries *entries,
-                                      const struct compromises *compromises,
-                                      const struct auth_chain *auth_chain,
-                                      bool *ret_compromised)
-{
-    enum tally_err err = TALLY_OK;
+    if (err == TALLY_OK && is_ending && auth_chain.count == 0)
+        err = auth_chain_get(entries, CHAIN_OF_EARLY_RELEASE, index, &auth_chain);
+    for (uint32_t i = 0; i < auth_chain.count && err == TALLY_OK && !*ret_compromised; i++) {
+        const struct auth_chain_item *item = &auth_chain.items[i];
+        uint64_t since;
 
-    for (uint32_t i = 0; i < auth_chain->count && err == TALLY_OK && !*ret_compromised; i++)
-        err = is_compromised(entries, compromises, &auth_chain->items[i], ret_compromised);
+        *ret_compromised = item->line == compromises->line && item->index >= compromises->since;
+        if (*ret_compromised || item->index < compromises->from) continue;
+        err = key_compromise_get(entries, item->line, &since);
+        *ret_compromised = err == TALLY_OK && item->index >= since;
+    }
     return err;
 }
 
@@ -34,30 +33,14 @@ enum tally_err compromise_check_record(const struct entries *entries,
                                        const struct compromises *compromises, uint64_t index,
                                        bool *ret_compromised)
 {
-    struct auth_chain auth_chain;
-    enum tally_err err;
-
-    *ret_compromised = false;
-    if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
-    err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &auth_chain);
-    return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
-                           : err;
+    return check_chain(entries, compromises, index, false, ret_compromised);
 }
 
 enum tally_err compromise_check_ending(const struct entries *entries,
                                        const struct compromises *compromises, uint64_t index,
                                        bool *ret_compromised)
 {
-    struct auth_chain auth_chain;
-    enum tally_err err;
-
-    *ret_compromised = false;
-    if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
-    err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &auth_chain);
-    if (err == TALLY_OK && auth_chain.count == 0)
-        err = auth_chain_get(entries, CHAIN_OF_EARLY_RELEASE, index, &auth_chain);
-    return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
-                           : err;
+    return check_chain(entries, compromises, index, true, ret_compromised);
 }
 
 enum tally_err compromise_check_principal(const struct entries *entries,

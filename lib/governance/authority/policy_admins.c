@@ -10,12 +10,8 @@
 /* Does this scope cover at least one policy? */
 static bool holds_for_policies(struct bytes scope)
 {
-    static const char first[] = "policy";
-    const size_t size = sizeof first - 1;
-
-    if (scope.size == 0) return true;
-    return scope.size >= size && memcmp(scope.data, first, size) == 0 &&
-           (scope.size == size || scope.data[size] == '/');
+    return scope.size == 0 || bytes_equal(scope, text_bytes("policy")) ||
+           bytes_begin_with(scope, text_bytes("policy/"));
 }
 
 static bool belongs(const struct principal *principal, struct bytes role)

@@ -25,12 +25,11 @@ static enum tally_err add(const struct entries *entries, const struct provenance
     for (uint32_t i = 0; i < found.texts.count && err == TALLY_OK; i++)
         err = add_text(entries->arena, item, found.texts.items[i], stated->subject, to);
     for (uint32_t i = 0; i < found.former.count && err == TALLY_OK; i++) {
-        to->former =
-            arena_grow(entries->arena, to->former, to->former_count, sizeof *to->former);
-        if (to->former == NULL) return TALLY_E_NO_MEMORY;
-        to->former[to->former_count++] = (struct former_licence){
-            {item->subject, item->what == ITEM_DATA, found.former.items[i], stated->subject},
-            found.index};
+        const struct policy_licence former = {item->subject, item->what == ITEM_DATA,
+                                              found.former.items[i], stated->subject};
+
+        err = ARENA_APPEND(entries->arena, to->former, to->former_count,
+                           (struct former_licence){former, found.index});
     }
     return err;
 }

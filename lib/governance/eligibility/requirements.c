@@ -50,16 +50,6 @@ static void take_evidence(const struct policy *policy,
     to->need = clause;
 }
 
-static void take_recipe(const struct policy *policy, const struct policy_recipe_need *clause,
-                        struct requirement *to)
-{
-    const uint8_t settings[] = {to->type, 0, (uint8_t)clause->exclude, 0, 0};
-
-    to->fingerprint = fingerprint_of(policy, clause->roles, "", settings);
-    to->count = (uint8_t)clause->count;
-    to->span_ms = clause->max_age_ms;
-}
-
 /* False for a clause that is only about the moment of the transition. */
 static bool take_clause(const struct policy *policy, const struct policy_clause *clause,
                         struct requirement *to)
@@ -73,7 +63,12 @@ static bool take_clause(const struct policy *policy, const struct policy_clause 
         take_evidence(policy, &clause->evidence, to);
         return true;
     case POLICY_CLAUSE_RECIPE:
-        take_recipe(policy, &clause->recipe, to);
+        take_approvals(policy,
+                       &(struct policy_approvals){.roles = clause->recipe.roles,
+                                                  .count = clause->recipe.count,
+                                                  .exclude = clause->recipe.exclude,
+                                                  .max_age_ms = clause->recipe.max_age_ms},
+                       to);
         return true;
     case POLICY_CLAUSE_DELAY:
         to->span_ms = clause->delay_ms;
@@ -84,12 +79,6 @@ static bool take_clause(const struct policy *policy, const struct policy_clause 
     default:
         return false;
     }
-}
-
-static enum tally_err append(struct arena *arena, struct requirements *to,
-                             struct requirement requirement)
-{
-    return ARENA_APPEND(arena, to->items, to->count, requirement);
 }
 
 /* Each list of a licences clause is a requirement of its own. Its fingerprint tells bases from
@@ -108,9 +97,10 @@ static enum tally_err add_licences(const struct policy_licence_list *list, bool 
         at = stpcpy(at, list->texts[i]);
         *at++ = '\n';
     }
-    return append(arena, to,
-                  (struct requirement){
-                      .type = POLICY_CLAUSE_LICENCES, .fingerprint = is_data, .suite = lines});
+    return ARENA_APPEND(arena, to->items, to->count,
+                        (struct requirement){.type = POLICY_CLAUSE_LICENCES,
+                                             .fingerprint = is_data,
+                                             .suite = lines});
 }
 
 enum tally_err requirements_add(const struct policy *policy, const struct policy_clause *clause,
@@ -128,7 +118,7 @@ enum tally_err requirements_add(const struct policy *policy, const struct policy
         if ((requirement.need->by_roles >> i & 1) != 0 &&
             names_add(arena, &requirement.by, policy->roles[i]) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
-    return append(arena, to, requirement);
+    return ARENA_APPEND(arena, to->items, to->count, requirement);
 }
 
 enum tally_err requirements_of(const struct policy *policy, const struct policy_view *view,

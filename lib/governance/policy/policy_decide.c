@@ -356,9 +356,8 @@ struct work {
     const struct policy *policy;
     const struct policy_view *view;
     struct policy_decision *decision;
-    struct policy_misses *misses; /* NULL if the caller does not need them */
-    struct policy_seats seats;    /* of the REQUIREs */
-    bool seats_begun;
+    struct policy_misses *misses;   /* NULL if the caller does not need them */
+    struct policy_seats seats;      /* of the REQUIREs */
     bool matched[POLICY_RULES_MAX]; /* PERMITs */
     bool failed[POLICY_RULES_MAX];
 };
@@ -398,9 +397,6 @@ static uint32_t add_seats(struct work *work, struct policy_seats *seats, uint32_
         const struct policy_clause *clause = &rule->clauses[i];
 
         if (clause->type != POLICY_CLAUSE_APPROVALS) continue;
-        if (!work->seats_begun)
-            policy_seats_begin(&work->seats, work->view->persons, work->view->persons_count);
-        work->seats_begun = true;
         const struct policy_seats_clause wanted = {
             .eligible = policy_clause_eligible(&clause->approvals, work->view),
             .count = (uint8_t)clause->approvals.count,
@@ -456,7 +452,7 @@ static void look_at_rules(struct work *work)
 /* Fail the REQUIREs that lack approvals. */
 static void look_at_seats(struct work *work)
 {
-    if (!work->seats_begun || policy_seats_short(&work->seats) == 0) return;
+    if (work->seats.clauses_count == 0 || policy_seats_short(&work->seats) == 0) return;
     for (uint32_t i = 0; i < work->seats.clauses_count; i++) {
         const struct policy_seats_clause *clause = &work->seats.clauses[i];
 
@@ -469,14 +465,9 @@ static void look_at_seats(struct work *work)
 /* Can a PERMIT's seats be filled in addition to those of the REQUIREs? */
 static bool permit_filled(struct work *work, uint32_t number)
 {
-    const bool begun = work->seats_begun;
-    struct policy_seats seats;
-
-    if (!begun)
-        policy_seats_begin(&work->seats, work->view->persons, work->view->persons_count);
-    work->seats_begun = true;
-    seats = work->seats;
+    struct policy_seats seats = work->seats;
     const uint32_t before = seats.clauses_count;
+
     if (add_seats(work, &seats, number) == 0) return true;
     (void)policy_seats_short(&seats);
     for (uint32_t i = before; i < seats.clauses_count; i++)
@@ -557,8 +548,7 @@ void policy_decide(const struct policy *policy, const struct policy_view *view,
     work.view = view;
     work.decision = ret_decision;
     work.misses = misses;
-    work.seats_begun = false;
-    work.seats.clauses_count = 0;
+    policy_seats_begin(&work.seats, view->persons, view->persons_count);
     memset(work.matched, 0, sizeof work.matched);
     memset(work.failed, 0, sizeof work.failed);
     ret_decision->allowed = false;

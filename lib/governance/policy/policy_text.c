@@ -53,46 +53,31 @@ const char *policy_text_approval(const struct policy_approvals *clause,
                                  const struct policy_approval *approval,
                                  char to[POLICY_TEXT_SIZE])
 {
+    static const char *const causes[] = {
+        [POLICY_VOID_NONE] = "the approval counts",
+        [POLICY_VOID_MEANING] = "the signature does not have the required meaning",
+        [POLICY_VOID_INACTIVE] =
+            "the approver is suspended or was registered with a compromised key",
+        [POLICY_VOID_ROLE] = "the approver does not have the required role",
+        [POLICY_VOID_EXCLUDED] = "the approver is excluded for having taken part in the change",
+        [POLICY_VOID_OLD] = "the approval is dated in the future",
+        [POLICY_VOID_GROUP] = "the approver's unit or site is not recorded"};
+    const enum policy_void cause = policy_approval_cause(clause, view, approval);
     const struct policy_person *person = &view->persons[approval->person];
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
 
     text_put(&text, "%s (%s%s%s): ", person->id,
              policy_word_text(POLICY_WORD_MEANING, approval->meaning),
              person->unit[0] == '\0' ? "" : ", ", person->unit);
-    switch (policy_approval_cause(clause, view, approval)) {
-    case POLICY_VOID_NONE:
-        text_put(&text, "the approval counts");
-        break;
-    case POLICY_VOID_STALE:
-        text_put(&text, "%s", lapses[approval->lapse]);
-        break;
-    case POLICY_VOID_MEANING:
-        text_put(&text, "the signature does not have the required meaning");
-        break;
-    case POLICY_VOID_INACTIVE:
-        text_put(&text, "the approver is suspended or was registered with a compromised key");
-        break;
-    case POLICY_VOID_ROLE:
-        text_put(&text, "the approver does not have the required role");
-        break;
-    case POLICY_VOID_NOT_HUMAN:
+    if (cause == POLICY_VOID_NOT_HUMAN)
         text_put(&text, "the approver is a %s, but the policy requires a person",
                  policy_word_text(POLICY_WORD_ACTOR, person->kind));
-        break;
-    case POLICY_VOID_EXCLUDED:
-        text_put(&text, "the approver is excluded for having taken part in the change");
-        break;
-    case POLICY_VOID_OLD:
-        if (approval->time_ms > view->now_ms)
-            text_put(&text, "the approval is dated in the future");
-        else
-            text_put(&text, "the approval is too old (%s)",
-                     DURATION_TEXT(rounded(view->now_ms - approval->time_ms)));
-        break;
-    case POLICY_VOID_GROUP:
-        text_put(&text, "the approver's unit or site is not recorded");
-        break;
-    }
+    else if (cause == POLICY_VOID_OLD && approval->time_ms <= view->now_ms)
+        text_put(&text, "the approval is too old (%s)",
+                 DURATION_TEXT(rounded(view->now_ms - approval->time_ms)));
+    else
+        text_put(&text, "%s",
+                 cause == POLICY_VOID_STALE ? lapses[approval->lapse] : causes[cause]);
     return to;
 }
 
@@ -183,27 +168,18 @@ const char *policy_text_result(const struct policy_evidence_need *need,
 
 /* ---- lists and ages -------------------------------------------------------------------- */
 
-static void put_names(struct text *text, uint64_t bits, const char *const *names,
-                      uint32_t count)
+static void put_roles(struct text *text, const struct policy *policy, uint64_t roles)
 {
-    bool first = true;
-
-    for (uint32_t i = 0; i < count; i++) {
-        if ((bits >> i & 1) == 0) continue;
-        text_put(text, "%s%s", first ? "" : " or ", names[i]);
-        first = false;
-    }
+    for (uint32_t i = 0, count = 0; i < policy->roles_count; i++)
+        if ((roles >> i & 1) != 0)
+            text_put(text, "%s%s", count++ == 0 ? "" : " or ", policy->roles[i]);
 }
 
 static void put_words(struct text *text, enum policy_word kind, uint32_t bits)
 {
-    bool first = true;
-
-    for (uint32_t i = 0; i < 32; i++) {
-        if ((bits >> i & 1) == 0) continue;
-        text_put(text, "%s%s", first ? "" : " or ", policy_word_text(kind, i));
-        first = false;
-    }
+    for (uint32_t i = 0, count = 0; i < 32; i++)
+        if ((bits >> i & 1) != 0)
+            text_put(text, "%s%s", count++ == 0 ? "" : " or ", policy_word_text(kind, i));
 }
 
 static void put_excluded(struct text *text, uint32_t exclude)
@@ -229,7 +205,7 @@ static void put_approvals(struct text *text, const struct policy *policy,
              clause->count == 1 ? "" : "s");
     put_words(text, POLICY_WORD_MEANING, clause->meanings);
     text_put(text, ") by %s with role ", clause->human_only ? "people" : "principals");
-    put_names(text, clause->roles, policy->roles, policy->roles_count);
+    put_roles(text, policy, clause->roles);
     if (clause->distinct != POLICY_DISTINCT_PERSON)
         text_put(text, ", each from a different %s",
                  policy_word_text(POLICY_WORD_DISTINCT, clause->distinct));
@@ -266,7 +242,7 @@ static void put_evidence(struct text *text, const struct policy *policy,
     put_age(text, clause->max_age_ms);
     if (clause->by_roles != 0) {
         text_put(text, ", recorded by a principal with role ");
-        put_names(text, clause->by_roles, policy->roles, policy->roles_count);
+        put_roles(text, policy, clause->by_roles);
     }
     if (clause->exclude_author) text_put(text, ", not recorded by an author");
     if (clause->test_data == POLICY_TEST_DATA_DECLARED)
@@ -310,7 +286,7 @@ static void put_recipe(struct text *text, const struct policy *policy,
 {
     text_put(text, "a recipe with %u approval%s by people with role ", clause->count,
              clause->count == 1 ? "" : "s");
-    put_names(text, clause->roles, policy->roles, policy->roles_count);
+    put_roles(text, policy, clause->roles);
     put_excluded(text, clause->exclude);
     put_age(text, clause->max_age_ms);
 }
@@ -356,7 +332,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
     switch (clause->type) {
     case POLICY_CLAUSE_ACTOR_ROLE:
         text_put(&text, "an actor with role ");
-        put_names(&text, clause->actor_roles, policy->roles, policy->roles_count);
+        put_roles(&text, policy, clause->actor_roles);
         break;
     case POLICY_CLAUSE_APPROVALS:
         put_approvals(&text, policy, &clause->approvals);

@@ -3,7 +3,6 @@
 #include "base/assert.h"
 #include "governance/authority/person.h"
 #include "governance/rules/failures.h"
-#include "governance/rules/release/requests.h"
 
 static void check_actor(const struct decide_facts *facts, const struct event *event,
                         struct failures *failures)
@@ -18,10 +17,7 @@ static void check_actor(const struct decide_facts *facts, const struct event *ev
     fail_if(failures, facts->trust.unconfirmed, RULE_UNCONFIRMED);
     fail_if(failures, facts->trust.too_deep, RULE_BASIS_LIMIT);
     fail_if(failures, facts->trust.by_passkey, RULE_PASSKEY_FORBIDDEN);
-    if (facts->root.authorised) {
-        roots_decide_may(event, failures);
-        return;
-    }
+    if (facts->root.authorised) return; /* see roots_decide() */
     if (facts->governed.policy != NULL || facts->emergency.used)
         return; /* see policies_decide() */
     fail_if(failures, !live && !expired, RULE_ROLE_MISSING);
@@ -53,7 +49,6 @@ void decide(const struct decide_facts *facts, const struct event *event,
     artifacts_decide(&facts->assertion, event, &failures);
     endings_decide(&facts->objection, &failures);
     stages_decide(&facts->stage, event, &failures);
-    comments_decide(&facts->stage, event, &failures);
     recipes_decide(&facts->recipe, &failures);
     deployments_decide(&facts->deploy, event, &failures);
     emergencies_decide(&facts->emergency, event, &failures);

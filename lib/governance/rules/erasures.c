@@ -44,13 +44,6 @@ enum tally_err erasures_duties(const struct entries *entries, const char *subjec
     return err;
 }
 
-static enum tally_err gather_duties(const struct entries *entries, const struct event *event,
-                                    struct facts *facts)
-{
-    return erasures_duties(entries, event->subject, facts->facts.time_ms,
-                           event->type == EVENT_ERASURE_EXECUTED, &facts->facts.erasure);
-}
-
 /* ---- erasures ---- */
 
 /* Match the commitments that the event names against those of `target`, which are left in
@@ -85,34 +78,26 @@ static enum tally_err gather_commitments(const struct entries *entries,
     return TALLY_OK;
 }
 
-static enum tally_err gather_requested(const struct entries *entries, const struct event *event,
-                                       struct facts *facts)
+/* A request names its target, and an execution names the request. */
+static enum tally_err gather_erasure(const struct entries *entries, const struct event *event,
+                                     struct facts *facts)
 {
-    const struct tally_hash *target = &event->erasure.event;
+    const struct tally_hash *named = &event->erasure.event;
     struct event_position position;
     bool found = false;
-    const enum tally_err err = event_position_get(entries, target, &found, &position);
+    enum tally_err err = event_position_get(entries, named, &found, &position);
 
     if (err != TALLY_OK || !found || !facts->subject_found ||
         position.list != facts->subject.list)
         return err;
-    return gather_commitments(entries, target, &event->erasure, facts);
-}
-
-static enum tally_err gather_executed(const struct entries *entries, const struct event *event,
-                                      struct facts *facts)
-{
-    struct event_position position;
-    bool found = false;
-    enum tally_err err = event_position_get(entries, &event->erasure.event, &found, &position);
-
-    if (err != TALLY_OK || !found || !facts->subject_found ||
-        position.list != facts->subject.list)
-        return err;
-    err = erasure_get(entries, &event->erasure.event, &facts->erasure_target);
+    if (event->type == EVENT_ERASURE_REQUESTED)
+        return gather_commitments(entries, named, &event->erasure, facts);
+    err = erasure_get(entries, named, &facts->erasure_target);
     if (err != TALLY_OK || hash_is_zero(&facts->erasure_target)) return err;
     err = gather_commitments(entries, &facts->erasure_target, &event->erasure, facts);
-    return err == TALLY_OK ? gather_duties(entries, event, facts) : err;
+    if (err != TALLY_OK) return err;
+    return erasures_duties(entries, event->subject, facts->facts.time_ms, true,
+                           &facts->facts.erasure);
 }
 
 enum tally_err erasures_gather(struct govern *govern, const struct event *event,
@@ -129,13 +114,16 @@ enum tally_err erasures_gather(struct govern *govern, const struct event *event,
         facts->facts.erasure.shorter = !facts->facts.root.authorised &&
                                        keeps_until(event, facts->facts.time_ms) < until_ms;
     }
-    if (event->type == EVENT_ERASURE_REQUESTED) return gather_requested(entries, event, facts);
-    if (event->type == EVENT_ERASURE_EXECUTED) return gather_executed(entries, event, facts);
-    if (event->type != EVENT_HOLD_PLACED)
-        return facts->governance.holds == 0 ? TALLY_OK : gather_duties(entries, event, facts);
-    err = holds_get(entries, text_bytes(event->hold_placed.scope), &facts->holds);
-    facts->facts.erasure.holds_full = facts->holds.count == HOLDS_MAX;
-    return err;
+    if (event->type == EVENT_ERASURE_REQUESTED || event->type == EVENT_ERASURE_EXECUTED)
+        return gather_erasure(entries, event, facts);
+    if (event->type == EVENT_HOLD_PLACED) {
+        err = holds_get(entries, text_bytes(event->hold_placed.scope), &facts->holds);
+        facts->facts.erasure.holds_full = facts->holds.count == HOLDS_MAX;
+        return err;
+    }
+    if (facts->governance.holds == 0) return TALLY_OK;
+    return erasures_duties(entries, event->subject, facts->facts.time_ms, false,
+                           &facts->facts.erasure);
 }
 
 /* ---- the rules ---- */

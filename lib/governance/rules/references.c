@@ -54,27 +54,6 @@ static void check_ref(const struct event *event, const struct event_ref *ref,
     }
 }
 
-static void check_refs(const struct decide_facts *facts, const struct event *event,
-                       struct failures *failures)
-{
-    for (uint32_t i = 0; i < event->refs_count; i++) {
-        const struct decide_ref *named = &facts->refs[i];
-
-        fail_if(failures, named->state == DECIDE_REF_UNKNOWN, RULE_REF_UNKNOWN);
-        fail_if(failures, named->state == DECIDE_REF_DENIED, RULE_REF_DENIED);
-        /* The type of a truncated denied event is unknown to an auditor who replays the
-         * leaves. */
-        if (named->state == DECIDE_REF_ALLOWED)
-            check_ref(event, &event->refs[i], named, failures);
-    }
-    if (event->has_expected_head) {
-        const bool same =
-            facts->subject.has_head && hash_equal(&facts->subject.head, &event->expected_head);
-
-        fail_if(failures, !same, RULE_HEAD_MISMATCH);
-    }
-}
-
 /* The manifest root that the event states for its subject; NULL if it states none. */
 static const struct tally_hash *stated_root(const struct event *event)
 {
@@ -119,6 +98,21 @@ static void check_bytes(const struct decide_facts *facts, const struct event *ev
 void references_decide(const struct decide_facts *facts, const struct event *event,
                        struct failures *failures)
 {
-    check_refs(facts, event, failures);
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        const struct decide_ref *named = &facts->refs[i];
+
+        fail_if(failures, named->state == DECIDE_REF_UNKNOWN, RULE_REF_UNKNOWN);
+        fail_if(failures, named->state == DECIDE_REF_DENIED, RULE_REF_DENIED);
+        /* The type of a truncated denied event is unknown to an auditor who replays the
+         * leaves. */
+        if (named->state == DECIDE_REF_ALLOWED)
+            check_ref(event, &event->refs[i], named, failures);
+    }
+    if (event->has_expected_head) {
+        const bool same =
+            facts->subject.has_head && hash_equal(&facts->subject.head, &event->expected_head);
+
+        fail_if(failures, !same, RULE_HEAD_MISMATCH);
+    }
     check_bytes(facts, event, failures);
 }

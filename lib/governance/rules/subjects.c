@@ -339,8 +339,22 @@ static enum tally_err describe_version(struct govern *govern, const struct event
     return err;
 }
 
+/* Update the number of open incidents of each severity when one is opened, updated or
+ * closed. */
+static enum tally_err count_incidents(struct govern *govern, const struct event *event,
+                                      struct facts *facts, struct about *about)
+{
+    uint32_t *open = facts->governance.incidents;
+
+    if (event->type != EVENT_INCIDENT_OPENED) open[about->severity]--;
+    about->severity =
+        event->type == EVENT_INCIDENT_CLOSED ? 0 : (uint8_t)event->incident.severity;
+    if (about->severity > 0) open[about->severity]++;
+    return governance_put(&govern->entries, &facts->governance);
+}
+
 static enum tally_err describe(struct govern *govern, const struct event *event,
-                               const struct facts *facts, struct about *about)
+                               struct facts *facts, struct about *about)
 {
     switch (event->type) {
     case EVENT_MODEL_CREATED:
@@ -361,23 +375,9 @@ static enum tally_err describe(struct govern *govern, const struct event *event,
         add_authors(about, facts->parties.items, facts->parties.count);
         return event->type == EVENT_RUN_STARTED ? TALLY_OK
                                                 : describe_version(govern, event, about);
-    default:
-        return TALLY_OK;
+    default: /* incident.* */
+        return count_incidents(govern, event, facts, about);
     }
-}
-
-/* Update the number of open incidents of each severity when one is opened, updated or
- * closed. */
-static enum tally_err count_incidents(struct govern *govern, const struct event *event,
-                                      struct facts *facts, struct about *about)
-{
-    uint32_t *open = facts->governance.incidents;
-
-    if (event->type != EVENT_INCIDENT_OPENED) open[about->severity]--;
-    about->severity =
-        event->type == EVENT_INCIDENT_CLOSED ? 0 : (uint8_t)event->incident.severity;
-    if (about->severity > 0) open[about->severity]++;
-    return governance_put(&govern->entries, &facts->governance);
 }
 
 enum tally_err subjects_change(struct govern *govern, const struct event *event,
@@ -404,8 +404,5 @@ enum tally_err subjects_change(struct govern *govern, const struct event *event,
     if (facts->subject_found) /* nothing is stored for a new subject */
         err = about_get(entries, event->subject, strlen(event->subject), &about);
     if (err == TALLY_OK) err = describe(govern, event, facts, &about);
-    if (err == TALLY_OK && event->type >= EVENT_INCIDENT_OPENED &&
-        event->type <= EVENT_INCIDENT_CLOSED)
-        err = count_incidents(govern, event, facts, &about);
     return err == TALLY_OK ? about_put(entries, event->subject, &about) : err;
 }

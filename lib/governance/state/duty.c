@@ -160,7 +160,6 @@ static enum tally_err find_commitments(const struct entries *entries,
                                        const struct tally_hash *event, struct bytes *ret_value)
 {
     struct event_position position;
-    struct entry_key key;
     struct page page;
     bool found = false;
     enum tally_err err = event_position_get(entries, event, &found, &position);
@@ -170,8 +169,7 @@ static enum tally_err find_commitments(const struct entries *entries,
     err = page_get(entries, position.index, &page);
     *ret_value = page.commitments;
     if (err != TALLY_OK || ret_value->data != NULL) return err;
-    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
-    return entry_get(entries, &key, ret_value);
+    return entry_get(entries, KEY_OF_HASH('u', event), ret_value);
 }
 
 enum tally_err commitments_get(const struct entries *entries, const struct tally_hash *event,
@@ -209,7 +207,6 @@ enum tally_err commitments_put(const struct entries *entries, uint32_t level,
     const size_t size = (size_t)count * COMMITMENT_SIZE;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
@@ -220,8 +217,7 @@ enum tally_err commitments_put(const struct entries *entries, uint32_t level,
     }
     ASSERT(!writer.bad && writer.at == size);
     if (level >= LEVEL_ENDPOINTS) return page_put(entries, owner, bytes_of(value, size));
-    entry_key_make('u', owner->event.bytes, sizeof owner->event.bytes, &key);
-    return entry_put(entries, &key, bytes_of(value, size));
+    return entry_put(entries, KEY_OF_HASH('u', &owner->event), bytes_of(value, size));
 }
 
 enum tally_err erasure_get(const struct entries *entries, const struct tally_hash *request,

@@ -62,7 +62,6 @@ enum tally_err governance_put(const struct entries *entries,
 {
     uint8_t value[GOVERNANCE_SIZE + RECOVERY_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     bytes_put_u8(&writer, version_at(governance->level));
     bytes_put_u32(&writer, governance->level);
@@ -83,8 +82,7 @@ enum tally_err governance_put(const struct entries *entries,
         bytes_put_u64(&writer, governance->recovery.index);
         bytes_put(&writer, governance->recovery.event.bytes, 32);
     }
-    entry_key_make('g', NULL, 0, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_TEXT('g', ""), bytes_of(value, writer.at));
 }
 
 /* ---- policies ---- */

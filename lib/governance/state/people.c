@@ -217,7 +217,6 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
     const bool typed = key->public_key.size > SIGN_PUBLIC_BYTES;
     uint8_t value[32 + 4 + 8 + 1 + 8 + 3 + PUBKEY_SIZE_MAX + LIMIT_SUBJECT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key name;
 
     bytes_put(&writer, typed ? zeros : key->public_key.data, SIGN_PUBLIC_BYTES);
     bytes_put_u32(&writer, key->line);
@@ -234,8 +233,7 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
     }
     bytes_put(&writer, key->principal, strlen(key->principal));
     ASSERT(!writer.bad);
-    entry_key_make('k', key_id, 32, &name);
-    return entry_put(entries, &name, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_BYTES('k', key_id, 32), bytes_of(value, writer.at));
 }
 
 enum tally_err passkey_index_get(const struct entries *entries,

@@ -280,11 +280,10 @@ enum tally_err code_first_get(const struct entries *entries, const char *path,
                               const char **ret_first)
 {
     struct subject_state code;
-    bool found = false;
-    const enum tally_err err = subject_state_find(entries, path, strlen(path), &found, &code);
+    const enum tally_err err = subject_state_of(entries, path, &code);
 
     *ret_first = path;
-    if (err != TALLY_OK || !found || !code.has_bytes) return err;
+    if (err != TALLY_OK || !code.has_bytes) return err;
     return value_get(entries, CODE_KEY(&code.manifest_root), "first name of code",
                      value_decode_string, ret_first);
 }

@@ -40,14 +40,11 @@ static enum tally_err request_read(const struct entries *entries, bool *ret_foun
 enum tally_err request_get(const struct entries *entries, const struct tally_hash *name,
                            bool *ret_found, struct request *ret_request)
 {
-    struct entry_key key;
-
-    entry_key_numbered('q', name->bytes, sizeof name->bytes, 0, 1, &key);
     ret_request->name = *name;
     enum tally_err err = request_read(entries, ret_found, ret_request);
     if (err != TALLY_OK || *ret_found) return err;
-    err = entry_read(entries, &key, "repeated request", entry_decode_hash, &ret_request->name,
-                     ret_found);
+    err = entry_read(entries, KEY_OF_HASH_AND('q', name, 0, 1), "repeated request",
+                     entry_decode_hash, &ret_request->name, ret_found);
     return err != TALLY_OK || !*ret_found ? err : request_read(entries, ret_found, ret_request);
 }
 

@@ -180,6 +180,25 @@ uint16_t legacy_run_point(struct stage_run *run, const char *model, const char *
                             version, root);
 }
 
+static enum tally_err legacy_code(enum reason answer)
+{
+    static const enum tally_err codes[] = {
+        [REASON_NONE] = TALLY_OK,
+        [REASON_UNKNOWN] = TALLY_E_ABSENT,
+        [REASON_REVOKED] = TALLY_E_REVOKED,
+        [REASON_QUARANTINED] = TALLY_E_BLOCKED,
+        [REASON_INPUT_REVOKED] = TALLY_E_BLOCKED,
+        [REASON_DATA_WITHDRAWN] = TALLY_E_WITHDRAWN,
+        [REASON_EVALUATION_FAILED] = TALLY_E_FAILED,
+        [REASON_EVIDENCE_RETRACTED] = TALLY_E_FAILED,
+        [REASON_RETIRED] = TALLY_E_NOT_APPROVED,
+        [REASON_NOT_APPROVED] = TALLY_E_NOT_APPROVED,
+        [REASON_KEY_COMPROMISED] = TALLY_E_IN_DOUBT,
+    };
+
+    return codes[answer];
+}
+
 /* From level 3 on a proof says the same to somebody without a ledger. */
 static void look_offline(struct stage_run *run, const struct tally_hash *root,
                          const struct legacy_result *expected)

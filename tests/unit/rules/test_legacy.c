@@ -70,7 +70,7 @@ START_TEST(a_stranger_revokes_a_base)
         0);
     legacy_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
     ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_str_ne(legacy_run_look(&run, &root).warning, "");
     ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 32, NULL), 0);
     ck_assert_uint_eq(
@@ -80,7 +80,7 @@ START_TEST(a_stranger_revokes_a_base)
     legacy_run_revoke_base(&run, "base/b",
                            STAGE_BASE_BYTES); /* its steward: at once, for all */
     ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_BYTES_TAINTED);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_TAINTED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_INPUT_REVOKED);
 }
 END_TEST
 
@@ -240,7 +240,7 @@ START_TEST(withdrawn_data)
                                        &data),
                       0);
     root = learned;
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_str_ne(legacy_run_look(&run, &root).warning, "");
     version.subject = "model/m/version/3";
     ck_assert_uint_eq(legacy_run_append(&run, version, NULL), 0);
@@ -250,7 +250,7 @@ START_TEST(withdrawn_data)
         RULE_INPUT_WITHDRAWN);
     run.run.chain.time_ms += UINT64_C(30) * DAY_MS;
     ck_assert_uint_eq(legacy_run_model(&run, "model/later", 1), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_DATA);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_DATA_WITHDRAWN);
 }
 END_TEST
 
@@ -265,7 +265,7 @@ START_TEST(a_compromised_vote)
         &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
         trust_run_compromised(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, key_compromise), 0);
     ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_APPROVAL_STOLEN);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_COMPROMISED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_KEY_COMPROMISED);
 }
 END_TEST
 
@@ -275,11 +275,11 @@ START_TEST(a_compromised_transition)
     const uint64_t key_compromise = ledger_size(run.run.ledger);
 
     (void)stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     trust_run(
         &run.run, FIXTURE_ADMIN, FIXTURE_APPROVER,
         trust_run_compromised(&run.run, FIXTURE_EVERYONE, FIXTURE_EVERYONE, key_compromise), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_COMPROMISED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_KEY_COMPROMISED);
 }
 END_TEST
 
@@ -301,7 +301,7 @@ START_TEST(all_approvals_are_kept)
                                        "\"cause\": \"END_CAUSE_REPLACED\"}}",
                                        &root),
                       0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_str_eq(legacy_run_look(&run, &root).version, "model/m/version/1");
 }
 END_TEST

@@ -185,10 +185,10 @@ START_TEST(registers_a_public_base_first)
     (void)stage_run_reach(&run, step);
     if (_i == 0) {
         legacy_run_revoke_base(&run, "base/first", 70);
-        ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_APPROVED);
+        ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, REASON_NONE);
     }
     legacy_run_revoke_base(&run, "base/steward", 70);
-    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_TAINTED);
+    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, REASON_INPUT_REVOKED);
 }
 END_TEST
 
@@ -205,7 +205,7 @@ START_TEST(says_what_it_is_built_on)
     (void)stage_run_reach(&run, two);
     if (_i == 0) add_version_of(OTHERS, 71, "base/his", &base, NULL);
     legacy_run_revoke_base(&run, "base/his", 70);
-    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, REASON_NONE);
     ck_assert_uint_eq(legacy_run_version(&run, three.version, 71, NULL), 0);
     ck_assert_uint_eq(legacy_run_approve(&run, three, NULL), _i == 0 ? RULE_BYTES_TAINTED : 0);
     (void)add_base("base/steward", STAGE_BASE_BYTES);
@@ -287,7 +287,7 @@ START_TEST(blocks_his_own_name)
         ck_assert_uint_eq(legacy_run_test(&run, OTHERS, 1, true, &said), 0);
     else
         revoke(OTHERS, &root);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_str_eq(legacy_run_look(&run, &root).version, MINE);
 }
 END_TEST

@@ -61,10 +61,10 @@ START_TEST(attacker_overrides)
     ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_EVALUATOR), 0);
     ck_assert_uint_eq(approve(MINE), 0);
     tell_key_compromise(key_compromise);
-    ck_assert_int_ne(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_ne(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_uint_eq(approve(NEXT), rules[_i]);
     ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_APPROVER), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_APPROVER),
                       RULE_OBJECTION_ABSENT);
     ck_assert_uint_eq(approve(NEXT), 0);
@@ -95,7 +95,7 @@ START_TEST(attacker_retracts)
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVALUATOR), 0);
     ck_assert_uint_eq(approve(MINE), 0);
     tell_key_compromise(key_compromise);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_FAILED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_EVALUATION_FAILED);
     ck_assert_uint_eq(approve(NEXT), RULE_BYTES_FAILED);
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVERYONE), 0);
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVERYONE), RULE_REF_RETRACTED);
@@ -296,13 +296,13 @@ START_TEST(policy_keeps_withdrawn)
                       0);
     run.run.chain.time_ms += day_ms;
     ck_assert_uint_eq(legacy_run_model(&run, "model/later", 1), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, REASON_NONE);
     ck_assert_str_eq(legacy_run_look(&run, &learned).warning,
                      "the artifact may run only until 2023-11-16: its training data are "
                      "withdrawn or in quarantine");
     run.run.chain.time_ms += day_ms;
     ck_assert_uint_eq(legacy_run_model(&run, "model/latest", 1), 0);
-    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, LEGACY_DATA);
+    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, REASON_DATA_WITHDRAWN);
 }
 END_TEST
 

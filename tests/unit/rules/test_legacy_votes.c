@@ -241,7 +241,7 @@ START_TEST(tests_with_a_compromised_key)
         &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
         trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, key_compromise),
         0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_RETRACTED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_EVIDENCE_RETRACTED);
 }
 END_TEST
 
@@ -288,7 +288,7 @@ START_TEST(asks_twice)
                                                 .refs_count = 1},
                           NULL),
         0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_RETRACTED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_EVIDENCE_RETRACTED);
 }
 END_TEST
 
@@ -314,7 +314,7 @@ START_TEST(adds_a_vote)
         &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
         trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, key_compromise),
         0);
-    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, REASON_NONE);
     ck_assert_uint_eq(legacy_run_look(&run, &root).approvers_count, 1);
 }
 END_TEST

@@ -1,25 +1,32 @@
 #include "governance/eligibility/legacy/bridge.h"
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "governance/state/legacy/weights.h"
 
-enum reason bridge_reason(enum legacy_answer answer)
+/* The candidate borrows the result's version. */
+static enum tally_err put_candidate(struct arena *arena, const struct legacy_result *result,
+                                    struct candidate *to)
 {
-    static const enum reason reasons[LEGACY_ANSWERS] = {
-        [LEGACY_APPROVED] = REASON_NONE,
-        [LEGACY_UNKNOWN] = REASON_UNKNOWN,
-        [LEGACY_REVOKED] = REASON_REVOKED,
-        [LEGACY_QUARANTINED] = REASON_QUARANTINED,
-        [LEGACY_TAINTED] = REASON_INPUT_REVOKED,
-        [LEGACY_DATA] = REASON_DATA_WITHDRAWN,
-        [LEGACY_FAILED] = REASON_EVALUATION_FAILED,
-        [LEGACY_RETRACTED] = REASON_EVIDENCE_RETRACTED,
-        [LEGACY_ENDED] = REASON_RETIRED,
-        [LEGACY_NOT_HERE] = REASON_NOT_APPROVED,
-        [LEGACY_COMPROMISED] = REASON_KEY_COMPROMISED,
-    };
+    const char **approvers = arena_zalloc(arena, result->approvers_count, sizeof *approvers);
 
-    return reasons[answer];
+    *to = (struct candidate){
+        .verdict = {.version = text_or_null(result->version),
+                    .valid_until_ms = result->answer == REASON_NONE ? result->end_ms : 0},
+        .fits = true,
+        .reason = result->answer,
+        .why = legacy_text(arena, result),
+        .check = {.approvers = approvers,
+                  .approvers_count = result->approvers_count,
+                  .index = result->stage.index,
+                  .time_ms = result->stage.time_ms,
+                  .policy_version = result->stage.policy}};
+    if (approvers == NULL || to->why == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < result->approvers_count; i++) {
+        approvers[i] = (const char *)arena_copy(arena, result->approvers[i]).data;
+        if (approvers[i] == NULL) return TALLY_E_NO_MEMORY;
+    }
+    return TALLY_OK;
 }
 
 /* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
@@ -81,7 +88,6 @@ enum tally_err bridge_choose(struct inquiry *inquiry,
                                           .model = question->model,
                                           .time_ms = question->time_ms};
     struct legacy_result *result = arena_alloc(entries->arena, sizeof *result);
-    struct tally_check_result check;
 
     if (question->provable && (question->base_root != NULL || question->strict))
         return fail(
@@ -92,21 +98,14 @@ enum tally_err bridge_choose(struct inquiry *inquiry,
     enum tally_err err =
         result == NULL ? TALLY_E_NO_MEMORY : legacy_find(entries, &asked, result);
 
-    if (err == TALLY_OK) err = legacy_to_answer(entries, &asked, result, &check);
+    if (err == TALLY_OK) err = put_candidate(entries->arena, result, ret_candidate);
     if (err != TALLY_OK) return err;
-    const uint64_t end_ms = result->answer == LEGACY_APPROVED ? result->end_ms : 0;
+    const uint64_t end_ms = ret_candidate->verdict.valid_until_ms;
 
-    *ret_candidate = (struct candidate){
-        .verdict = {.version = check.version[0] == '\0' ? NULL : check.version,
-                    .valid_until_ms = end_ms},
-        .fits = true,
-        .reason = bridge_reason(result->answer),
-        .why = check.why,
-        .check = check};
     inquiry_expect(inquiry, end_ms);
-    if (check.warning[0] != '\0')
+    if (result->warning[0] != '\0')
         warnings_add(inquiry, &ret_candidate->warnings,
-                     end_ms != 0 ? "data_withdrawal" : "outside_finding", 0, check.warning);
+                     end_ms != 0 ? "data_withdrawal" : "outside_finding", 0, result->warning);
     return question->provable ? prove(inquiry, question, ret_candidate)
                               : enrich(inquiry, question, ret_candidate);
 }
@@ -137,15 +136,13 @@ enum tally_err bridge_obstacle(const struct entries *entries, const struct tally
                                const char **ret_text, bool *ret_final)
 {
     struct legacy_result *legacy_result = arena_alloc(entries->arena, sizeof *legacy_result);
-    char text[LEGACY_TEXT_SIZE];
     enum tally_err err = find_revocation(entries, root, ret_text);
 
     *ret_final = *ret_text != NULL;
     if (err != TALLY_OK || *ret_final) return err;
     err = legacy_result == NULL ? TALLY_E_NO_MEMORY
                                 : legacy_obstacle(entries, root, legacy_result);
-    if (err != TALLY_OK || legacy_result->answer == LEGACY_APPROVED) return err;
-    legacy_text(legacy_result, text);
-    *ret_text = (const char *)arena_copy(entries->arena, text_bytes(text)).data;
+    if (err != TALLY_OK || legacy_result->answer == REASON_NONE) return err;
+    *ret_text = legacy_text(entries->arena, legacy_result);
     return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

@@ -15,6 +15,5 @@ TALLY_NODISCARD enum tally_err bridge_choose(struct inquiry *inquiry,
 TALLY_NODISCARD enum tally_err bridge_obstacle(const struct entries *entries,
                                                const struct tally_hash *root,
                                                const char **ret_text, bool *ret_final);
-enum reason bridge_reason(enum legacy_answer answer);
 
 #endif

@@ -15,7 +15,7 @@
 #include "crypto/hash.h"
 #include "governance/authority/compromise.h"
 #include "governance/authority/in_force.h"
-#include "governance/policy/policy.h"
+#include "governance/eligibility/inquiry.h"
 #include "governance/state/governance.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
@@ -87,115 +87,48 @@ static enum tally_err version_next(const struct entries *entries,
     return read_version(entries, question, (const char *)name.data, version);
 }
 
-/* ---- codes and texts ------------------------------------------------------------------- */
+/* ---- texts ----------------------------------------------------------------------------- */
 
-enum tally_err legacy_code(enum legacy_answer answer)
+const char *legacy_text(struct arena *arena, const struct legacy_result *result)
 {
-    static const enum tally_err codes[LEGACY_ANSWERS] = {
-        [LEGACY_APPROVED] = TALLY_OK,
-        [LEGACY_UNKNOWN] = TALLY_E_ABSENT,
-        [LEGACY_REVOKED] = TALLY_E_REVOKED,
-        [LEGACY_QUARANTINED] = TALLY_E_BLOCKED,
-        [LEGACY_TAINTED] = TALLY_E_BLOCKED,
-        [LEGACY_DATA] = TALLY_E_WITHDRAWN,
-        [LEGACY_FAILED] = TALLY_E_FAILED,
-        [LEGACY_RETRACTED] = TALLY_E_FAILED,
-        [LEGACY_ENDED] = TALLY_E_NOT_APPROVED,
-        [LEGACY_NOT_HERE] = TALLY_E_NOT_APPROVED,
-        [LEGACY_COMPROMISED] = TALLY_E_IN_DOUBT,
-    };
+    const char *version = result->version == NULL ? "" : result->version;
+    const char *kind = policy_word_text(POLICY_WORD_EVIDENCE, result->result.kind);
+    const struct bytes suite = result->result.suite;
+    char cause[2 * sizeof result->cause.bytes + 1];
 
-    return codes[answer];
-}
-
-void legacy_text(const struct legacy_result *legacy_result, char ret_text[LEGACY_TEXT_SIZE])
-{
-    const char *version = legacy_result->version == NULL ? "" : legacy_result->version;
-    char cause[2 * sizeof legacy_result->cause.bytes + 1];
-
-    bytes_hex(legacy_result->cause.bytes, sizeof legacy_result->cause.bytes, cause);
-#define PUT(...) (void)snprintf(ret_text, LEGACY_TEXT_SIZE, __VA_ARGS__)
-    switch (legacy_result->answer) {
-    case LEGACY_APPROVED:
-        PUT("approved as %s", version);
-        return;
-    case LEGACY_UNKNOWN:
-        PUT("this artifact was never registered as a version");
-        return;
-    case LEGACY_REVOKED:
-        PUT("this artifact is revoked");
-        return;
-    case LEGACY_QUARANTINED:
-        PUT("this artifact is in quarantine");
-        return;
-    case LEGACY_TAINTED:
-        PUT("this artifact is built from a revoked input: %s", cause);
-        return;
-    case LEGACY_DATA:
-        PUT("this artifact was trained on data that are withdrawn or in quarantine: %s", cause);
-        return;
-    case LEGACY_FAILED:
-        PUT("the newest %s test failed%s%.*s",
-            policy_word_text(POLICY_WORD_EVIDENCE, legacy_result->result.kind),
-            legacy_result->result.suite.size > 0 ? ": " : "",
-            (int)legacy_result->result.suite.size,
-            (const char *)legacy_result->result.suite.data);
-        return;
-    case LEGACY_RETRACTED:
-        PUT("a %s test that the approvers relied on was retracted",
-            policy_word_text(POLICY_WORD_EVIDENCE, legacy_result->result.kind));
-        return;
-    case LEGACY_ENDED:
-        PUT("%s is retired", version);
-        return;
-    case LEGACY_NOT_HERE:
-        PUT("not approved for this environment%s%s", version[0] == '\0' ? "" : " as ", version);
-        return;
-    case LEGACY_COMPROMISED:
-        PUT("a vote for %s was signed with a compromised key", version);
-        return;
-    case LEGACY_ANSWERS:
-        break;
+    bytes_hex(result->cause.bytes, sizeof result->cause.bytes, cause);
+    switch (result->answer) {
+    case REASON_NONE:
+        return arena_printf(arena, "approved as %s", version);
+    case REASON_UNKNOWN:
+        return "this artifact was never registered as a version";
+    case REASON_REVOKED:
+        return "this artifact is revoked";
+    case REASON_QUARANTINED:
+        return "this artifact is in quarantine";
+    case REASON_INPUT_REVOKED:
+        return arena_printf(arena, "this artifact is built from a revoked input: %s", cause);
+    case REASON_DATA_WITHDRAWN:
+        return arena_printf(
+            arena, "this artifact was trained on data that are withdrawn or in quarantine: %s",
+            cause);
+    case REASON_EVALUATION_FAILED:
+        return arena_printf(arena, "the newest %s test failed%s%.*s", kind,
+                            suite.size > 0 ? ": " : "", (int)suite.size,
+                            (const char *)suite.data);
+    case REASON_EVIDENCE_RETRACTED:
+        return arena_printf(arena, "a %s test that the approvers relied on was retracted",
+                            kind);
+    case REASON_RETIRED:
+        return arena_printf(arena, "%s is retired", version);
+    case REASON_NOT_APPROVED:
+        return arena_printf(arena, "not approved for this environment%s%s",
+                            version[0] == '\0' ? "" : " as ", version);
+    case REASON_KEY_COMPROMISED:
+        return arena_printf(arena, "a vote for %s was signed with a compromised key", version);
+    default:
+        UNREACHABLE("a reason of a later feature level");
     }
-#undef PUT
-    UNREACHABLE("enum legacy_answer");
-}
-
-static const char *text_in(struct arena *arena, struct bytes text)
-{
-    const struct bytes copy = arena_copy(arena, text);
-
-    return copy.data == NULL ? "" : (const char *)copy.data;
-}
-
-enum tally_err legacy_to_answer(const struct entries *entries,
-                                const struct legacy_question *question,
-                                const struct legacy_result *legacy_result,
-                                struct tally_check_result *to)
-{
-    const char **approvers =
-        arena_alloc(entries->arena, legacy_result->approvers_count * sizeof *approvers);
-    char why[LEGACY_TEXT_SIZE];
-
-    if (approvers == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < legacy_result->approvers_count; i++)
-        approvers[i] = text_in(entries->arena, legacy_result->approvers[i]);
-    legacy_text(legacy_result, why);
-    *to = (struct tally_check_result){
-        .answer = legacy_code(legacy_result->answer),
-        .why = text_in(entries->arena, text_bytes(why)),
-        .warning = text_in(entries->arena, text_bytes(legacy_result->warning)),
-        .environment = text_in(entries->arena, question->environment),
-        .version = legacy_result->version == NULL
-                       ? ""
-                       : text_in(entries->arena, text_bytes(legacy_result->version)),
-        .approvers = approvers,
-        .approvers_count = legacy_result->approvers_count,
-        .index = legacy_result->stage.index,
-        .time_ms = legacy_result->stage.time_ms,
-        .policy_version = legacy_result->stage.policy};
-    memcpy(to->manifest_root, question->root.bytes, sizeof to->manifest_root);
-    return TALLY_OK;
 }
 
 /* ---- one question ---------------------------------------------------------------------- */
@@ -209,7 +142,7 @@ struct asking {
     const struct entries *entries;
     const struct legacy_question *question;
     struct compromises compromises;
-    struct legacy_result *legacy_result;
+    struct legacy_result *found;
     enum assertion_reach reach;
     struct tally_hash weights; /* whose results count; the manifest root up to level 2 */
     uint32_t results_count;
@@ -227,9 +160,8 @@ static enum tally_err judge_artifact(struct asking *asking)
         applicable_assertions(asking->entries, &asking->question->root, asking->reach,
                               asking->version.owning_subject, &about);
 
-    if (about.assertion.quarantines > 0) asking->legacy_result->answer = LEGACY_QUARANTINED;
-    if (about.assertion.status == ASSERTION_REVOKED)
-        asking->legacy_result->answer = LEGACY_REVOKED;
+    if (about.assertion.quarantines > 0) asking->found->answer = REASON_QUARANTINED;
+    if (about.assertion.status == ASSERTION_REVOKED) asking->found->answer = REASON_REVOKED;
     return err;
 }
 
@@ -254,7 +186,7 @@ static enum tally_err find_end(const struct asking *asking, const struct owner_a
 static enum tally_err judge_inputs(struct asking *asking)
 {
     struct lineage *lineage = arena_zalloc(asking->entries->arena, 1, sizeof *lineage);
-    struct legacy_result *legacy_result = asking->legacy_result;
+    struct legacy_result *found = asking->found;
     enum tally_err err;
 
     if (lineage == NULL) return TALLY_E_NO_MEMORY;
@@ -268,17 +200,16 @@ static enum tally_err judge_inputs(struct asking *asking)
         err = applicable_assertions(asking->entries, &ancestor->root, asking->reach,
                                     ancestor->owning_subject, &about);
         if (err == TALLY_OK && ancestor->data) err = find_end(asking, &about, &end_ms);
-        if (end_ms > asking->question->time_ms &&
-            (legacy_result->end_ms == 0 || end_ms < legacy_result->end_ms))
-            legacy_result->end_ms = end_ms;
+        if (end_ms > asking->question->time_ms)
+            found->end_ms = time_earlier(found->end_ms, end_ms);
         if (about.assertion.status == ASSERTION_REVOKED)
-            legacy_result->answer = LEGACY_TAINTED;
+            found->answer = REASON_INPUT_REVOKED;
         else if (end_ms != 0 && end_ms <= asking->question->time_ms)
-            legacy_result->answer = LEGACY_DATA;
+            found->answer = REASON_DATA_WITHDRAWN;
         else
             continue;
-        legacy_result->cause = ancestor->root;
-        if (legacy_result->answer == LEGACY_TAINTED) break;
+        found->cause = ancestor->root;
+        if (found->answer == REASON_INPUT_REVOKED) break;
     }
     return err;
 }
@@ -333,8 +264,8 @@ static enum tally_err judge_results(struct asking *asking)
         if (asking->results[i].retracted || result->verdict != POLICY_VERDICT_FAILED ||
             !reaches(asking, i) || is_answered(asking, result))
             continue;
-        asking->legacy_result->answer = LEGACY_FAILED;
-        asking->legacy_result->result = *result;
+        asking->found->answer = REASON_EVALUATION_FAILED;
+        asking->found->result = *result;
         break;
     }
     return TALLY_OK;
@@ -345,7 +276,7 @@ static enum tally_err judge_results(struct asking *asking)
 /* Detect a result that the approvers relied on and that was retracted without a newer pass. */
 static void judge_evidence(struct asking *asking)
 {
-    struct legacy_result *legacy_result = asking->legacy_result;
+    struct legacy_result *found = asking->found;
 
     for (uint32_t i = 0; i < asking->results_count; i++) {
         const struct result *result = &asking->results[i].result;
@@ -355,8 +286,8 @@ static void judge_evidence(struct asking *asking)
                         asking->consent.evidence_count) ||
             is_answered(asking, result))
             continue;
-        legacy_result->answer = LEGACY_RETRACTED;
-        legacy_result->result = *result;
+        found->answer = REASON_EVIDENCE_RETRACTED;
+        found->result = *result;
         return;
     }
 }
@@ -365,7 +296,7 @@ static void judge_evidence(struct asking *asking)
  * level 3 on, the transition's authorisation chain decides. */
 static enum tally_err judge_votes(struct asking *asking)
 {
-    struct legacy_result *legacy_result = asking->legacy_result;
+    struct legacy_result *found = asking->found;
     struct consent *consent = &asking->consent;
     enum tally_err err = consent_get(asking->entries, asking->version.name,
                                      asking->question->environment, consent);
@@ -380,40 +311,32 @@ static enum tally_err judge_votes(struct asking *asking)
                                           &compromised);
         if (err != TALLY_OK || retracted || (compromised && asking->reach != REACH_ARTIFACT))
             continue;
-        legacy_result->approvers[legacy_result->approvers_count++] = vote->by;
-        if (compromised) legacy_result->answer = LEGACY_COMPROMISED;
+        found->approvers[found->approvers_count++] = vote->by;
+        if (compromised) found->answer = REASON_KEY_COMPROMISED;
     }
-    return err;
-}
-
-/* A compromise affects everything that depends on the key, including a transition that the
- * attacker signed. */
-static enum tally_err judge_transition(struct asking *asking)
-{
-    bool compromised = false;
-    const enum tally_err err = compromise_check_record(
-        asking->entries, &asking->compromises, asking->version.stage.index, &compromised);
-
-    if (compromised) asking->legacy_result->answer = LEGACY_COMPROMISED;
     return err;
 }
 
 static enum tally_err judge_approval(struct asking *asking)
 {
-    struct legacy_result *legacy_result = asking->legacy_result;
+    struct legacy_result *found = asking->found;
     const struct version *version = &asking->version;
     const bool ended = version->ended && !asking->question->back;
-    enum tally_err err = TALLY_OK;
+    bool compromised = false;
 
     if (ended || !version->stage.approved) {
-        legacy_result->answer = ended ? LEGACY_ENDED : LEGACY_NOT_HERE;
+        found->answer = ended ? REASON_RETIRED : REASON_NOT_APPROVED;
         return TALLY_OK;
     }
-    legacy_result->stage = version->stage;
-    err = judge_votes(asking);
+    found->stage = version->stage;
+    enum tally_err err = judge_votes(asking);
     if (err != TALLY_OK || asking->reach == REACH_ARTIFACT) return err;
-    err = judge_transition(asking);
-    if (err == TALLY_OK && legacy_result->answer == LEGACY_APPROVED && !asking->question->back)
+    /* A compromise affects everything that depends on the key, including a transition that the
+     * attacker signed. */
+    err = compromise_check_record(asking->entries, &asking->compromises, version->stage.index,
+                                  &compromised);
+    if (compromised) asking->found->answer = REASON_KEY_COMPROMISED;
+    if (err == TALLY_OK && found->answer == REASON_NONE && !asking->question->back)
         judge_evidence(asking);
     return err;
 }
@@ -427,7 +350,7 @@ static enum tally_err begin_asking(struct asking *asking)
     struct governance governance = {0};
     enum tally_err err = governance_get(asking->entries, &governance);
 
-    *asking->legacy_result = (struct legacy_result){.answer = LEGACY_APPROVED};
+    *asking->found = (struct legacy_result){.answer = REASON_NONE};
     asking->compromises = compromises_of(&governance);
     asking->reach = reach_at(governance.level, REACH_ANYWHERE);
     asking->weights = *root;
@@ -444,8 +367,8 @@ static enum tally_err judge_all(struct asking *asking, size_t count)
 {
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0;
-         i < count && err == TALLY_OK && asking->legacy_result->answer == LEGACY_APPROVED; i++)
+    for (size_t i = 0; i < count && err == TALLY_OK && asking->found->answer == REASON_NONE;
+         i++)
         err = steps[i](asking);
     return err;
 }
@@ -455,8 +378,7 @@ static enum tally_err judge_all(struct asking *asking, size_t count)
 static enum tally_err judge_as(struct asking *asking, const struct version *version)
 {
     asking->version = *version;
-    *asking->legacy_result =
-        (struct legacy_result){.answer = LEGACY_APPROVED, .version = version->name};
+    *asking->found = (struct legacy_result){.answer = REASON_NONE, .version = version->name};
     if (asking->reach != REACH_ARTIFACT)
         asking->reach = version->stage.approved ? REACH_OWNER : REACH_ANYWHERE;
     return judge_all(asking, STEPS);
@@ -477,20 +399,20 @@ static enum tally_err judge_versions(struct asking *asking)
         err = version_next(asking->entries, asking->question, &next);
         if (err != TALLY_OK || next.name == NULL) break;
         err = judge_as(asking, &next);
-        if (err != TALLY_OK || asking->legacy_result->answer == LEGACY_APPROVED) return err;
+        if (err != TALLY_OK || asking->found->answer == REASON_NONE) return err;
         if (best.name == NULL || (best.ended && !next.ended)) best = next;
     }
     return err == TALLY_OK ? judge_as(asking, &best) : err;
 }
 
 /* Warn of the deadline, because people must act before it. */
-static void warn_of_end(struct legacy_result *legacy_result)
+static void warn_of_end(struct legacy_result *found)
 {
-    const time_t end = (time_t)(legacy_result->end_ms / 1000);
+    const time_t end = (time_t)(found->end_ms / 1000);
     struct tm date;
 
     (void)gmtime_r(&end, &date);
-    (void)snprintf(legacy_result->warning, sizeof legacy_result->warning,
+    (void)snprintf(found->warning, sizeof found->warning,
                    "the artifact may run only until %04d-%02d-%02d: its training data are "
                    "withdrawn or in quarantine",
                    date.tm_year + 1900, date.tm_mon + 1, date.tm_mday);
@@ -499,21 +421,21 @@ static void warn_of_end(struct legacy_result *legacy_result)
 /* Warn of a finding that would block a new approval but does not end this one. */
 static enum tally_err add_warning(struct asking *asking)
 {
-    struct legacy_result *const found = asking->legacy_result;
-    char text[LEGACY_TEXT_SIZE];
+    struct legacy_result *const found = asking->found;
     enum tally_err err;
 
     if (found->end_ms != 0) {
         warn_of_end(found);
         return TALLY_OK;
     }
-    asking->legacy_result =
-        arena_zalloc(asking->entries->arena, 1, sizeof *asking->legacy_result);
-    if (asking->legacy_result == NULL) return TALLY_E_NO_MEMORY;
+    asking->found = arena_zalloc(asking->entries->arena, 1, sizeof *asking->found);
+    if (asking->found == NULL) return TALLY_E_NO_MEMORY;
+    asking->found->answer = REASON_NONE;
     asking->reach = REACH_ANYWHERE;
     err = judge_all(asking, STEPS - 1);
-    if (err != TALLY_OK || asking->legacy_result->answer == LEGACY_APPROVED) return err;
-    legacy_text(asking->legacy_result, text);
+    if (err != TALLY_OK || asking->found->answer == REASON_NONE) return err;
+    const char *text = legacy_text(asking->entries->arena, asking->found);
+    if (text == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(found->warning, sizeof found->warning, "%.150s", text);
     return TALLY_OK;
 }
@@ -522,16 +444,15 @@ enum tally_err legacy_find(const struct entries *entries,
                            const struct legacy_question *question,
                            struct legacy_result *ret_result)
 {
-    struct asking asking = {
-        .entries = entries, .question = question, .legacy_result = ret_result};
+    struct asking asking = {.entries = entries, .question = question, .found = ret_result};
     bool known = false;
     enum tally_err err = begin_asking(&asking);
 
     if (err == TALLY_OK) err = lineage_known(entries, &question->root, &known);
-    if (err == TALLY_OK && !known) ret_result->answer = LEGACY_UNKNOWN;
+    if (err == TALLY_OK && !known) ret_result->answer = REASON_UNKNOWN;
     if (err != TALLY_OK || !known) return err;
     err = judge_versions(&asking);
-    if (err != TALLY_OK || ret_result->answer != LEGACY_APPROVED || asking.reach != REACH_OWNER)
+    if (err != TALLY_OK || ret_result->answer != REASON_NONE || asking.reach != REACH_OWNER)
         return err;
     return add_warning(&asking);
 }
@@ -540,15 +461,14 @@ enum tally_err legacy_failed(const struct entries *entries, const struct tally_h
                              bool *ret_failed)
 {
     const struct legacy_question question = {.root = *root};
-    struct legacy_result *legacy_result = arena_alloc(entries->arena, sizeof *legacy_result);
-    struct asking asking = {
-        .entries = entries, .question = &question, .legacy_result = legacy_result};
+    struct legacy_result *found = arena_alloc(entries->arena, sizeof *found);
+    struct asking asking = {.entries = entries, .question = &question, .found = found};
     enum tally_err err;
 
-    if (legacy_result == NULL) return TALLY_E_NO_MEMORY;
+    if (found == NULL) return TALLY_E_NO_MEMORY;
     err = begin_asking(&asking);
     if (err == TALLY_OK) err = judge_results(&asking);
-    *ret_failed = legacy_result->answer != LEGACY_APPROVED;
+    *ret_failed = found->answer != REASON_NONE;
     return err;
 }
 
@@ -556,8 +476,7 @@ enum tally_err legacy_obstacle(const struct entries *entries, const struct tally
                                struct legacy_result *ret_result)
 {
     const struct legacy_question question = {.root = *root};
-    struct asking asking = {
-        .entries = entries, .question = &question, .legacy_result = ret_result};
+    struct asking asking = {.entries = entries, .question = &question, .found = ret_result};
     const enum tally_err err = begin_asking(&asking);
 
     return err == TALLY_OK && asking.reach != REACH_ARTIFACT ? judge_all(&asking, STEPS - 1)

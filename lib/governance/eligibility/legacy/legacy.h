@@ -17,26 +17,10 @@
 #ifndef LEGACY_LEGACY_H
 #define LEGACY_LEGACY_H
 
-#include <tally/client.h>
-
+#include "governance/eligibility/concerns.h"
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/state/legacy/assertion.h"
 #include "governance/state/stage.h"
-
-enum legacy_answer {
-    LEGACY_APPROVED,
-    LEGACY_UNKNOWN,     /* no version with this artifact was ever registered */
-    LEGACY_REVOKED,     /* under any name */
-    LEGACY_QUARANTINED, /* under any name */
-    LEGACY_TAINTED,     /* an input is revoked */
-    LEGACY_DATA,        /* its training data are withdrawn or in quarantine */
-    LEGACY_FAILED,      /* the newest test of some suite failed */
-    LEGACY_RETRACTED,   /* a result that its approvers relied on was retracted */
-    LEGACY_ENDED,       /* the version is retired */
-    LEGACY_NOT_HERE,    /* not approved for this environment, or not as this version */
-    LEGACY_COMPROMISED, /* a vote for it was signed with a compromised key */
-    LEGACY_ANSWERS,
-};
 
 struct legacy_question {
     struct tally_hash root;
@@ -48,30 +32,20 @@ struct legacy_question {
 };
 
 struct legacy_result {
-    enum legacy_answer answer;
+    enum reason answer;      /* DATA_WITHDRAWN includes data in quarantine */
     const char *version;     /* the approved or requested version; NULL: none is known */
     struct stage stage;      /* how it was approved; zeros: it is not */
-    struct tally_hash cause; /* TAINTED, DATA: the input's manifest root; else zeros */
-    struct result result;    /* FAILED: the test */
+    struct tally_hash cause; /* the manifest root of the input that blocks it; else zeros */
+    struct result result;    /* the test that failed or was retracted */
     uint32_t approvers_count;
     struct bytes approvers[REQUEST_APPROVALS_MAX]; /* principal/<id> */
-    uint64_t end_ms;   /* APPROVED: when withdrawn data end the approval; 0: never */
-    char warning[160]; /* APPROVED: a warning that does not end the approval, or "" */
+    uint64_t end_ms;   /* of a yes: when withdrawn data end the approval; 0: never */
+    char warning[160]; /* of a yes: a warning that does not end the approval, or "" */
 };
 
-/* The answer as a code: TALLY_OK is yes. */
-enum tally_err legacy_code(enum legacy_answer answer);
 /* Describe the answer, as in "approved as model/m/version/1" or "the newest safety test
- * failed". The text is truncated to the size of `ret_text`. */
-enum { LEGACY_TEXT_SIZE = 512 };
-void legacy_text(const struct legacy_result *legacy_result, char ret_text[LEGACY_TEXT_SIZE]);
-
-/* Convert the answer to the public struct. Its contents live in the entries' arena, and `size`
- * stays 0. */
-TALLY_NODISCARD enum tally_err legacy_to_answer(const struct entries *entries,
-                                                const struct legacy_question *question,
-                                                const struct legacy_result *legacy_result,
-                                                struct tally_check_result *ret_result);
+ * failed". Returns NULL without memory. */
+const char *legacy_text(struct arena *arena, const struct legacy_result *result);
 
 /* Did a test of these weights fail, under any name, without a newer pass? From feature level 3
  * on, such a failure blocks every new approval. */
@@ -79,7 +53,7 @@ TALLY_NODISCARD enum tally_err legacy_failed(const struct entries *entries,
                                              const struct tally_hash *root, bool *ret_failed);
 
 /* Find the reason that blocks a new approval of this artifact, regardless of who recorded it;
- * LEGACY_APPROVED means that there is none. Requires feature level 3. */
+ * REASON_NONE means that there is none. Requires feature level 3. */
 TALLY_NODISCARD enum tally_err legacy_obstacle(const struct entries *entries,
                                                const struct tally_hash *root,
                                                struct legacy_result *ret_result);

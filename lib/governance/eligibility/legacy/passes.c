@@ -1,6 +1,7 @@
 #include "governance/eligibility/legacy/passes.h"
 
 #include "crypto/hash.h"
+#include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/state/legacy/limits.h"
@@ -59,8 +60,7 @@ static enum tally_err training_data_accepted(const struct entries *entries,
     for (uint32_t i = 0; i < met->count; i++) {
         const struct requirement *clause = &met->items[i];
 
-        if (clause->test_data > need && clause->evidence_kind == result->kind &&
-            (clause->suite[0] == '\0' || bytes_equal(result->suite, text_bytes(clause->suite))))
+        if (clause->test_data > need && requirement_about(clause, result->kind, result->suite))
             need = clause->test_data;
     }
     const enum tally_err err =

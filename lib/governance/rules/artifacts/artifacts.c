@@ -115,20 +115,6 @@ static enum tally_err put_code(const struct govern *govern, const struct event *
 
 /* ---- facts ----------------------------------------------------------------------------- */
 
-/* Does this signature express the person's own intent, and may that person act? */
-static enum tally_err signer_counts(const struct entries *entries,
-                                    const struct batch_signer *signer, const char *principal,
-                                    struct facts *facts, bool *ret_counts)
-{
-    struct principal *person = &facts->view.person;
-    const enum tally_err err =
-        compromise_principal_get(entries, &facts->compromises, principal, person);
-
-    *ret_counts = !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
-                  (signer->meaning == MEANING_AUTHOR || signer->meaning == MEANING_APPROVE);
-    return err;
-}
-
 /* Does the person have a role without a scope that may revoke versions? */
 static bool may_revoke_all(const struct govern *govern, const struct principal *person)
 {
@@ -154,18 +140,23 @@ enum tally_err artifacts_count_signers(const struct govern *govern, const struct
 {
     const bool answers = event->type == EVENT_CORRECTION_RECORDED;
     const struct entries *entries = &govern->entries;
-    const struct principal *person = &facts->view.person;
+    struct principal *person = &facts->view.person;
     struct ledger_key keys[LIMIT_GENESIS_SIGNERS];
     uint32_t count = 0; /* of `keys`: one for each person who counts */
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
-        bool found, expired, one = false;
+        const uint8_t meaning = batch->signers[i].meaning;
+        bool found, expired;
 
         err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[count]);
-        if (err == TALLY_OK && found)
-            err =
-                signer_counts(entries, &batch->signers[i], keys[count].principal, facts, &one);
+        if (err != TALLY_OK || !found) continue;
+        err = compromise_principal_get(entries, &facts->compromises, keys[count].principal,
+                                       person);
+        /* Does the signature express the person's own intent, and may that person act? */
+        bool one = !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
+                   (meaning == MEANING_AUTHOR || meaning == MEANING_APPROVE);
+
         if (one && answers) one = may_revoke_all(govern, person);
         if (one && !answers && govern->policy.version == 0)
             one = roles_may(person->roles, person->roles_count, event, facts->facts.time_ms,

@@ -13,17 +13,6 @@ static void overlap_key(const char *subject, struct tally_hash *ret_key)
     hash_tagged("tally/overlap/v1", subject, strlen(subject), ret_key);
 }
 
-/* The first subject with this key among its own, or "" if that is not a data set. */
-static enum tally_err first_data_set(const struct entries *entries,
-                                     const struct tally_hash *key, const char **ret_path)
-{
-    struct content content;
-    const enum tally_err err = content_get(entries, key, &content);
-
-    *ret_path = event_subject_kind(content.first, NULL) == SUBJECT_DATASET ? content.first : "";
-    return err;
-}
-
 static bool needs_key(const struct registration *data, const struct tally_hash *file)
 {
     const struct hashes own = registration_own(data);
@@ -39,17 +28,18 @@ static enum tally_err add_from_first(const struct entries *entries,
 {
     struct registration first, *data = &facts->registration;
     struct hashes files = {.count = 0};
-    const char *path;
-    enum tally_err err = first_data_set(entries, key, &path);
+    struct content content;
+    enum tally_err err = content_get(entries, key, &content);
 
-    if (err != TALLY_OK || path[0] == '\0') return err;
-    err = registration_get(entries, path, &first);
+    if (err != TALLY_OK || event_subject_kind(content.first, NULL) != SUBJECT_DATASET)
+        return err;
+    err = registration_get(entries, content.first, &first);
     if (err == TALLY_OK) err = names_add_all(entries->arena, &data->inputs, &first.inputs);
     for (uint32_t i = 0; i < first.shared.count && err == TALLY_OK; i++)
         if (needs_key(data, &first.shared.items[i]))
             err = hashes_add(entries->arena, &data->shared, &first.shared.items[i]);
     if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->overlaps, first.overlaps);
-    if (err == TALLY_OK) err = data_files_get(entries, path, &files);
+    if (err == TALLY_OK) err = data_files_get(entries, content.first, &files);
     return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->data_files, files) : err;
 }
 

@@ -55,7 +55,7 @@ static enum tally_err add_signer(struct trial *trial, const struct batch_signer 
         signature->meaning == MEANING_AUTHOR || signature->meaning == MEANING_APPROVE;
     struct signer *signer = &trial->signers[trial->signers_count];
     struct ledger_key key;
-    bool found = false, known = false;
+    bool found = false;
     enum tally_err err = key_get(entries, signature->key_id.bytes, &found, &key);
 
     if (err != TALLY_OK || !found) return err;
@@ -66,12 +66,10 @@ static enum tally_err add_signer(struct trial *trial, const struct batch_signer 
     }
     signer->id = arena_strdup(entries->arena, key.principal);
     if (signer->id == NULL) return TALLY_E_NO_MEMORY;
-    err = principal_get(entries, signer->id, &found, &signer->principal);
-    if (err == TALLY_OK)
-        err = compromise_check_principal(entries, &trial->facts->compromises,
-                                         &signer->principal, &known);
+    err = compromise_principal_get(entries, &trial->facts->compromises, signer->id,
+                                   &signer->principal);
     signer->acts = acts;
-    if (known && !signer->principal.suspended) trial->signers_count++;
+    if (!signer->principal.suspended) trial->signers_count++;
     return err;
 }
 
@@ -614,8 +612,7 @@ static enum tally_err end_finding(const struct govern *govern, const struct even
     const bool retracts = event_type_info(event->type)->effect == EFFECT_RETRACTS;
     struct event_position position = {.index = 0};
     struct hashes keys = {.count = 0};
-    bool found;
-    enum tally_err err = event_position_get(entries, ended, &found, &position);
+    enum tally_err err = event_position_get(entries, ended, NULL, &position);
 
     ending.index = govern->index;
     if (err == TALLY_OK) err = keys_of_subject(entries, event, facts, &keys);

@@ -84,9 +84,8 @@ static enum tally_err by_requirement(struct work *work, const struct terms *term
     if (miss.outcome == THRESHOLD_NO_BASELINE) found = RECHECK_NONE;
     if (miss.outcome == THRESHOLD_MISSED) found = RECHECK_MISSED;
     if (found >= RECHECK_LACKING && found > work->found) {
-        work->text = (const char *)arena_copy(work->govern->entries.arena,
-                                              text_bytes(threshold_miss_text(&miss, text)))
-                         .data;
+        work->text =
+            arena_strdup(work->govern->entries.arena, threshold_miss_text(&miss, text));
         if (work->text == NULL) return TALLY_E_NO_MEMORY;
     }
     if (found > work->found) work->found = found;

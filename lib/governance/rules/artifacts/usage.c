@@ -71,20 +71,11 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
     return err == TALLY_OK ? ancestry_authors(&inquiry, provenance, &usage->authors) : err;
 }
 
-static enum tally_err find_concerns(const struct govern *govern, const struct facts *facts,
-                                    const char *subject,
-                                    const struct registration *registration,
-                                    struct concerns *ret_concerns)
-{
-    struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
-
-    return concerns_find(&inquiry, subject, registration, ret_concerns);
-}
-
 static enum tally_err describe_subject(const struct govern *govern, const struct event *event,
                                        struct facts *facts, struct concerns *ret_concerns)
 {
-    enum tally_err err = find_concerns(govern, facts, event->subject, NULL, ret_concerns);
+    struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
+    const enum tally_err err = concerns_find(&inquiry, event->subject, NULL, ret_concerns);
 
     if (err != TALLY_OK) return err;
     return usage_describe(govern, ret_concerns,
@@ -117,8 +108,9 @@ static enum tally_err gather_new(const struct govern *govern, const struct event
     struct decide_assertion *assertion = &facts->facts.assertion;
     struct concerns concerns;
     uint32_t reasons;
+    struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
     const enum tally_err err =
-        find_concerns(govern, facts, event->subject, &facts->registration, &concerns);
+        concerns_find(&inquiry, event->subject, &facts->registration, &concerns);
 
     if (err != TALLY_OK) return err;
     reasons = concerns_reasons(&concerns, govern->time_ms, !trains);

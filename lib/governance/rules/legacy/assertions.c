@@ -13,6 +13,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/legacy/legacy.h"
+#include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/legacy/weights.h"
@@ -42,13 +43,12 @@ static enum tally_err weights_of(const struct entries *entries, const struct eve
 {
     const struct event_artifact *artifact = event == NULL ? NULL : event_own_artifact(event);
     struct weights known;
-    bool found;
     enum tally_err err = weights_in(entries, root, ret_name);
 
     if (err != TALLY_OK || artifact == NULL || hash_is_zero(&artifact->weights) ||
         !hash_equal(ret_name, root))
         return err;
-    err = weights_get(entries, root, &found, &known);
+    err = weights_get(entries, root, NULL, &known);
     if (!known.registered) weights_named(&artifact->weights, ret_name);
     return err;
 }
@@ -111,27 +111,6 @@ static enum tally_err add_merged(struct claims *claims, const struct event_merge
     return add_root(claims, &merged);
 }
 
-/* Gather all inputs of a new run or version: those that it names, and their inputs. An artifact
- * that is already registered under another name keeps the inputs of that name, so a new name
- * cannot remove a taint. */
-static enum tally_err add_begun(struct claims *claims, const struct event *event,
-                                const struct tally_hash *root)
-{
-    char run[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
-        err = add_ref(claims, &event->refs[i]);
-    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
-    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
-        err = add_merged(claims, &event->version_registered.merged[i]);
-    if (err == TALLY_OK && subject_run(event, run))
-        err = lineage_add_run(claims->entries, run, claims->owning_subject, claims->lineage,
-                              &claims->full);
-    if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
-    return add_declared_inputs(claims, event, root, claims->owning_subject);
-}
-
 /* The output of a run inherits the run's inputs, regardless of who registers it and under which
  * name. */
 static enum tally_err add_output(struct claims *claims, const struct event *event)
@@ -145,11 +124,26 @@ static enum tally_err add_output(struct claims *claims, const struct event *even
                           claims->owning_subject, claims->lineage, &claims->full);
 }
 
+/* Gather all inputs of a new run or version: those that it names, and their inputs. An artifact
+ * that is already registered under another name keeps the inputs of that name, so a new name
+ * cannot remove a taint. */
 static enum tally_err add_claims(struct claims *claims, const struct event *event,
                                  const struct tally_hash *root)
 {
-    return event->type == EVENT_RUN_COMPLETED ? add_output(claims, event)
-                                              : add_begun(claims, event, root);
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+
+    if (event->type == EVENT_RUN_COMPLETED) return add_output(claims, event);
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        err = add_ref(claims, &event->refs[i]);
+    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
+    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
+        err = add_merged(claims, &event->version_registered.merged[i]);
+    if (err == TALLY_OK && subject_run(event, run))
+        err = lineage_add_run(claims->entries, run, claims->owning_subject, claims->lineage,
+                              &claims->full);
+    if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
+    return add_declared_inputs(claims, event, root, claims->owning_subject);
 }
 
 /* For run.started, run.completed and version.registered: put all declared inputs into
@@ -228,9 +222,8 @@ static enum tally_err is_made(const struct entries *entries, const struct event 
     *ret_made = event->type == EVENT_VERSION_REGISTERED;
     for (int n = 0; n < 2 && err == TALLY_OK; n++) {
         struct weights weights;
-        bool found;
 
-        err = weights_get(entries, &names[n], &found, &weights);
+        err = weights_get(entries, &names[n], NULL, &weights);
         for (uint32_t i = 0; i < weights.makers_count; i++)
             for (uint32_t k = 0; k < facts->parties.count; k++)
                 if (bytes_equal(weights.makers[i], facts->parties.items[k])) *ret_made = true;
@@ -671,13 +664,12 @@ enum tally_err legacy_view_weights(struct view_maker *maker)
     struct tally_hash name;
     struct weights weights;
     uint8_t tier;
-    bool found;
     enum tally_err err;
 
     if (!subject->registered || maker->facts->governance.level < LEVEL_STATUS_PROOFS)
         return TALLY_OK;
     err = weights_in(maker->entries, &subject->manifest_root, &name);
-    if (err == TALLY_OK) err = weights_get(maker->entries, &name, &found, &weights);
+    if (err == TALLY_OK) err = weights_get(maker->entries, &name, NULL, &weights);
     if (err != TALLY_OK) return err;
     err = weights_tier(maker->entries, &weights, &tier);
     if (err != TALLY_OK) return err;
@@ -794,11 +786,10 @@ static enum tally_err keep_registered(const struct entries *entries, const struc
     struct weights of_root, weights;
     struct about about;
     char model[LIMIT_SUBJECT_SIZE + 1];
-    bool found = false;
-    enum tally_err err = weights_get(entries, &artifact->manifest_root, &found, &of_root);
+    enum tally_err err = weights_get(entries, &artifact->manifest_root, NULL, &of_root);
 
     if (err == TALLY_OK) err = find_weights(entries, artifact, &of_root, &name);
-    if (err == TALLY_OK) err = weights_get(entries, &name, &found, &weights);
+    if (err == TALLY_OK) err = weights_get(entries, &name, NULL, &weights);
     if (err == TALLY_OK)
         err = about_get(entries, event->subject, strlen(event->subject), &about);
     if (err == TALLY_OK) err = add_model(entries, event, model, &weights);
@@ -811,18 +802,11 @@ static enum tally_err keep_registered(const struct entries *entries, const struc
 
 enum tally_err weights_change(struct govern *govern, const struct event *event)
 {
-    const struct event_artifact *artifact = NULL;
+    const struct event_artifact *artifact = event_own_artifact(event);
 
-    switch (event->type) {
-    case EVENT_RUN_COMPLETED:
-        return keep_output(&govern->entries, event);
-    case EVENT_BASE_MODEL_REGISTERED:
-    case EVENT_DATASET_REGISTERED:
-    case EVENT_VERSION_REGISTERED:
-        artifact = event_own_artifact(event);
-        break;
-    default:
-        break;
-    }
-    return artifact == NULL ? TALLY_OK : keep_registered(&govern->entries, event, artifact);
+    if (event->type == EVENT_RUN_COMPLETED) return keep_output(&govern->entries, event);
+    if (artifact == NULL || !registrations_about(event->type) ||
+        event->type == EVENT_RUN_STARTED)
+        return TALLY_OK;
+    return keep_registered(&govern->entries, event, artifact);
 }

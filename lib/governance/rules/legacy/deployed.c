@@ -1,6 +1,6 @@
 #include "governance/rules/legacy/deployed.h"
 
-#include "governance/eligibility/legacy/bridge.h"
+#include "governance/eligibility/legacy/legacy.h"
 
 /* May this artifact run in the environment at this time? A rollback has few requirements, so
  * that one person can do it at night: the artifact was approved there once, and has not been
@@ -21,8 +21,8 @@ enum tally_err deployed_gather(struct govern *govern, const struct event *event,
 
     if (legacy_result != NULL) err = legacy_find(&govern->entries, &question, legacy_result);
     if (err != TALLY_OK) return err;
-    if (legacy_result->answer != LEGACY_APPROVED)
-        deploy->reasons = UINT32_C(1) << bridge_reason(legacy_result->answer);
+    if (legacy_result->answer != REASON_NONE)
+        deploy->reasons = UINT32_C(1) << legacy_result->answer;
     if (!back) return TALLY_OK;
     facts->version = legacy_result->version;
     deploy->version_ended = false;

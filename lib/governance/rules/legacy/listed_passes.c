@@ -60,17 +60,12 @@ enum tally_err legacy_terms_add_listed(const struct entries *entries, const stru
     return err;
 }
 
-static bool has_thresholds(const struct requirements *requirements)
-{
-    for (uint32_t i = 0; i < requirements->count; i++)
-        if (requirements->items[i].thresholds.count > 0) return true;
-    return false;
-}
-
 enum tally_err legacy_terms_index(const struct entries *entries, const struct event *event,
                                   const struct terms *terms)
 {
-    if (!has_thresholds(&terms->requirements)) return TALLY_OK;
-    return limited_environments_add(entries, &event->transition.manifest_root,
-                                    event->environment);
+    for (uint32_t i = 0; i < terms->requirements.count; i++)
+        if (terms->requirements.items[i].thresholds.count > 0)
+            return limited_environments_add(entries, &event->transition.manifest_root,
+                                            event->environment);
+    return TALLY_OK;
 }

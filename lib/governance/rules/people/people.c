@@ -77,12 +77,11 @@ static enum tally_err gather_key(const struct entries *entries, const struct eve
     return key_compromise_get(entries, facts->key.line, &key->compromised_since);
 }
 
-/* Did one of the principal's valid keys sign? */
-static bool signed_by(const struct event *event, const struct principal *principal)
+/* Did one of these keys sign? */
+static bool signed_by(const struct event *event, const struct tally_hash *keys, uint32_t count)
 {
     for (uint32_t i = 0; i < event->signers_count; i++)
-        if (hash_among(&event->signers[i].key_id, principal->keys, principal->keys_count))
-            return true;
+        if (hash_among(&event->signers[i].key_id, keys, count)) return true;
     return false;
 }
 
@@ -152,7 +151,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
             !facts->facts.key.enrolled && facts->target.keys_count == LIMIT_PRINCIPAL_KEYS;
         trust->unasked = !facts->facts.key.enrolled && facts->target.had_key &&
                          facts->target.kind == POLICY_ACTOR_HUMAN &&
-                         !signed_by(event, &facts->target);
+                         !signed_by(event, facts->target.keys, facts->target.keys_count);
         return err;
     case EVENT_KEY_ROTATED:
         return gather_rotated(entries, event, facts);
@@ -271,28 +270,13 @@ static void check_rotated(const struct decide_facts *facts, const struct event *
 {
     const struct decide_key *old = &facts->key;
     const bool ours = old->enrolled && old->of_subject;
-    bool signed_by_it = false;
+    const bool signed_by_it = signed_by(event, &event->key_enrolled.old_key_id, 1);
 
-    for (uint32_t i = 0; i < event->signers_count; i++) {
-        if (hash_equal(&event->signers[i].key_id, &event->key_enrolled.old_key_id))
-            signed_by_it = true;
-    }
     fail_if(failures, !ours, RULE_KEY_ABSENT);
     fail_if(failures, ours && old->revoked, RULE_KEY_GONE);
     fail_if(failures, facts->trust.new_key_known, RULE_KEY_EXISTS);
     fail_if(failures, !signed_by_it || strcmp(event->actor, event->subject) != 0,
             RULE_ROTATED_BY);
-}
-
-static void check_granted(const struct decide_facts *facts, const struct event *event,
-                          bool held, struct failures *failures)
-{
-    fail_if(failures,
-            role_named(event->role.role, strlen(event->role.role)) == ROLE_NONE &&
-                !facts->governed.role_known,
-            RULE_ROLE_UNKNOWN);
-    fail_if(failures, !held && facts->principal.roles_count >= PRINCIPAL_ROLES_MAX,
-            RULE_ROLE_LIMIT);
 }
 
 static bool is_held(const struct decide_facts *facts, const struct event *event)
@@ -330,7 +314,13 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
         check_revoked(facts, event, failures);
         return;
     case EVENT_ROLE_GRANTED:
-        check_granted(facts, event, is_held(facts, event), failures);
+        fail_if(failures,
+                role_named(event->role.role, strlen(event->role.role)) == ROLE_NONE &&
+                    !facts->governed.role_known,
+                RULE_ROLE_UNKNOWN);
+        fail_if(failures,
+                !is_held(facts, event) && facts->principal.roles_count >= PRINCIPAL_ROLES_MAX,
+                RULE_ROLE_LIMIT);
         return;
     case EVENT_ROLE_REVOKED:
         fail_if(failures, !is_held(facts, event), RULE_ROLE_ABSENT);
@@ -422,24 +412,13 @@ enum tally_err people_change(struct govern *govern, const struct event *event,
 {
     enum tally_err err = TALLY_OK;
 
-    switch (event->type) {
-    case EVENT_PRINCIPAL_REGISTERED:
-    case EVENT_PRINCIPAL_UPDATED:
-    case EVENT_PRINCIPAL_SUSPENDED:
-    case EVENT_PRINCIPAL_REINSTATED:
-    case EVENT_ROLE_GRANTED:
-    case EVENT_ROLE_REVOKED:
-        break;
-    case EVENT_KEY_ENROLLED:
-    case EVENT_KEY_ROTATED:
-    case EVENT_KEY_REVOKED:
-        err = change_key(govern, event, facts);
-        break;
-    default:
+    if (!is_about_trust(event->type) && event->type != EVENT_PRINCIPAL_REGISTERED &&
+        event->type != EVENT_PRINCIPAL_UPDATED)
         return TALLY_OK;
-    }
-    if (err == TALLY_OK && event->type == EVENT_ROLE_GRANTED)
-        err = keep_beginning(govern, event, facts);
+    if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED ||
+        event->type == EVENT_KEY_REVOKED)
+        err = change_key(govern, event, facts);
+    if (event->type == EVENT_ROLE_GRANTED) err = keep_beginning(govern, event, facts);
     if (err != TALLY_OK) return err;
     person_change(event, govern->index, &facts->target);
     if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)

@@ -11,13 +11,6 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/view.h"
 
-/* Does this feature level support the policy's clauses and the event types that its rules
- * name? */
-static bool is_known(const struct policy *policy, uint32_t level)
-{
-    return policy_level(policy) <= level;
-}
-
 static const uint64_t delay_max_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
 
 /* Do only FIELD clauses fail, which depend on the content of the event? */
@@ -79,25 +72,19 @@ static bool answers(const struct policy_person *person)
 }
 
 /* Count the signers who are admins without a scope. */
-static uint32_t admins_of(const struct facts_view *facts, const bool *is_admin)
+static uint32_t admins_of(const struct facts_view *facts)
 {
-    uint64_t seen = 0;
-    uint32_t count = 0;
+    uint64_t admins = 0;
 
     for (uint32_t i = 0; i < facts->view.approvals_count; i++) {
         const struct policy_approval *approval = &facts->approvals[i];
-        const uint64_t bit = UINT64_C(1) << approval->person;
 
-        if (approval->meaning != POLICY_MEANING_AUTHOR &&
-            approval->meaning != POLICY_MEANING_APPROVE)
-            continue;
-        if ((seen & bit) != 0 || !is_admin[approval->person] ||
-            !answers(&facts->persons[approval->person]))
-            continue;
-        seen |= bit;
-        count++;
+        if ((approval->meaning == POLICY_MEANING_AUTHOR ||
+             approval->meaning == POLICY_MEANING_APPROVE) &&
+            facts->is_admin[approval->person] && answers(&facts->persons[approval->person]))
+            admins |= UINT64_C(1) << approval->person;
     }
-    return count;
+    return (uint32_t)__builtin_popcountll(admins);
 }
 
 static enum tally_err gather_publish(struct govern *govern, const struct batch *batch,
@@ -118,7 +105,7 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
     publish->first = governance->newest == 0;
     err = policy_decode(event->policy_published.policy, govern->entries.arena, &policy, NULL);
     if (err == TALLY_E_NO_MEMORY) return err;
-    publish->valid = err == TALLY_OK && is_known(&policy, governance->level);
+    publish->valid = err == TALLY_OK && policy_level(&policy) <= governance->level;
     if (!publish->valid) return TALLY_OK;
     publish->named = strcmp(event->subject + strlen("policy/"), policy.name) == 0;
     err = policy_admins_count_admin_role(entries, &facts->compromises, govern->time_ms,
@@ -128,7 +115,7 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
         publish->renewable = true;
     } else if (err == TALLY_OK) {
         err = could_publish(govern, batch, event, facts, &policy, &publish->renewable);
-        publish->admins = admins_of(&facts->view, facts->view.is_admin);
+        publish->admins = admins_of(&facts->view);
     }
     if (err == TALLY_OK)
         err =

@@ -145,15 +145,13 @@ enum tally_err roots_gather(const struct entries *entries, const struct batch *b
     return TALLY_OK;
 }
 
-void roots_decide_may(const struct event *event, struct failures *failures)
-{
-    fail_if(failures, event->type != EVENT_ROOT_ROTATED && !role_may(ROLE_ADMIN, event->type),
-            RULE_ROLE_MISSING);
-}
-
 void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures)
 {
+    /* The root keys may do what an admin may do, and may rotate themselves. Neither roles nor
+     * the policy are consulted. */
+    if (root->authorised && event->type != EVENT_ROOT_ROTATED)
+        fail_if(failures, !role_may(ROLE_ADMIN, event->type), RULE_ROLE_MISSING);
     if (event->type == EVENT_ROOT_ROTATED) {
         fail_if(failures, !root->authorised, RULE_ROOT_KEYS);
         fail_if(failures, !root->previous_is, RULE_ROOT_PREVIOUS);

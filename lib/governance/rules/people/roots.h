@@ -50,9 +50,6 @@ TALLY_NODISCARD enum tally_err roots_gather(const struct entries *entries,
                                             const struct batch *batch,
                                             const struct event *event,
                                             struct decide_root *ret_facts);
-/* The root keys may do what an admin may do, and may rotate themselves. Neither roles nor the
- * policy are consulted. */
-void roots_decide_may(const struct event *event, struct failures *failures);
 /* The rules of root.rotated, ledger.upgraded and recovery.acknowledged. */
 void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures);

@@ -93,7 +93,6 @@ static enum tally_err store_origin(const struct govern *govern, const struct eve
     const bool has_run = subject_run(event, run);
     struct ledger_key key = {.line = 0};
     struct origin origin;
-    bool found;
 
     if (event->type == EVENT_CODE_REGISTERED)
         return code_root_put(entries, &event->hash, artifacts_used(event));
@@ -101,7 +100,7 @@ static enum tally_err store_origin(const struct govern *govern, const struct eve
         event->type != EVENT_RUN_STARTED && event->type != EVENT_RUN_COMPLETED)
         return TALLY_OK;
     enum tally_err err = origin_get(entries, event->subject, &origin);
-    if (err == TALLY_OK) err = key_get(entries, facts->actor_key.bytes, &found, &key);
+    if (err == TALLY_OK) err = key_get(entries, facts->actor_key.bytes, NULL, &key);
     if (err == TALLY_OK && event->type == EVENT_RUN_STARTED)
         err = add_code(entries, event, &origin.code);
     if (err != TALLY_OK) return err;
@@ -483,7 +482,6 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
         struct policy_result *result = &facts->view.results[i];
         const struct tally_hash *event = &facts->view.result_events[i];
         struct event_position position = {.list = 0};
-        bool found;
 
         if (!policy_evidence_about(&need, result) ||
             !hash_equal(&result->test_digest, &suite->digest))
@@ -492,7 +490,7 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
         const char *why = judge_result(match, suite, &view, result);
         if (why == NULL && facts->view.result_reuses[i])
             why = "the report was already recorded for a model that behaves differently";
-        err = event_position_get(match->entries, event, &found, &position);
+        err = event_position_get(match->entries, event, NULL, &position);
         if (result->retracted || position.list != facts->subject.list ||
             !is_by(&view, result, suite->evaluator))
             continue;

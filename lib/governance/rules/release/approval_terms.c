@@ -216,30 +216,6 @@ enum tally_err approval_terms_gather(const struct govern *govern, const struct e
     return err;
 }
 
-enum tally_err approval_terms_put(const struct govern *govern, const struct event *event,
-                                  const struct facts *facts)
-{
-    const struct entries *entries = &govern->entries;
-    const struct bytes environment = text_bytes(event->environment);
-    struct terms terms;
-    enum tally_err err = approval_terms_make(govern, event, facts, &terms);
-    const uint64_t lifetime_ms = requirements_lifetime_ms(&terms.requirements);
-
-    if (lifetime_ms != 0) terms.expires_ms = time_after(govern->time_ms, lifetime_ms);
-    if (err == TALLY_OK && !hash_is_zero(&event->transition.request))
-        err = add_voters(entries, event, &facts->request, &terms);
-    if (err == TALLY_OK) err = approval_premises_make(govern, facts, &terms.premises);
-    if (err == TALLY_OK) err = transition_environment_put(entries, &event->hash, environment);
-    if (err == TALLY_OK) err = terms_put(entries, event->subject, environment, &terms);
-    if (err != TALLY_OK) return err;
-    if (!terms.complete) return legacy_terms_index(entries, event, &terms);
-    const struct registration *version = &facts->usage.provenance.items[0].registration;
-
-    err = hosted_index_add(entries, version->hosted, environment, event->subject);
-    if (err != TALLY_OK) return err;
-    return approved_artifacts_add(entries, event->subject, version, event->environment);
-}
-
 /* ---- premises --------------------------------------------------------------------------- */
 
 static bool keeps_premises(const struct facts *facts)
@@ -463,8 +439,9 @@ static enum tally_err put_signers(const struct entries *entries, const struct fa
     return err;
 }
 
-enum tally_err approval_premises_make(const struct govern *govern, const struct facts *facts,
-                                      struct premises *premises)
+/* Fill in everything but tier_max, for an allowed promotion. */
+static enum tally_err make_premises(const struct govern *govern, const struct facts *facts,
+                                    struct premises *premises)
 {
     const struct policy_view *view = &facts->view.view;
 
@@ -485,4 +462,30 @@ enum tally_err approval_premises_make(const struct govern *govern, const struct 
         .requested_ms = view->requested_ms};
     premises_digest(&facts->usage.provenance, view, premises->licensed, &premises->inputs);
     return put_signers(&govern->entries, facts, premises);
+}
+
+/* ---- storing the terms ----------------------------------------------------------------- */
+
+enum tally_err approval_terms_put(const struct govern *govern, const struct event *event,
+                                  const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct bytes environment = text_bytes(event->environment);
+    struct terms terms;
+    enum tally_err err = approval_terms_make(govern, event, facts, &terms);
+    const uint64_t lifetime_ms = requirements_lifetime_ms(&terms.requirements);
+
+    if (lifetime_ms != 0) terms.expires_ms = time_after(govern->time_ms, lifetime_ms);
+    if (err == TALLY_OK && !hash_is_zero(&event->transition.request))
+        err = add_voters(entries, event, &facts->request, &terms);
+    if (err == TALLY_OK) err = make_premises(govern, facts, &terms.premises);
+    if (err == TALLY_OK) err = transition_environment_put(entries, &event->hash, environment);
+    if (err == TALLY_OK) err = terms_put(entries, event->subject, environment, &terms);
+    if (err != TALLY_OK) return err;
+    if (!terms.complete) return legacy_terms_index(entries, event, &terms);
+    const struct registration *version = &facts->usage.provenance.items[0].registration;
+
+    err = hosted_index_add(entries, version->hosted, environment, event->subject);
+    if (err != TALLY_OK) return err;
+    return approved_artifacts_add(entries, event->subject, version, event->environment);
 }

@@ -35,7 +35,7 @@ counted_results_keep_baselines(struct arena *arena, const struct policy_evidence
                                const struct policy_result *result, struct approval_pass *pass);
 
 /* Records what a new approval rests on, from feature level 6 on: the
- * circumstances of its promotion, and the corrections that it needed. Call both functions once
+ * circumstances of its promotion, and the corrections that it needed. Call the function once
  * the policy's view is complete. Errors and threads are as in govern.h. */
 
 /* Add a correction to the authorisation chain of a promotion if the policy would deny that with
@@ -44,9 +44,5 @@ counted_results_keep_baselines(struct arena *arena, const struct policy_evidence
 TALLY_NODISCARD enum tally_err approval_premises_gather(const struct govern *govern,
                                                         const struct event *event,
                                                         struct facts *facts);
-/* Fill in everything but tier_max, for an allowed promotion. */
-TALLY_NODISCARD enum tally_err approval_premises_make(const struct govern *govern,
-                                                      const struct facts *facts,
-                                                      struct premises *premises);
 
 #endif

@@ -10,19 +10,19 @@
 #include "governance/rules/legacy/deployed.h"
 
 /* Is it a version with this artifact that this event may use in the environment? `transition`
- * is zeros if any approval is sufficient. Without an environment, no approval is required. */
+ * is NULL or zeros if any approval will do. Without an environment, none is required. */
 static enum tally_err gather_version(const struct entries *entries, struct bytes version,
-                                     const struct tally_hash *root, struct bytes environment,
+                                     const struct tally_hash *root,
                                      const struct tally_hash *transition, struct facts *facts)
 {
     struct decide_deploy *deploy = &facts->facts.deploy;
     struct subject_state subject_state;
-    bool found;
+    const struct bytes environment = facts->environment;
     enum tally_err err;
 
     facts->version = (const char *)arena_copy(entries->arena, version).data;
     if (facts->version == NULL) return TALLY_E_NO_MEMORY;
-    err = subject_state_find(entries, facts->version, version.size, &found, &subject_state);
+    err = subject_state_of(entries, facts->version, &subject_state);
     if (err != TALLY_OK) return err;
     deploy->version_known = subject_state.registered;
     deploy->version_ended = subject_state.ended;
@@ -31,8 +31,8 @@ static enum tally_err gather_version(const struct entries *entries, struct bytes
     if (environment.size == 0) return TALLY_OK;
     err = stage_get(entries, facts->version, environment, &facts->stage);
     deploy->approved =
-        facts->stage.approved &&
-        (hash_is_zero(transition) || hash_equal(transition, &facts->stage.transition));
+        facts->stage.approved && (transition == NULL || hash_is_zero(transition) ||
+                                  hash_equal(transition, &facts->stage.transition));
     return err;
 }
 
@@ -42,7 +42,6 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
                                    struct facts *facts)
 {
     const struct event_alias *payload = &event->alias;
-    static const struct tally_hash any;
     struct served pointed;
     const enum tally_err err =
         alias_get(entries, event->subject, event->environment, payload->alias, &pointed);
@@ -52,8 +51,8 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
     facts->facts.deploy.endpoint_free = true;
     facts->environment = text_bytes(event->environment);
     if (event->type == EVENT_ALIAS_SET)
-        return gather_version(entries, text_bytes(payload->version), &payload->new_root,
-                              text_bytes(event->environment), &any, facts);
+        return gather_version(entries, text_bytes(payload->version), &payload->new_root, NULL,
+                              facts);
     /* Removing an alias places no requirements on its old target. */
     facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
     facts->facts.deploy.approved = true;
@@ -106,16 +105,14 @@ static bool is_full(const struct endpoint *endpoint, enum served_how how, const 
 /* Find the target of a rollback: the version with this artifact that was approved in the
  * environment last. */
 static enum tally_err gather_earlier(const struct entries *entries, const struct event *event,
-                                     struct bytes environment, struct facts *facts)
+                                     struct facts *facts)
 {
     const struct tally_hash *root = &event->deployment.to_root;
-    static const struct tally_hash any;
     struct bytes version;
-    const enum tally_err err = approved_get(entries, root, environment, &version);
+    const enum tally_err err = approved_get(entries, root, facts->environment, &version);
 
     if (err != TALLY_OK) return err;
-    if (version.data != NULL)
-        return gather_version(entries, version, root, environment, &any, facts);
+    if (version.data != NULL) return gather_version(entries, version, root, NULL, facts);
     facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
     return TALLY_OK; /* not approved */
 }
@@ -136,7 +133,6 @@ static enum tally_err gather_deployment(const struct entries *entries,
 {
     const struct event_deployment *payload = &event->deployment;
     struct decide_deploy *deploy = &facts->facts.deploy;
-    static const struct tally_hash any;
     const struct served *named;
     enum tally_err err;
 
@@ -145,7 +141,7 @@ static enum tally_err gather_deployment(const struct entries *entries,
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
         deploy->target_same = true;
         return gather_version(entries, text_bytes(payload->version), &payload->manifest_root,
-                              facts->environment, &payload->transition, facts);
+                              &payload->transition, facts);
     }
     named = find_named(event, facts);
     deploy->target_same = named != NULL;
@@ -153,13 +149,13 @@ static enum tally_err gather_deployment(const struct entries *entries,
     facts->deployed = *named;
     deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, payload);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
-        return gather_earlier(entries, event, facts->environment, facts);
+        return gather_earlier(entries, event, facts);
     if (named->how == SERVED_OBSERVED) {
         deploy->version_known = deploy->bytes_same = deploy->approved = true;
         return TALLY_OK;
     }
-    err = gather_version(entries, text_bytes(named->version), &payload->manifest_root,
-                         facts->environment, &any, facts);
+    err = gather_version(entries, text_bytes(named->version), &payload->manifest_root, NULL,
+                         facts);
     if (event->type != EVENT_DEPLOYMENT_ACTIVATED) {
         deploy->version_ended = false; /* a retired version must be removable */
         deploy->approved = true;

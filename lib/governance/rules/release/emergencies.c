@@ -25,7 +25,6 @@ static enum tally_err has_lapsed(const struct govern *govern, const struct facts
 {
     const struct entries *entries = &govern->entries;
     struct event_position position;
-    bool found;
 
     *ret_lapsed = false;
     if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
@@ -40,7 +39,7 @@ static enum tally_err has_lapsed(const struct govern *govern, const struct facts
         govern->time_ms};
 
     if (question.subject == NULL || question.giver == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = event_position_get(entries, opening, &found, &position);
+    const enum tally_err err = event_position_get(entries, opening, NULL, &position);
 
     return err == TALLY_OK ? lapse_of_emergency(&question, position.index, ret_lapsed) : err;
 }

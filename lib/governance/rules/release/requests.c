@@ -11,7 +11,6 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
-#include "governance/rules/failures.h"
 #include "governance/state/application.h"
 #include "governance/state/content.h"
 #include "governance/state/in_use.h"
@@ -217,25 +216,12 @@ static enum tally_err is_superseded(const struct entries *entries, uint32_t leve
     return err;
 }
 
-/* A policy that was published after the request invalidates it, even if it has the same content
- * as an older one. */
-static enum tally_err is_outdated(const struct govern *govern, uint32_t level, uint64_t index,
-                                  bool *ret_outdated)
-{
-    struct policy_note published = {.index = 0};
-    enum tally_err err = TALLY_OK;
-
-    if (level >= LEVEL_STATUS_PROOFS && govern->policy.version > 0)
-        err = policy_note_get(&govern->entries, govern->policy.version, &published);
-    *ret_outdated = published.index > index;
-    return err;
-}
-
 enum tally_err requests_end(const struct govern *govern, uint32_t level, const char *version,
                             const struct request *request, enum request_end *ret_end)
 {
     struct event_position position = {.index = 0};
-    bool found = false, superseded = false, outdated = false;
+    struct policy_note published = {.index = 0};
+    bool found = false, superseded = false;
     enum tally_err err = TALLY_OK;
 
     *ret_end = REQUEST_END_CLOSED;
@@ -245,13 +231,16 @@ enum tally_err requests_end(const struct govern *govern, uint32_t level, const c
     if (err == TALLY_OK)
         err = is_superseded(&govern->entries, level, version, request, position.index,
                             &superseded);
-    if (err == TALLY_OK && found) err = is_outdated(govern, level, position.index, &outdated);
+    /* A policy that was published after the request invalidates it, even if it has the same
+     * content as an older one. */
+    if (err == TALLY_OK && found && govern->policy.version > 0)
+        err = policy_note_get(&govern->entries, govern->policy.version, &published);
     if (superseded)
         *ret_end = REQUEST_END_SUPERSEDED;
     else if (request->expires_ms != 0 && govern->time_ms >= request->expires_ms)
         *ret_end = REQUEST_END_EXPIRED;
     else
-        *ret_end = outdated ? REQUEST_END_POLICY : REQUEST_END_NONE;
+        *ret_end = published.index > position.index ? REQUEST_END_POLICY : REQUEST_END_NONE;
     return err;
 }
 
@@ -305,15 +294,6 @@ enum tally_err comments_gather(const struct govern *govern, const struct event *
         facts->actor.kind != POLICY_ACTOR_HUMAN || !takes_part(event, facts);
     stage->comments_full = count >= REQUEST_COMMENTS_MAX;
     return err;
-}
-
-void comments_decide(const struct decide_stage *stage, const struct event *event,
-                     struct failures *failures)
-{
-    if (event->type != EVENT_APPROVAL_COMMENTED) return;
-    stages_decide_request(stage->request, failures);
-    fail_if(failures, stage->comment_forbidden, RULE_COMMENT_FORBIDDEN);
-    fail_if(failures, stage->comments_full, RULE_COMMENT_LIMIT);
 }
 
 enum tally_err comments_change(const struct govern *govern, const struct event *event,

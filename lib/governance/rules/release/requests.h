@@ -85,8 +85,6 @@ TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
 
 TALLY_NODISCARD enum tally_err comments_gather(const struct govern *govern,
                                                const struct event *event, struct facts *facts);
-void comments_decide(const struct decide_stage *stage, const struct event *event,
-                     struct failures *failures);
 TALLY_NODISCARD enum tally_err comments_change(const struct govern *govern,
                                                const struct event *event,
                                                const struct facts *facts);

@@ -285,13 +285,6 @@ enum tally_err stages_gather(struct govern *govern, const struct event *event,
 
 /* ---- the rules ---- */
 
-void stages_decide_request(enum decide_request request, struct failures *failures)
-{
-    fail_if(failures, request == DECIDE_REQUEST_ABSENT, RULE_REQUEST_ABSENT);
-    fail_if(failures, request == DECIDE_REQUEST_OVER, RULE_REQUEST_OVER);
-    fail_if(failures, request == DECIDE_REQUEST_OTHER, RULE_REQUEST_OTHER);
-}
-
 void stages_decide(const struct decide_stage *stage, const struct event *event,
                    struct failures *failures)
 {
@@ -300,8 +293,12 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
     const bool approves =
         event->type == EVENT_APPROVAL_GRANTED && stage->request != DECIDE_REQUEST_NONE;
 
-    if (!stages_about(event->type)) return;
-    stages_decide_request(stage->request, failures);
+    if (!stages_about(event->type) && event->type != EVENT_APPROVAL_COMMENTED) return;
+    fail_if(failures, stage->request == DECIDE_REQUEST_ABSENT, RULE_REQUEST_ABSENT);
+    fail_if(failures, stage->request == DECIDE_REQUEST_OVER, RULE_REQUEST_OVER);
+    fail_if(failures, stage->request == DECIDE_REQUEST_OTHER, RULE_REQUEST_OTHER);
+    fail_if(failures, stage->comment_forbidden, RULE_COMMENT_FORBIDDEN);
+    fail_if(failures, stage->comments_full, RULE_COMMENT_LIMIT);
     if (asks || moves) {
         fail_if(failures, !stage->environment_known, RULE_ENVIRONMENT_ABSENT);
         fail_if(failures, !stage->stage_same, RULE_STAGE_OTHER);

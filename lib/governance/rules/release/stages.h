@@ -54,8 +54,6 @@ static inline bool stages_about(enum event_type type)
 
 TALLY_NODISCARD enum tally_err stages_gather(struct govern *govern, const struct event *event,
                                              struct facts *facts);
-/* Fail the rule for a request that is not open. */
-void stages_decide_request(enum decide_request request, struct failures *failures);
 void stages_decide(const struct decide_stage *stage, const struct event *event,
                    struct failures *failures);
 TALLY_NODISCARD enum tally_err stages_change(struct govern *govern, const struct event *event,

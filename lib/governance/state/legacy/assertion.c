@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "governance/state/value.h"
 
 enum {
     ASSERTION_VERSION = 4,
@@ -166,12 +167,8 @@ enum tally_err overrides_put(const struct entries *entries, const struct tally_h
 
 /* The keys cannot collide: a path has no zero bytes, and an owning subject's number begins with
  * one. */
-static struct entry_key *key_of_lineage(char tag, const void *name, size_t size,
-                                        uint64_t owning_subject, struct entry_key *ret_key)
-{
-    return entry_key_numbered(tag, name, size, owning_subject, owning_subject == 0 ? 0 : 8,
-                              ret_key);
-}
+#define LINEAGE_KEY(tag, name, owner)                                                          \
+    entry_key_numbered(tag, (name).data, (name).size, owner, (owner) == 0 ? 0 : 8, NEW_KEY)
 
 static bool decode_ancestor(struct bytes value, void *ret)
 {
@@ -188,8 +185,10 @@ static bool decode_ancestor(struct bytes value, void *ret)
     return bytes_reader_done(&reader) && data <= 1 && made <= 1;
 }
 
-static void encode_ancestor(const struct ancestor *ancestor, struct bytes_writer *writer)
+static void encode_ancestor(struct bytes_writer *writer, const void *from)
 {
+    const struct ancestor *ancestor = from;
+
     bytes_put(writer, ancestor->root.bytes, sizeof ancestor->root.bytes);
     bytes_put_u8(writer, ancestor->data ? 1 : 0);
     bytes_put_u8(writer, ancestor->made ? 1 : 0);
@@ -206,11 +205,7 @@ enum tally_err registered_get(const struct entries *entries, const struct tally_
 enum tally_err registered_put(const struct entries *entries, const struct tally_hash *event,
                               const struct ancestor *ancestor)
 {
-    uint8_t value[ANCESTOR_SIZE];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
-    encode_ancestor(ancestor, &writer);
-    return entry_put(entries, KEY_OF_HASH('b', event), bytes_of(value, sizeof value));
+    return value_put(entries, KEY_OF_HASH('b', event), encode_ancestor, ancestor);
 }
 
 void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full)
@@ -248,16 +243,15 @@ static enum tally_err add_stored(const struct entries *entries, const struct ent
 enum tally_err lineage_add_of(const struct entries *entries, const struct tally_hash *root,
                               uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
-    return add_stored(
-        entries, key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, NEW_KEY),
-        lineage, ret_full);
+    return add_stored(entries, LINEAGE_KEY('l', hash_bytes(root), owning_subject), lineage,
+                      ret_full);
 }
 
 enum tally_err lineage_add_run(const struct entries *entries, const char *run,
                                uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
-    return add_stored(entries, key_of_lineage('n', run, strlen(run), owning_subject, NEW_KEY),
-                      lineage, ret_full);
+    return add_stored(entries, LINEAGE_KEY('n', text_bytes(run), owning_subject), lineage,
+                      ret_full);
 }
 
 enum tally_err lineage_known(const struct entries *entries, const struct tally_hash *root,
@@ -279,7 +273,7 @@ static enum tally_err put_lineage(const struct entries *entries, const struct en
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(lineage->count <= LINEAGE_MAX);
-    for (uint32_t i = 0; i < lineage->count; i++) encode_ancestor(&lineage->items[i], &writer);
+    for (uint32_t i = 0; i < lineage->count; i++) encode_ancestor(&writer, &lineage->items[i]);
     ASSERT(!writer.bad && writer.at == size);
     return entry_put(entries, key, bytes_of(value, size));
 }
@@ -287,14 +281,11 @@ static enum tally_err put_lineage(const struct entries *entries, const struct en
 enum tally_err lineage_put(const struct entries *entries, const struct tally_hash *root,
                            uint64_t owning_subject, const struct lineage *lineage)
 {
-    return put_lineage(
-        entries, key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, NEW_KEY),
-        lineage);
+    return put_lineage(entries, LINEAGE_KEY('l', hash_bytes(root), owning_subject), lineage);
 }
 
 enum tally_err lineage_put_run(const struct entries *entries, const char *run,
                                uint64_t owning_subject, const struct lineage *lineage)
 {
-    return put_lineage(entries, key_of_lineage('n', run, strlen(run), owning_subject, NEW_KEY),
-                       lineage);
+    return put_lineage(entries, LINEAGE_KEY('n', text_bytes(run), owning_subject), lineage);
 }
