@@ -44,7 +44,7 @@ enum tally_err hosted_base_get(const struct entries *entries, const struct tally
     *ret_base = text_begins(content.first, "base/") ? content.first : NULL;
     if (err != TALLY_OK || *ret_base != NULL) return err;
     return value_get(entries, hosted_key(BASES, key, place, NEW_KEY), "base of a hosted model",
-                     value_decode_string, ret_base);
+                     value_code_string, ret_base);
 }
 
 enum tally_err hosted_base_put(const struct entries *entries, const struct tally_hash *key,
@@ -59,14 +59,14 @@ enum tally_err siblings_get(const struct entries *entries, const char *version,
 {
     *ret_applications = (struct names){.count = 0};
     return value_get(entries, model_weights_key("s", version, weights, NEW_KEY),
-                     "list of applications", value_decode_names, ret_applications);
+                     "list of applications", value_code_names, ret_applications);
 }
 
 enum tally_err siblings_put(const struct entries *entries, const char *version,
                             const struct tally_hash *weights, const struct names *applications)
 {
     return value_put(entries, model_weights_key("s", version, weights, NEW_KEY),
-                     value_encode_names, applications);
+                     value_code_names, applications);
 }
 
 /* ---- the approved versions of a hosted model -------------------------------------------- */
@@ -76,7 +76,7 @@ enum tally_err hosted_index_get(const struct entries *entries, const struct tall
 {
     *ret_versions = (struct names){.count = 0};
     return value_get(entries, hosted_key(VERSIONS, digest, environment, NEW_KEY),
-                     "index of a hosted model", value_decode_names, ret_versions);
+                     "index of a hosted model", value_code_names, ret_versions);
 }
 
 enum tally_err hosted_index_add(const struct entries *entries, const char *identifier,
@@ -96,6 +96,6 @@ enum tally_err hosted_index_add(const struct entries *entries, const char *ident
     if (err == TALLY_OK) err = names_add(entries->arena, &after, version);
     return err == TALLY_OK
                ? value_put(entries, hosted_key(VERSIONS, &digest, environment, NEW_KEY),
-                           value_encode_names, &after)
+                           value_code_names, &after)
                : err;
 }

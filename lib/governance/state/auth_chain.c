@@ -2,18 +2,16 @@
 
 #include "governance/state/value.h"
 
-static bool decode_auth_chain(struct bytes value, void *ret)
+static void code_auth_chain(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct auth_chain *auth_chain = ret;
+    struct auth_chain *auth_chain = value;
 
-    auth_chain->count = bytes_get_u16(&reader);
-    if (auth_chain->count > AUTH_CHAIN_MAX) return false;
+    VALUE_NUMBER(codec, auth_chain->count, 2);
+    if (!value_check(codec, auth_chain->count <= AUTH_CHAIN_MAX)) return;
     for (uint32_t i = 0; i < auth_chain->count; i++) {
-        auth_chain->items[i].line = bytes_get_u32(&reader);
-        auth_chain->items[i].index = bytes_get_u64(&reader);
+        VALUE_NUMBER(codec, auth_chain->items[i].line, 4);
+        VALUE_NUMBER(codec, auth_chain->items[i].index, 8);
     }
-    return bytes_reader_done(&reader);
 }
 
 enum tally_err auth_chain_get(const struct entries *entries, enum auth_chain_tag tag,
@@ -23,25 +21,14 @@ enum tally_err auth_chain_get(const struct entries *entries, enum auth_chain_tag
 
     ret_auth_chain->count = 0;
     entry_key_numbered((char)tag, NULL, 0, index, 8, &key);
-    return entry_read(entries, &key, "authorisation chain of a record", decode_auth_chain,
-                      ret_auth_chain, NULL);
-}
-
-static void encode_auth_chain(struct bytes_writer *writer, const void *from)
-{
-    const struct auth_chain *auth_chain = from;
-
-    bytes_put_u16(writer, (uint16_t)auth_chain->count);
-    for (uint32_t i = 0; i < auth_chain->count; i++) {
-        bytes_put_u32(writer, auth_chain->items[i].line);
-        bytes_put_u64(writer, auth_chain->items[i].index);
-    }
+    return value_get(entries, &key, "authorisation chain of a record", code_auth_chain,
+                     ret_auth_chain);
 }
 
 enum tally_err auth_chain_put(const struct entries *entries, enum auth_chain_tag tag,
                               uint64_t index, const struct auth_chain *auth_chain)
 {
-    return value_put(entries, KEY_OF_NUMBER((char)tag, "", index, 8), encode_auth_chain,
+    return value_put(entries, KEY_OF_NUMBER((char)tag, "", index, 8), code_auth_chain,
                      auth_chain);
 }
 

@@ -3,28 +3,23 @@
 #include "formats/event/event.h"
 #include "governance/state/content.h"
 
-static void decode_keys(struct value_reader *reader, void *ret)
+static void code_keys(struct codec *codec, void *value)
 {
-    value_hashes(reader, ret);
-}
-
-static void encode_keys(struct bytes_writer *writer, const void *from)
-{
-    value_put_hashes(writer, from);
+    value_hashes(codec, value);
 }
 
 enum tally_err data_files_get(const struct entries *entries, const char *path,
                               struct hashes *ret_keys)
 {
     *ret_keys = (struct hashes){.count = 0};
-    return value_get(entries, KEY_OF_TEXT('G', path), "list of files of a data set",
-                     decode_keys, ret_keys);
+    return value_get(entries, KEY_OF_TEXT('G', path), "list of files of a data set", code_keys,
+                     ret_keys);
 }
 
 enum tally_err data_files_put(const struct entries *entries, const char *path,
                               const struct hashes *keys)
 {
-    return value_put(entries, KEY_OF_TEXT('G', path), encode_keys, keys);
+    return value_put(entries, KEY_OF_TEXT('G', path), code_keys, keys);
 }
 
 #define FILE_KEY(file) KEY_OF_PARTS('G', text_bytes(""), hash_bytes(file))
@@ -33,7 +28,7 @@ enum tally_err data_file_first_get(const struct entries *entries, const struct t
                                    const char **ret_path)
 {
     *ret_path = "";
-    return value_get(entries, FILE_KEY(file), "first data set of a file", value_decode_string,
+    return value_get(entries, FILE_KEY(file), "first data set of a file", value_code_string,
                      ret_path);
 }
 
@@ -62,15 +57,10 @@ enum tally_err data_sets_identified(const struct entries *entries,
 
 #define TEST_KEY(event) KEY_OF_PARTS('J', text_bytes("t"), hash_bytes(event))
 
-static void decode_digest(struct value_reader *reader, void *ret)
-{
-    value_hash(reader, ret);
-}
-
 enum tally_err test_digest_get(const struct entries *entries, const struct tally_hash *event,
                                struct tally_hash *digest)
 {
-    return value_get(entries, TEST_KEY(event), "test digest", decode_digest, digest);
+    return entry_read(entries, TEST_KEY(event), "test digest", entry_decode_hash, digest, NULL);
 }
 
 enum tally_err test_digest_put(const struct entries *entries, const struct tally_hash *event,

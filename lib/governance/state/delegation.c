@@ -3,44 +3,41 @@
 #include "governance/state/value.h"
 
 /* A list is a u16 count, followed by strings that include their terminating zero byte. */
-static const char *const *get_texts(struct value_reader *reader, uint32_t *ret_count)
+static void code_texts(struct codec *codec, const char *const **texts, uint32_t *count)
 {
-    *ret_count = bytes_get_u16(&reader->bytes);
-    const char **texts = arena_zalloc(reader->arena, *ret_count + 1, sizeof *texts);
+    const char **read = NULL;
 
-    if (texts == NULL) reader->out_of_memory = reader->bytes.bad = true;
-    for (uint32_t i = 0; i < *ret_count && !reader->bytes.bad; i++) {
-        const struct bytes text = bytes_get_sized(&reader->bytes, 2);
-
-        if (text.size == 0 || text.data[text.size - 1] != 0) reader->bytes.bad = true;
-        texts[i] = (const char *)text.data;
+    VALUE_NUMBER(codec, *count, 2);
+    if (codec->reads) {
+        *texts = read = arena_zalloc(codec->arena, *count + 1, sizeof *read);
+        if (read == NULL) codec->out_of_memory = codec->in.bad = true;
     }
-    return texts;
+    for (uint32_t i = 0; i < *count && !codec->in.bad; i++) {
+        struct bytes text = text_bytes((*texts)[i]);
+
+        text.size++;
+        value_sized(codec, &text, 2);
+        value_check(codec, text.size > 0 && text.data[text.size - 1] == 0);
+        if (read != NULL) read[i] = (const char *)text.data;
+    }
 }
 
-static void put_texts(struct bytes_writer *writer, const char *const *texts, uint32_t count)
+static void code_delegations(struct codec *codec, void *value)
 {
-    bytes_put_u16(writer, (uint16_t)count);
-    for (uint32_t i = 0; i < count; i++)
-        bytes_put_sized(writer, bytes_of(texts[i], strlen(texts[i]) + 1), 2);
-}
+    struct delegations *delegations = value;
+    const uint32_t count = (uint32_t)value_number(codec, delegations->count, 1);
 
-static void decode_delegations(struct value_reader *reader, void *ret)
-{
-    struct delegations *delegations = ret;
-    const uint32_t count = bytes_get_u8(&reader->bytes);
-
-    if (count > DELEGATIONS_MAX) reader->bytes.bad = true;
-    for (uint32_t i = 0; i < count && !reader->bytes.bad; i++) {
+    value_check(codec, count <= DELEGATIONS_MAX);
+    for (uint32_t i = 0; i < count && !codec->in.bad; i++) {
         struct delegation *item = &delegations->items[i];
 
-        value_hash(reader, &item->event);
-        item->index = bytes_get_u64(&reader->bytes);
-        item->terms.expires_ms = bytes_get_u64(&reader->bytes);
-        item->terms.scopes = get_texts(reader, &item->terms.scopes_count);
-        item->terms.types = get_texts(reader, &item->terms.types_count);
+        value_hash(codec, &item->event);
+        VALUE_NUMBER(codec, item->index, 8);
+        VALUE_NUMBER(codec, item->terms.expires_ms, 8);
+        code_texts(codec, &item->terms.scopes, &item->terms.scopes_count);
+        code_texts(codec, &item->terms.types, &item->terms.types_count);
     }
-    if (bytes_reader_done(&reader->bytes)) delegations->count = count;
+    if (codec->reads && bytes_reader_done(&codec->in)) delegations->count = count;
 }
 
 enum tally_err delegations_get(const struct entries *entries, const char *service,
@@ -48,29 +45,13 @@ enum tally_err delegations_get(const struct entries *entries, const char *servic
 {
     ret_delegations->count = 0;
     return value_get(entries, KEY_OF_TEXT('D', service), "list of delegations",
-                     decode_delegations, ret_delegations);
-}
-
-static void encode_delegations(struct bytes_writer *writer, const void *from)
-{
-    const struct delegations *delegations = from;
-
-    bytes_put_u8(writer, (uint8_t)delegations->count);
-    for (uint32_t i = 0; i < delegations->count; i++) {
-        const struct delegation *item = &delegations->items[i];
-
-        bytes_put(writer, item->event.bytes, sizeof item->event.bytes);
-        bytes_put_u64(writer, item->index);
-        bytes_put_u64(writer, item->terms.expires_ms);
-        put_texts(writer, item->terms.scopes, item->terms.scopes_count);
-        put_texts(writer, item->terms.types, item->terms.types_count);
-    }
+                     code_delegations, ret_delegations);
 }
 
 enum tally_err delegations_put(const struct entries *entries, const char *service,
                                const struct delegations *delegations)
 {
-    return value_put(entries, KEY_OF_TEXT('D', service), encode_delegations, delegations);
+    return value_put(entries, KEY_OF_TEXT('D', service), code_delegations, delegations);
 }
 
 #define KEYLESS_KEY(person) KEY_OF_PARTS('H', text_bytes("k"), text_bytes(person))

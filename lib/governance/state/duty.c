@@ -3,64 +3,43 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 #include "governance/state/subject.h"
+#include "governance/state/value.h"
 
 enum { EMERGENCY_VERSION = 1, COMMITMENT_SIZE = 32 + 8 + 1, HOLD_SIZE = 32 + 8 };
 
 /* ---- emergencies ---- */
 
-static bool decode_emergency(struct bytes value, void *ret)
+static void code_emergency(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
-    struct emergency *emergency = ret;
-    uint8_t closed, reviewed;
+    struct emergency *emergency = value;
 
-    emergency->list = bytes_get_u64(&reader);
-    emergency->actions = bytes_get_u32(&reader);
-    emergency->uses = bytes_get_u32(&reader);
-    emergency->uses_max = bytes_get_u32(&reader);
-    emergency->expires_ms = bytes_get_u64(&reader);
-    emergency->review_due_ms = bytes_get_u64(&reader);
-    closed = bytes_get_u8(&reader);
-    reviewed = bytes_get_u8(&reader);
-    emergency->closed = closed == 1;
-    emergency->reviewed = reviewed == 1;
-    emergency->environment = bytes_get_sized(&reader, 2);
-    parties_decode(&reader, &emergency->by);
-    emergency->incident =
-        bytes_reader_done(&reader) ? text_bytes("") : bytes_get_sized(&reader, 2);
-    return bytes_reader_done(&reader) && version == EMERGENCY_VERSION && closed <= 1 &&
-           reviewed <= 1;
+    value_check(codec, value_number(codec, EMERGENCY_VERSION, 1) == EMERGENCY_VERSION);
+    VALUE_NUMBER(codec, emergency->list, 8);
+    VALUE_NUMBER(codec, emergency->actions, 4);
+    VALUE_NUMBER(codec, emergency->uses, 4);
+    VALUE_NUMBER(codec, emergency->uses_max, 4);
+    VALUE_NUMBER(codec, emergency->expires_ms, 8);
+    VALUE_NUMBER(codec, emergency->review_due_ms, 8);
+    value_flag(codec, &emergency->closed);
+    value_flag(codec, &emergency->reviewed);
+    value_sized(codec, &emergency->environment, 2);
+    value_parties(codec, &emergency->by);
+    if (codec->reads) emergency->incident = text_bytes("");
+    if (value_continues(codec, emergency->incident.size > 0))
+        value_sized(codec, &emergency->incident, 2);
 }
 
 enum tally_err emergency_get(const struct entries *entries, const struct tally_hash *opening,
                              bool *ret_found, struct emergency *ret_emergency)
 {
-    return entry_read(entries, KEY_OF_HASH('h', opening), "emergency", decode_emergency,
+    return value_find(entries, KEY_OF_HASH('h', opening), "emergency", code_emergency,
                       ret_emergency, ret_found);
 }
 
 enum tally_err emergency_put(const struct entries *entries, const struct tally_hash *opening,
                              const struct emergency *emergency)
 {
-    uint8_t value[1 + 8 + 3 * 4 + 2 * 8 + 2 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 +
-                  LIMIT_SUBJECT_SIZE];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
-    bytes_put_u8(&writer, EMERGENCY_VERSION);
-    bytes_put_u64(&writer, emergency->list);
-    bytes_put_u32(&writer, emergency->actions);
-    bytes_put_u32(&writer, emergency->uses);
-    bytes_put_u32(&writer, emergency->uses_max);
-    bytes_put_u64(&writer, emergency->expires_ms);
-    bytes_put_u64(&writer, emergency->review_due_ms);
-    bytes_put_u8(&writer, emergency->closed ? 1 : 0);
-    bytes_put_u8(&writer, emergency->reviewed ? 1 : 0);
-    bytes_put_sized(&writer, emergency->environment, 2);
-    parties_encode(&writer, &emergency->by);
-    if (emergency->incident.size > 0) bytes_put_sized(&writer, emergency->incident, 2);
-    ASSERT(!writer.bad);
-    return entry_put(entries, KEY_OF_HASH('h', opening), bytes_of(value, writer.at));
+    return value_put(entries, KEY_OF_HASH('h', opening), code_emergency, emergency);
 }
 
 static bool decode_open_emergencies(struct bytes value, void *ret)

@@ -78,15 +78,6 @@ enum tally_err entry_read(const struct entries *entries, const struct entry_key 
     return decode(value, ret) ? TALLY_OK : entry_damaged(entries, what);
 }
 
-enum tally_err entry_require(const struct entries *entries, const struct entry_key *key,
-                             const char *what, entry_decode *decode, void *ret)
-{
-    bool found;
-    const enum tally_err err = entry_read(entries, key, what, decode, ret, &found);
-
-    return err != TALLY_OK || found ? err : entry_damaged(entries, what);
-}
-
 bool entry_decode_number(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);

@@ -126,10 +126,6 @@ typedef bool entry_decode(struct bytes value, void *ret);
 TALLY_NODISCARD enum tally_err entry_read(const struct entries *entries,
                                           const struct entry_key *key, const char *what,
                                           entry_decode *decode, void *ret, bool *ret_found);
-/* entry_read() of a value whose absence is corruption. */
-TALLY_NODISCARD enum tally_err entry_require(const struct entries *entries,
-                                             const struct entry_key *key, const char *what,
-                                             entry_decode *decode, void *ret);
 /* Decoders for an 8-byte number and for a hash. */
 entry_decode entry_decode_number, entry_decode_hash;
 TALLY_NODISCARD enum tally_err entry_put_number(const struct entries *entries,

@@ -18,8 +18,7 @@ struct authority {
 bool authority_covers(const struct authority *authority, const char *subject);
 /* Does `wider` cover every subject that `narrower` covers? */
 bool authority_includes(const struct authority *wider, const struct authority *narrower);
-void value_authority(struct value_reader *reader, struct authority *ret_authority);
-void value_put_authority(struct bytes_writer *writer, const struct authority *authority);
+void value_authority(struct codec *codec, struct authority *authority);
 
 /* The values are stored. eligibility/adverse.h has the effect and the reach of each kind. */
 enum finding_kind {
@@ -83,8 +82,7 @@ struct finding *findings_at(const struct findings *findings, uint64_t index);
 TALLY_NODISCARD enum tally_err findings_add(struct arena *arena, struct findings *findings,
                                             const struct finding *finding);
 void findings_remove(struct findings *findings, uint32_t position);
-void value_findings(struct value_reader *reader, struct findings *ret_findings);
-void value_put_findings(struct bytes_writer *writer, const struct findings *findings);
+void value_findings(struct codec *codec, struct findings *findings);
 
 /* Stores the period that each monitoring breach is about.
  *

@@ -25,20 +25,12 @@ struct entry_key *model_weights_key(const char *list, const char *version,
     return entry_key_parts('J', parts, 3, ret_key);
 }
 
-static void decode_approved(struct value_reader *reader, void *ret)
+static void code_approved(struct codec *codec, void *value)
 {
-    struct approved_artifacts *approved = ret;
+    struct approved_artifacts *approved = value;
 
-    value_hashes(reader, &approved->roots);
-    value_names(reader, &approved->environments);
-}
-
-static void encode_approved(struct bytes_writer *writer, const void *from)
-{
-    const struct approved_artifacts *approved = from;
-
-    value_put_hashes(writer, &approved->roots);
-    value_put_names(writer, &approved->environments);
+    value_hashes(codec, &approved->roots);
+    value_names(codec, &approved->environments);
 }
 
 static enum tally_err approved_get_at(const struct entries *entries,
@@ -46,7 +38,7 @@ static enum tally_err approved_get_at(const struct entries *entries,
                                       struct approved_artifacts *ret_approved)
 {
     *ret_approved = (struct approved_artifacts){.roots.count = 0};
-    return value_get(entries, key, "list of approved artifacts", decode_approved, ret_approved);
+    return value_get(entries, key, "list of approved artifacts", code_approved, ret_approved);
 }
 
 enum tally_err approved_with_results(const struct entries *entries,
@@ -92,7 +84,7 @@ static enum tally_err approved_add_at(const struct entries *entries,
     if (err == TALLY_OK) err = names_add(entries->arena, &approved.environments, environment);
     if (approved.roots.count > roots_max)
         approved.roots = (struct hashes){roots_max, approved.roots.items + 1};
-    return err == TALLY_OK ? value_put(entries, key, encode_approved, &approved) : err;
+    return err == TALLY_OK ? value_put(entries, key, code_approved, &approved) : err;
 }
 
 enum tally_err approved_artifacts_add(const struct entries *entries, const char *version,
@@ -145,34 +137,25 @@ static struct entry_key *key_of_link(const struct list *list, const char *name,
     return entry_key_parts('L', parts, 3, ret_key);
 }
 
-static void decode_link(struct value_reader *reader, void *ret)
+static void code_link(struct codec *codec, void *value)
 {
-    struct link *link = ret;
+    struct link *link = value;
 
-    link->uses = bytes_get_u32(&reader->bytes);
-    link->newer = value_string(reader);
-    link->older = value_string(reader);
-}
-
-static void encode_link(struct bytes_writer *writer, const void *from)
-{
-    const struct link *link = from;
-
-    bytes_put_u32(writer, link->uses);
-    value_put_string(writer, link->newer);
-    value_put_string(writer, link->older);
+    VALUE_NUMBER(codec, link->uses, 4);
+    value_string(codec, &link->newer);
+    value_string(codec, &link->older);
 }
 
 static enum tally_err link_get(const struct list *list, const char *name, struct link *ret_link)
 {
     *ret_link = (struct link){0, "", ""};
     return value_get(list->entries, key_of_link(list, name, NEW_KEY), "list of versions in use",
-                     decode_link, ret_link);
+                     code_link, ret_link);
 }
 
 static enum tally_err link_put(const struct list *list, const char *name, struct link link)
 {
-    return value_put(list->entries, key_of_link(list, name, NEW_KEY), encode_link, &link);
+    return value_put(list->entries, key_of_link(list, name, NEW_KEY), code_link, &link);
 }
 
 /* Make two links neighbours. */
@@ -276,25 +259,14 @@ struct pairs {
     } *items;
 };
 
-static void decode_pairs(struct value_reader *reader, void *ret)
+static void code_pairs(struct codec *codec, void *value)
 {
-    struct pairs *pairs = ret;
+    struct pairs *pairs = value;
 
-    pairs->items = value_list(reader, sizeof *pairs->items, &pairs->count);
+    VALUE_LIST(codec, pairs->items, pairs->count);
     for (uint32_t i = 0; i < pairs->count; i++) {
-        pairs->items[i].name = value_string(reader);
-        pairs->items[i].endpoint = value_string(reader);
-    }
-}
-
-static void encode_pairs(struct bytes_writer *writer, const void *from)
-{
-    const struct pairs *pairs = from;
-
-    value_put_count(writer, pairs->count);
-    for (uint32_t i = 0; i < pairs->count; i++) {
-        value_put_string(writer, pairs->items[i].name);
-        value_put_string(writer, pairs->items[i].endpoint);
+        value_string(codec, &pairs->items[i].name);
+        value_string(codec, &pairs->items[i].endpoint);
     }
 }
 
@@ -302,7 +274,7 @@ static enum tally_err pairs_get(const struct entries *entries, const struct entr
                                 struct pairs *ret_pairs)
 {
     *ret_pairs = (struct pairs){.count = 0};
-    return value_get(entries, key, "set of versions in use", decode_pairs, ret_pairs);
+    return value_get(entries, key, "set of versions in use", code_pairs, ret_pairs);
 }
 
 /* Add or remove a pair. *ret_changed: it is the first or was the last one with its name. */
@@ -327,7 +299,7 @@ static enum tally_err pairs_set(const struct entries *entries, const struct entr
     pairs.count = kept;
     if (present && ARENA_APPEND(entries->arena, pairs.items, pairs.count, pair) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
-    return value_put(entries, key, encode_pairs, &pairs);
+    return value_put(entries, key, code_pairs, &pairs);
 }
 
 #define MODEL_KEY(list) KEY_OF_PARTS('H', text_bytes("m"), (list)->model, (list)->environment)

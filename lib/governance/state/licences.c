@@ -1,23 +1,14 @@
 #include "governance/state/licences.h"
 
-static void decode_licence(struct value_reader *reader, void *ret)
+static void code_licence(struct codec *codec, void *value)
 {
-    struct stated_licence *licence = ret;
+    struct stated_licence *licence = value;
 
-    licence->index = bytes_get_u64(&reader->bytes);
-    licence->subject = value_string(reader);
-    licence->text = value_string(reader);
-    if (!value_ends(reader)) value_corrections(reader, &licence->corrections);
-}
-
-static void encode_licence(struct bytes_writer *writer, const void *from)
-{
-    const struct stated_licence *licence = from;
-
-    bytes_put_u64(writer, licence->index);
-    value_put_string(writer, licence->subject);
-    value_put_string(writer, licence->text);
-    if (licence->corrections.count > 0) value_put_corrections(writer, &licence->corrections);
+    VALUE_NUMBER(codec, licence->index, 8);
+    value_string(codec, &licence->subject);
+    value_string(codec, &licence->text);
+    if (value_continues(codec, licence->corrections.count > 0))
+        value_corrections(codec, &licence->corrections);
 }
 
 #define CONTENT_KEY(content) KEY_OF_PARTS('K', text_bytes(""), hash_bytes(content))
@@ -26,7 +17,7 @@ static enum tally_err get(const struct entries *entries, const struct entry_key 
                           struct stated_licence *ret_licence)
 {
     *ret_licence = (struct stated_licence){.subject = "", .text = ""};
-    return value_get(entries, key, "licence", decode_licence, ret_licence);
+    return value_get(entries, key, "licence", code_licence, ret_licence);
 }
 
 enum tally_err licence_of_subject(const struct entries *entries, const char *path,
@@ -50,7 +41,7 @@ static bool is_empty(const struct stated_licence *licence)
 enum tally_err licence_put(const struct entries *entries, const struct stated_licence *licence)
 {
     if (is_empty(licence)) return TALLY_OK;
-    return value_put(entries, KEY_OF_TEXT('K', licence->subject), encode_licence, licence);
+    return value_put(entries, KEY_OF_TEXT('K', licence->subject), code_licence, licence);
 }
 
 enum tally_err licence_put_first(const struct entries *entries,
@@ -67,7 +58,7 @@ enum tally_err licence_put_first(const struct entries *entries,
         const struct entry_key *key = CONTENT_KEY(&keys.items[i]);
         err = get(entries, key, &first);
         if (err == TALLY_OK && first.index == 0)
-            err = value_put(entries, key, encode_licence, &stated);
+            err = value_put(entries, key, code_licence, &stated);
     }
     return err;
 }

@@ -1,6 +1,7 @@
 #include "governance/state/member.h"
 
 #include "base/assert.h"
+#include "governance/state/value.h"
 
 enum { PENDING_HEAD = 1 + 8 };
 
@@ -81,60 +82,42 @@ enum tally_err pending_config_put(const struct entries *entries, struct bytes co
     return entry_put(entries, KEY_OF_META("pending"), bytes_of(value, size));
 }
 
-static bool decode_member(struct bytes value, void *ret)
+static void code_member(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-
-    *(uint32_t *)ret = bytes_get_u32(&reader);
-    return bytes_reader_done(&reader);
+    VALUE_NUMBER(codec, *(uint32_t *)value, 4);
 }
 
 enum tally_err next_member_get(const struct entries *entries, uint32_t *ret_id)
 {
-    return entry_read(entries, KEY_OF_META("next_member"), "id of the next member",
-                      decode_member, ret_id, NULL);
+    return value_get(entries, KEY_OF_META("next_member"), "id of the next member", code_member,
+                     ret_id);
 }
 
 enum tally_err next_member_put(const struct entries *entries, uint32_t id)
 {
-    uint8_t value[4];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
-    bytes_put_u32(&writer, id);
-    return entry_put(entries, KEY_OF_META("next_member"), bytes_of(value, sizeof value));
+    return value_put(entries, KEY_OF_META("next_member"), code_member, &id);
 }
 
 /* ---- root keys ---- */
 
-static bool decode_root(struct bytes value, void *ret)
+static void code_root(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct root_keys *root = ret;
+    struct root_keys *root = value;
 
-    root->threshold = bytes_get_u8(&reader);
-    root->count = bytes_get_u8(&reader);
-    if (root->count > LIMIT_GENESIS_SIGNERS) return false;
-    bytes_get_copy(&reader, root->keys, root->count * sizeof root->keys[0]);
-    bytes_get_copy(&reader, root->set_by.bytes, sizeof root->set_by.bytes);
-    return bytes_reader_done(&reader);
+    VALUE_NUMBER(codec, root->threshold, 1);
+    VALUE_NUMBER(codec, root->count, 1);
+    if (!value_check(codec, root->count <= LIMIT_GENESIS_SIGNERS)) return;
+    value_bytes(codec, root->keys, root->count * sizeof root->keys[0]);
+    value_hash(codec, &root->set_by);
 }
 
 enum tally_err root_keys_get(const struct entries *entries, struct root_keys *ret_root)
 {
-    return entry_require(entries, KEY_OF_META("root"), "set of root keys", decode_root,
-                         ret_root);
+    return value_require(entries, KEY_OF_META("root"), "set of root keys", code_root, ret_root);
 }
 
 enum tally_err root_keys_put(const struct entries *entries, const struct root_keys *root)
 {
-    uint8_t value[2 + sizeof root->keys + 32];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
     ASSERT(root->count <= LIMIT_GENESIS_SIGNERS);
-    bytes_put_u8(&writer, (uint8_t)root->threshold);
-    bytes_put_u8(&writer, (uint8_t)root->count);
-    bytes_put(&writer, root->keys, root->count * sizeof root->keys[0]);
-    bytes_put(&writer, root->set_by.bytes, sizeof root->set_by.bytes);
-    ASSERT(!writer.bad);
-    return entry_put(entries, KEY_OF_META("root"), bytes_of(value, writer.at));
+    return value_put(entries, KEY_OF_META("root"), code_root, root);
 }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "crypto/hash.h"
+#include "governance/state/value.h"
 
 /* ---- givers of delegations ------------------------------------------------------------- */
 
@@ -252,59 +253,36 @@ enum tally_err passkey_index_put(const struct entries *entries,
 
 /* ---- rosters --------------------------------------------------------------------------- */
 
-static bool decode_roster(struct bytes value, void *ret)
+static void code_roster(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct roster *roster = ret;
+    struct roster *roster = value;
 
-    roster->count = bytes_get_u8(&reader);
-    if (roster->count > ROSTER_MAX) return false;
-    for (uint32_t i = 0; i < roster->count; i++)
-        roster->persons[i] = bytes_get_sized(&reader, 1);
-    return bytes_reader_done(&reader);
+    VALUE_NUMBER(codec, roster->count, 1);
+    if (!value_check(codec, roster->count <= ROSTER_MAX)) return;
+    for (uint32_t i = 0; i < roster->count; i++) value_sized(codec, &roster->persons[i], 1);
 }
 
 enum tally_err roster_get(const struct entries *entries, struct bytes role,
                           struct roster *ret_roster)
 {
     ret_roster->count = 0;
-    return entry_read(entries, KEY_OF_BYTES('z', role.data, role.size), "roster of a role",
-                      decode_roster, ret_roster, NULL);
+    return value_get(entries, KEY_OF_BYTES('z', role.data, role.size), "roster of a role",
+                     code_roster, ret_roster);
 }
 
 enum tally_err roster_put(const struct entries *entries, struct bytes role,
                           const struct roster *roster)
 {
-    enum { ROSTER_SIZE_MAX = 1 + ROSTER_MAX * (1 + PRINCIPAL_PREFIX_SIZE + LIMIT_NAME_SIZE) };
-    uint8_t *value = arena_alloc(entries->arena, ROSTER_SIZE_MAX);
-    struct bytes_writer writer = bytes_writer(value, ROSTER_SIZE_MAX);
-
-    if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(roster->count <= ROSTER_MAX);
-    bytes_put_u8(&writer, (uint8_t)roster->count);
-    for (uint32_t i = 0; i < roster->count; i++)
-        bytes_put_sized(&writer, roster->persons[i], 1);
-    ASSERT(!writer.bad);
-    return entry_put(entries, KEY_OF_BYTES('z', role.data, role.size),
-                     bytes_of(value, writer.at));
+    return value_put(entries, KEY_OF_BYTES('z', role.data, role.size), code_roster, roster);
 }
 
 /* ---- parties --------------------------------------------------------------------------- */
 
-void parties_encode(struct bytes_writer *writer, const struct parties *parties)
+void value_parties(struct codec *codec, struct parties *parties)
 {
+    VALUE_NUMBER(codec, parties->count, 1);
+    if (!value_check(codec, parties->count <= PARTIES_MAX)) parties->count = 0;
     ASSERT(parties->count <= PARTIES_MAX);
-    bytes_put_u8(writer, (uint8_t)parties->count);
-    for (uint32_t i = 0; i < parties->count; i++) bytes_put_sized(writer, parties->items[i], 2);
-}
-
-void parties_decode(struct bytes_reader *reader, struct parties *ret_parties)
-{
-    ret_parties->count = bytes_get_u8(reader);
-    if (ret_parties->count > PARTIES_MAX) {
-        reader->bad = true;
-        ret_parties->count = 0;
-    }
-    for (uint32_t i = 0; i < ret_parties->count; i++)
-        ret_parties->items[i] = bytes_get_sized(reader, 2);
+    for (uint32_t i = 0; i < parties->count; i++) value_sized(codec, &parties->items[i], 2);
 }

@@ -13,7 +13,7 @@
 
 #include "crypto/pubkey.h"
 #include "formats/event/roles.h"
-#include "governance/state/entry.h"
+#include "governance/state/value.h"
 
 enum { PRINCIPAL_ROLES_MAX = 64, PRINCIPAL_PREFIX_SIZE = 10 /* "principal/" */ };
 
@@ -111,10 +111,8 @@ struct parties {
     uint32_t count;
     struct bytes items[PARTIES_MAX]; /* principal/<id> */
 };
-enum { PARTIES_SIZE_MAX = 1 + PARTIES_MAX * (2 + LIMIT_SUBJECT_SIZE) };
-void parties_encode(struct bytes_writer *writer, const struct parties *parties);
-/* A count above PARTIES_MAX puts the reader into its error state. */
-void parties_decode(struct bytes_reader *reader, struct parties *ret_parties);
+/* A count above PARTIES_MAX is corrupt. */
+void value_parties(struct codec *codec, struct parties *parties);
 
 /* ---- giver ----------------------------------------------------------------------------- */
 

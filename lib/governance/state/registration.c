@@ -14,103 +14,71 @@
 
 /* ---- corrections ----------------------------------------------------------------------- */
 
-void value_corrections(struct value_reader *reader, struct corrections *ret_corrections)
+void value_corrections(struct codec *codec, struct corrections *corrections)
 {
-    ret_corrections->items =
-        value_list(reader, sizeof *ret_corrections->items, &ret_corrections->count);
-    for (uint32_t i = 0; i < ret_corrections->count; i++) {
-        struct correction *correction = &ret_corrections->items[i];
-
-        correction->index = bytes_get_u64(&reader->bytes);
-        correction->licence = value_string(reader);
-        correction->kind = bytes_get_u8(&reader->bytes);
-    }
-}
-
-void value_put_corrections(struct bytes_writer *writer, const struct corrections *corrections)
-{
-    value_put_count(writer, corrections->count);
+    VALUE_LIST(codec, corrections->items, corrections->count);
     for (uint32_t i = 0; i < corrections->count; i++) {
-        bytes_put_u64(writer, corrections->items[i].index);
-        value_put_string(writer, corrections->items[i].licence);
-        bytes_put_u8(writer, corrections->items[i].kind);
+        struct correction *correction = &corrections->items[i];
+
+        VALUE_NUMBER(codec, correction->index, 8);
+        value_string(codec, &correction->licence);
+        VALUE_NUMBER(codec, correction->kind, 1);
     }
 }
 
 /* ---- registrations --------------------------------------------------------------------- */
 
-static void decode_registration(struct value_reader *reader, void *ret)
+static void code_registration(struct codec *codec, void *value)
 {
-    struct registration *registration = ret;
+    struct registration *registration = value;
+    const bool overlaps = registration->shared.count + registration->overlaps.count > 0;
+    uint8_t kind = overlaps ? (uint8_t)KIND_OVERLAPPING_DATA : registration->kind;
+    const char *hosted = registration->hosted == NULL ? "" : registration->hosted;
 
-    registration->index = bytes_get_u64(&reader->bytes);
-    registration->kind = bytes_get_u8(&reader->bytes);
-    if (registration->kind == KIND_OVERLAPPING_DATA) {
-        registration->kind = 0;
-        value_hashes(reader, &registration->shared);
-        value_hashes(reader, &registration->overlaps);
-        registration->named_count = bytes_get_u16(&reader->bytes);
+    VALUE_NUMBER(codec, registration->index, 8);
+    VALUE_NUMBER(codec, kind, 1);
+    if (codec->reads ? kind == KIND_OVERLAPPING_DATA : overlaps) {
+        value_hashes(codec, &registration->shared);
+        value_hashes(codec, &registration->overlaps);
+        VALUE_NUMBER(codec, registration->named_count, 2);
+    } else if (codec->reads) {
+        registration->kind = kind;
     }
-    value_hash(reader, &registration->root);
-    value_hashes(reader, &registration->keys);
-    registration->own_count = bytes_get_u16(&reader->bytes);
-    if (registration->own_count > registration->keys.count) reader->bytes.bad = true;
-    value_names(reader, &registration->inputs);
-    if (value_ends(reader)) return;
-    value_hash(reader, &registration->behaviour);
-    registration->shares_results = value_flag(reader);
-    value_names(reader, &registration->authors);
-    value_names(reader, &registration->origins);
-    if (!value_ends(reader)) registration->hosted = value_string(reader);
-    if (!value_ends(reader)) registration->is_application = value_flag(reader);
-    if (!value_ends(reader)) registration->paired_count = bytes_get_u16(&reader->bytes);
-    if (registration->paired_count > registration->own_count ||
-        (registration->is_application && registration->own_count == 0))
-        reader->bytes.bad = true;
-    registration->hosted = text_or_null(registration->hosted);
-}
-
-static void encode_registration(struct bytes_writer *writer, const void *from)
-{
-    const struct registration *registration = from;
-
-    bytes_put_u64(writer, registration->index);
-    if (registration->shared.count + registration->overlaps.count == 0) {
-        bytes_put_u8(writer, registration->kind);
-    } else {
-        bytes_put_u8(writer, KIND_OVERLAPPING_DATA);
-        value_put_hashes(writer, &registration->shared);
-        value_put_hashes(writer, &registration->overlaps);
-        bytes_put_u16(writer, registration->named_count);
-    }
-    value_put_hash(writer, &registration->root);
-    value_put_hashes(writer, &registration->keys);
-    bytes_put_u16(writer, (uint16_t)registration->own_count);
-    value_put_names(writer, &registration->inputs);
-    if (hash_is_zero(&registration->behaviour) && registration->authors.count == 0) return;
-    value_put_hash(writer, &registration->behaviour);
-    bytes_put_u8(writer, registration->shares_results);
-    value_put_names(writer, &registration->authors);
-    value_put_names(writer, &registration->origins);
-    if (registration->hosted == NULL && !registration->is_application) return;
-    value_put_string(writer, registration->hosted == NULL ? "" : registration->hosted);
-    if (!registration->is_application) return;
-    bytes_put_u8(writer, true);
-    bytes_put_u16(writer, (uint16_t)registration->paired_count);
+    value_hash(codec, &registration->root);
+    value_hashes(codec, &registration->keys);
+    VALUE_NUMBER(codec, registration->own_count, 2);
+    value_check(codec, registration->own_count <= registration->keys.count);
+    value_names(codec, &registration->inputs);
+    if (!value_continues(codec, !hash_is_zero(&registration->behaviour) ||
+                                    registration->authors.count > 0))
+        return;
+    value_hash(codec, &registration->behaviour);
+    value_flag(codec, &registration->shares_results);
+    value_names(codec, &registration->authors);
+    value_names(codec, &registration->origins);
+    if (!value_continues(codec, registration->hosted != NULL || registration->is_application))
+        return;
+    value_string(codec, &hosted);
+    if (codec->reads) registration->hosted = text_or_null(hosted);
+    if (!value_continues(codec, registration->is_application)) return;
+    value_flag(codec, &registration->is_application);
+    if (value_continues(codec, true)) VALUE_NUMBER(codec, registration->paired_count, 2);
+    value_check(codec, registration->paired_count <= registration->own_count);
+    value_check(codec, !registration->is_application || registration->own_count > 0);
 }
 
 enum tally_err registration_get(const struct entries *entries, const char *path,
                                 struct registration *ret_registration)
 {
     *ret_registration = (struct registration){.index = 0};
-    return value_get(entries, KEY_OF_TEXT('O', path), "registration", decode_registration,
+    return value_get(entries, KEY_OF_TEXT('O', path), "registration", code_registration,
                      ret_registration);
 }
 
 enum tally_err registration_put(const struct entries *entries, const char *path,
                                 const struct registration *registration)
 {
-    return value_put(entries, KEY_OF_TEXT('O', path), encode_registration, registration);
+    return value_put(entries, KEY_OF_TEXT('O', path), code_registration, registration);
 }
 
 bool registration_behaves_differently(const struct registration *a,
@@ -168,7 +136,7 @@ enum tally_err registered_path_get(const struct entries *entries,
 {
     *ret_path = NULL;
     return value_get(entries, KEY_OF_HASH('B', event), "subject of a registration",
-                     value_decode_string, ret_path);
+                     value_code_string, ret_path);
 }
 
 enum tally_err registered_path_put(const struct entries *entries,
@@ -179,25 +147,16 @@ enum tally_err registered_path_put(const struct entries *entries,
 
 /* ---- models and environments ----------------------------------------------------------- */
 
-static void decode_setting(struct value_reader *reader, void *ret)
+static void code_setting(struct codec *codec, void *value)
 {
-    struct setting *setting = ret;
+    struct setting *setting = value;
 
-    setting->grade = bytes_get_u8(&reader->bytes);
-    value_findings(reader, &setting->incidents);
-    if (!value_ends(reader)) value_corrections(reader, &setting->corrections);
-    if (!value_ends(reader)) setting->archived_index = bytes_get_u64(&reader->bytes);
-}
-
-static void encode_setting(struct bytes_writer *writer, const void *from)
-{
-    const struct setting *setting = from;
-
-    bytes_put_u8(writer, setting->grade);
-    value_put_findings(writer, &setting->incidents);
-    if (setting->corrections.count > 0 || setting->archived_index != 0)
-        value_put_corrections(writer, &setting->corrections);
-    if (setting->archived_index != 0) bytes_put_u64(writer, setting->archived_index);
+    VALUE_NUMBER(codec, setting->grade, 1);
+    value_findings(codec, &setting->incidents);
+    if (value_continues(codec, setting->corrections.count > 0 || setting->archived_index != 0))
+        value_corrections(codec, &setting->corrections);
+    if (value_continues(codec, setting->archived_index != 0))
+        VALUE_NUMBER(codec, setting->archived_index, 8);
 }
 
 static enum tally_err get_setting(const struct entries *entries, struct bytes path,
@@ -205,7 +164,7 @@ static enum tally_err get_setting(const struct entries *entries, struct bytes pa
 {
     *ret_setting = (struct setting){.grade = 0};
     return value_get(entries, KEY_OF_BYTES('N', path.data, path.size),
-                     "state of a model or an environment", decode_setting, ret_setting);
+                     "state of a model or an environment", code_setting, ret_setting);
 }
 
 enum tally_err setting_get(const struct entries *entries, const char *path,
@@ -228,7 +187,7 @@ enum tally_err setting_of_environment(const struct entries *entries, struct byte
 enum tally_err setting_put(const struct entries *entries, const char *path,
                            const struct setting *setting)
 {
-    return value_put(entries, KEY_OF_TEXT('N', path), encode_setting, setting);
+    return value_put(entries, KEY_OF_TEXT('N', path), code_setting, setting);
 }
 
 const char *environment_kind_word(uint8_t kind)
@@ -240,22 +199,13 @@ const char *environment_kind_word(uint8_t kind)
 
 /* ---- incidents ------------------------------------------------------------------------- */
 
-static void decode_links(struct value_reader *reader, void *ret)
+static void code_links(struct codec *codec, void *value)
 {
-    struct incident_links *links = ret;
+    struct incident_links *links = value;
 
-    links->index = bytes_get_u64(&reader->bytes);
-    links->setting = value_string(reader);
-    value_hashes(reader, &links->keys);
-}
-
-static void encode_links(struct bytes_writer *writer, const void *from)
-{
-    const struct incident_links *links = from;
-
-    bytes_put_u64(writer, links->index);
-    value_put_string(writer, links->setting);
-    value_put_hashes(writer, &links->keys);
+    VALUE_NUMBER(codec, links->index, 8);
+    value_string(codec, &links->setting);
+    value_hashes(codec, &links->keys);
 }
 
 enum tally_err incident_links_get(const struct entries *entries, const char *path,
@@ -263,13 +213,13 @@ enum tally_err incident_links_get(const struct entries *entries, const char *pat
 {
     *ret_links = (struct incident_links){.setting = ""};
     return value_get(entries, KEY_OF_TEXT('I', path), "list of links of an incident",
-                     decode_links, ret_links);
+                     code_links, ret_links);
 }
 
 enum tally_err incident_links_put(const struct entries *entries, const char *path,
                                   const struct incident_links *links)
 {
-    return value_put(entries, KEY_OF_TEXT('I', path), encode_links, links);
+    return value_put(entries, KEY_OF_TEXT('I', path), code_links, links);
 }
 
 /* ---- the first name of code ------------------------------------------------------------- */
@@ -285,7 +235,7 @@ enum tally_err code_first_get(const struct entries *entries, const char *path,
     *ret_first = path;
     if (err != TALLY_OK || !code.has_bytes) return err;
     return value_get(entries, CODE_KEY(&code.manifest_root), "first name of code",
-                     value_decode_string, ret_first);
+                     value_code_string, ret_first);
 }
 
 enum tally_err code_first_add(const struct entries *entries, const char *path,
@@ -295,7 +245,7 @@ enum tally_err code_first_add(const struct entries *entries, const char *path,
 
     const struct entry_key *key = CODE_KEY(root);
     const enum tally_err err =
-        value_get(entries, key, "first name of code", value_decode_string, &first);
+        value_get(entries, key, "first name of code", value_code_string, &first);
 
     if (err != TALLY_OK || first != NULL) return err;
     return entry_put(entries, key, bytes_of(path, strlen(path) + 1));

@@ -31,8 +31,7 @@ struct corrections {
     } *items;
 };
 /* Errors: TALLY_E_NO_MEMORY. */
-void value_corrections(struct value_reader *reader, struct corrections *ret_corrections);
-void value_put_corrections(struct bytes_writer *writer, const struct corrections *corrections);
+void value_corrections(struct codec *codec, struct corrections *corrections);
 
 /* ---- registration ---------------------------------------------------------------------- */
 

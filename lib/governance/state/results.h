@@ -55,8 +55,7 @@ TALLY_NODISCARD enum tally_err result_keep_former(const struct entries *entries,
                                                   uint32_t number, struct result *newer);
 
 /* A struct result. Inside another entry it must have roles. */
-value_decode value_result;
-value_encode value_put_result;
+value_code value_result;
 
 /* The evaluation that first named a report. */
 struct first_report {
@@ -97,10 +96,8 @@ TALLY_NODISCARD enum tally_err measurement_put(const struct entries *entries,
 
 /* Metrics inside another entry. A known number of samples follows them as a metric without a
  * name, so a list without one is stored as at feature level 4. */
-void value_metrics(struct value_reader *reader, struct metrics *ret_metrics);
-void value_put_metrics(struct bytes_writer *writer, const struct metrics *metrics);
-/* Thresholds inside another entry. An invalid list puts the reader into its error state. */
-void value_thresholds(struct value_reader *reader, struct thresholds *ret_thresholds);
-void value_put_thresholds(struct bytes_writer *writer, const struct thresholds *thresholds);
+void value_metrics(struct codec *codec, struct metrics *metrics);
+/* Thresholds inside another entry. An invalid list is corrupt. */
+void value_thresholds(struct codec *codec, struct thresholds *thresholds);
 
 #endif

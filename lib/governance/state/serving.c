@@ -12,64 +12,42 @@
 
 /* ---- what is served -------------------------------------------------------------------- */
 
-static void decode_served(struct value_reader *reader, void *ret)
+static void code_served(struct codec *codec, void *value)
 {
-    struct served *served = ret;
-    const uint8_t how = bytes_get_u8(&reader->bytes);
+    struct served *served = value;
 
-    if (how > SERVED_ALIAS) reader->bytes.bad = true;
-    served->how = (enum served_how)how;
-    served->version = value_string(reader);
-    served->name = value_string(reader);
-    value_hash(reader, &served->manifest_root);
-    served->index = bytes_get_u64(&reader->bytes);
-    served->time_ms = bytes_get_u64(&reader->bytes);
-}
-
-static void encode_served(struct bytes_writer *writer, const void *from)
-{
-    const struct served *served = from;
-
-    bytes_put_u8(writer, (uint8_t)served->how);
-    value_put_string(writer, served->version);
-    value_put_string(writer, served->name);
-    value_put_hash(writer, &served->manifest_root);
-    bytes_put_u64(writer, served->index);
-    bytes_put_u64(writer, served->time_ms);
+    VALUE_NUMBER(codec, served->how, 1);
+    value_check(codec, served->how <= SERVED_ALIAS);
+    value_string(codec, &served->version);
+    value_string(codec, &served->name);
+    value_hash(codec, &served->manifest_root);
+    VALUE_NUMBER(codec, served->index, 8);
+    VALUE_NUMBER(codec, served->time_ms, 8);
 }
 
 /* ---- endpoints ------------------------------------------------------------------------- */
 
-static void decode_endpoint(struct value_reader *reader, void *ret)
+static void code_endpoint(struct codec *codec, void *value)
 {
-    struct endpoint *endpoint = ret;
+    struct endpoint *endpoint = value;
 
-    endpoint->items = value_list(reader, sizeof *endpoint->items, &endpoint->count);
-    for (uint32_t i = 0; i < endpoint->count; i++) decode_served(reader, &endpoint->items[i]);
-    if (!bytes_reader_done(&reader->bytes)) endpoint->turnovers = bytes_get_u64(&reader->bytes);
-}
-
-static void encode_endpoint(struct bytes_writer *writer, const void *from)
-{
-    const struct endpoint *endpoint = from;
-
-    value_put_count(writer, endpoint->count);
-    for (uint32_t i = 0; i < endpoint->count; i++) encode_served(writer, &endpoint->items[i]);
-    if (endpoint->turnovers != 0) bytes_put_u64(writer, endpoint->turnovers);
+    VALUE_LIST(codec, endpoint->items, endpoint->count);
+    for (uint32_t i = 0; i < endpoint->count; i++) code_served(codec, &endpoint->items[i]);
+    if (value_continues(codec, endpoint->turnovers != 0))
+        VALUE_NUMBER(codec, endpoint->turnovers, 8);
 }
 
 enum tally_err endpoint_get(const struct entries *entries, const char *path,
                             struct endpoint *ret_endpoint)
 {
     *ret_endpoint = (struct endpoint){.count = 0};
-    return value_get(entries, KEY_OF_TEXT('d', path), "endpoint", decode_endpoint,
-                     ret_endpoint);
+    return value_get(entries, KEY_OF_TEXT('d', path), "endpoint", code_endpoint, ret_endpoint);
 }
 
 enum tally_err endpoint_put(const struct entries *entries, const char *path,
                             const struct endpoint *endpoint)
 {
-    return value_put(entries, KEY_OF_TEXT('d', path), encode_endpoint, endpoint);
+    return value_put(entries, KEY_OF_TEXT('d', path), code_endpoint, endpoint);
 }
 
 const struct served *endpoint_find(const struct endpoint *endpoint, enum served_how how,
@@ -111,7 +89,7 @@ enum tally_err alias_get(const struct entries *entries, const char *model,
                          const char *environment, const char *alias, struct served *ret_target)
 {
     *ret_target = (struct served){.how = SERVED_ALIAS, .version = "", .name = ""};
-    return value_get(entries, ALIAS_KEY(model, environment, alias), "alias", decode_served,
+    return value_get(entries, ALIAS_KEY(model, environment, alias), "alias", code_served,
                      ret_target);
 }
 
@@ -119,31 +97,21 @@ enum tally_err alias_put(const struct entries *entries, const char *model,
                          const char *environment, const char *alias,
                          const struct served *target)
 {
-    return value_put(entries, ALIAS_KEY(model, environment, alias), encode_served, target);
+    return value_put(entries, ALIAS_KEY(model, environment, alias), code_served, target);
 }
 
 /* ---- the time at which an artifact began to serve -------------------------------------- */
 
 #define SERVICE_KEY(root, environment) KEY_OF_PARTS('U', hash_bytes(root), environment)
 
-static void decode_service(struct value_reader *reader, void *ret)
+static void code_service(struct codec *codec, void *value)
 {
-    struct service *service = ret;
+    struct service *service = value;
 
-    service->index = bytes_get_u64(&reader->bytes);
-    service->time_ms = bytes_get_u64(&reader->bytes);
-    service->rollouts = bytes_get_u32(&reader->bytes);
-    service->confirmed = value_flag(reader);
-}
-
-static void encode_service(struct bytes_writer *writer, const void *from)
-{
-    const struct service *service = from;
-
-    bytes_put_u64(writer, service->index);
-    bytes_put_u64(writer, service->time_ms);
-    bytes_put_u32(writer, service->rollouts);
-    bytes_put_u8(writer, service->confirmed ? 1 : 0);
+    VALUE_NUMBER(codec, service->index, 8);
+    VALUE_NUMBER(codec, service->time_ms, 8);
+    VALUE_NUMBER(codec, service->rollouts, 4);
+    value_flag(codec, &service->confirmed);
 }
 
 enum tally_err service_get(const struct entries *entries, const struct tally_hash *root,
@@ -151,13 +119,13 @@ enum tally_err service_get(const struct entries *entries, const struct tally_has
 {
     *ret_service = (struct service){.index = 0};
     return value_get(entries, SERVICE_KEY(root, environment), "serving history of an artifact",
-                     decode_service, ret_service);
+                     code_service, ret_service);
 }
 
 enum tally_err service_put(const struct entries *entries, const struct tally_hash *root,
                            struct bytes environment, const struct service *service)
 {
-    return value_put(entries, SERVICE_KEY(root, environment), encode_service, service);
+    return value_put(entries, SERVICE_KEY(root, environment), code_service, service);
 }
 
 /* ---- the index of endpoints ------------------------------------------------------------ */
@@ -183,7 +151,7 @@ static enum tally_err index_get(const struct entries *entries, const char *endpo
 
     *ret_text = "";
     if (!key_of_index(endpoint, root, &key)) return TALLY_OK;
-    return value_get(entries, &key, "index of an endpoint", value_decode_string, ret_text);
+    return value_get(entries, &key, "index of an endpoint", value_code_string, ret_text);
 }
 
 /* An unchanged text is not written, so an artifact that was never deployed has no entry. */
@@ -256,28 +224,16 @@ enum tally_err endpoint_index_update(const struct entries *entries, const char *
 #define TURNOVER_KEY(endpoint, number)                                                         \
     entry_key_numbered('H', endpoint, strlen(endpoint) + 1, number, 8, NEW_KEY)
 
-static void decode_turnover(struct value_reader *reader, void *ret)
+static void code_turnover(struct codec *codec, void *value)
 {
-    struct turnover *turnover = ret;
+    struct turnover *turnover = value;
 
-    turnover->time_ms = bytes_get_u64(&reader->bytes);
-    value_hashes(reader, &turnover->arrived);
-    value_hashes(reader, &turnover->left);
-    if (bytes_reader_done(&reader->bytes)) return;
-    turnover->observed_ms = bytes_get_u64(&reader->bytes);
-    value_hashes(reader, &turnover->observed);
-}
-
-static void encode_turnover(struct bytes_writer *writer, const void *from)
-{
-    const struct turnover *turnover = from;
-
-    bytes_put_u64(writer, turnover->time_ms);
-    value_put_hashes(writer, &turnover->arrived);
-    value_put_hashes(writer, &turnover->left);
-    if (turnover->observed.count == 0) return;
-    bytes_put_u64(writer, turnover->observed_ms);
-    value_put_hashes(writer, &turnover->observed);
+    VALUE_NUMBER(codec, turnover->time_ms, 8);
+    value_hashes(codec, &turnover->arrived);
+    value_hashes(codec, &turnover->left);
+    if (!value_continues(codec, turnover->observed.count > 0)) return;
+    VALUE_NUMBER(codec, turnover->observed_ms, 8);
+    value_hashes(codec, &turnover->observed);
 }
 
 enum tally_err turnover_add(const struct entries *entries, const char *path,
@@ -287,7 +243,7 @@ enum tally_err turnover_add(const struct entries *entries, const char *path,
         return TALLY_OK;
     const uint64_t number = endpoint->turnovers++;
 
-    return value_put(entries, TURNOVER_KEY(path, number), encode_turnover, turnover);
+    return value_put(entries, TURNOVER_KEY(path, number), code_turnover, turnover);
 }
 
 enum tally_err turnover_roots_at(const struct entries *entries, const char *path,
@@ -305,7 +261,7 @@ enum tally_err turnover_roots_at(const struct entries *entries, const char *path
         struct turnover turnover = {.time_ms = 0};
 
         err = value_get(entries, TURNOVER_KEY(path, count - i), "history of an endpoint",
-                        decode_turnover, &turnover);
+                        code_turnover, &turnover);
         if (err != TALLY_OK || turnover.time_ms < time_ms) break;
         for (uint32_t k = ret_roots->count; k > 0 && turnover.time_ms > time_ms; k--)
             if (hashes_have(&turnover.arrived, &ret_roots->items[k - 1]))

@@ -1,6 +1,7 @@
 #include "governance/state/stage.h"
 
 #include "base/assert.h"
+#include "governance/state/value.h"
 
 enum { REQUEST_VERSION = 1, APPROVAL_VERSION = 1, STAGE_VERSION = 2, CONSENT_VERSION = 1 };
 _Static_assert(sizeof(struct tally_hash) == 32, "a list of hashes is read in place");
@@ -8,32 +9,38 @@ _Static_assert(_Alignof(struct tally_hash) == 1, "a hash can be read at any addr
 
 /* ---- requests and approvals ---- */
 
-static bool decode_request(struct bytes value, void *ret)
+static void code_evidence(struct codec *codec, const struct tally_hash **items, uint32_t *count)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader), state = bytes_get_u8(&reader);
-    struct request *request = ret;
+    VALUE_NUMBER(codec, *count, 2);
+    if (codec->reads)
+        *items = (const void *)bytes_get(&codec->in, *count * sizeof **items);
+    else
+        bytes_put(&codec->out, *items, *count * sizeof **items);
+}
 
-    request->state = (enum request_state)state;
-    request->list = bytes_get_u64(&reader);
-    request->time_ms = bytes_get_u64(&reader);
-    request->expires_ms = bytes_get_u64(&reader);
-    bytes_get_copy(&reader, request->manifest_root.bytes, 32);
-    bytes_get_copy(&reader, request->policy_digest.bytes, 32);
-    request->environment = bytes_get_sized(&reader, 2);
-    parties_decode(&reader, &request->by);
-    request->approvals_count = bytes_get_u16(&reader);
-    request->evidence_count = bytes_get_u16(&reader);
-    request->evidence = (const struct tally_hash *)(const void *)bytes_get(
-        &reader, (size_t)request->evidence_count * 32);
-    return bytes_reader_done(&reader) && version == REQUEST_VERSION && state <= REQUEST_DONE &&
-           request->approvals_count <= REQUEST_APPROVALS_MAX;
+static void code_request(struct codec *codec, void *value)
+{
+    struct request *request = value;
+
+    value_check(codec, value_number(codec, REQUEST_VERSION, 1) == REQUEST_VERSION);
+    VALUE_NUMBER(codec, request->state, 1);
+    value_check(codec, request->state <= REQUEST_DONE);
+    VALUE_NUMBER(codec, request->list, 8);
+    VALUE_NUMBER(codec, request->time_ms, 8);
+    VALUE_NUMBER(codec, request->expires_ms, 8);
+    value_hash(codec, &request->manifest_root);
+    value_hash(codec, &request->policy_digest);
+    value_sized(codec, &request->environment, 2);
+    value_parties(codec, &request->by);
+    VALUE_NUMBER(codec, request->approvals_count, 2);
+    value_check(codec, request->approvals_count <= REQUEST_APPROVALS_MAX);
+    code_evidence(codec, &request->evidence, &request->evidence_count);
 }
 
 static enum tally_err request_read(const struct entries *entries, bool *ret_found,
                                    struct request *request)
 {
-    return entry_read(entries, KEY_OF_HASH('q', &request->name), "request", decode_request,
+    return value_find(entries, KEY_OF_HASH('q', &request->name), "request", code_request,
                       request, ret_found);
 }
 
@@ -73,51 +80,31 @@ enum tally_err comments_put(const struct entries *entries, const struct tally_ha
 
 enum tally_err request_put(const struct entries *entries, const struct request *request)
 {
-    uint8_t value[2 + 3 * 8 + 2 * 32 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 * 2 +
-                  LIMIT_REPEATED * 32];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
     ASSERT(request->approvals_count <= REQUEST_APPROVALS_MAX);
-    bytes_put_u8(&writer, REQUEST_VERSION);
-    bytes_put_u8(&writer, (uint8_t)request->state);
-    bytes_put_u64(&writer, request->list);
-    bytes_put_u64(&writer, request->time_ms);
-    bytes_put_u64(&writer, request->expires_ms);
-    bytes_put(&writer, request->manifest_root.bytes, 32);
-    bytes_put(&writer, request->policy_digest.bytes, 32);
-    bytes_put_sized(&writer, request->environment, 2);
-    parties_encode(&writer, &request->by);
-    bytes_put_u16(&writer, (uint16_t)request->approvals_count);
-    bytes_put_u16(&writer, (uint16_t)request->evidence_count);
-    bytes_put(&writer, request->evidence, (size_t)request->evidence_count * 32);
-    ASSERT(!writer.bad);
-    return entry_put(entries, KEY_OF_HASH('q', &request->name), bytes_of(value, writer.at));
+    return value_put(entries, KEY_OF_HASH('q', &request->name), code_request, request);
 }
 
-static bool decode_approval(struct bytes value, void *ret)
+static void code_approval(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
-    struct approval *approval = ret;
+    struct approval *approval = value;
 
-    bytes_get_copy(&reader, approval->event.bytes, 32);
-    bytes_get_copy(&reader, approval->key_id.bytes, 32);
-    approval->time_ms = bytes_get_u64(&reader);
-    approval->index = bytes_get_u64(&reader);
-    approval->by = bytes_get_sized(&reader, 2);
-    approval->reviewed = (struct reviewed){.tier = 0};
-    if (!bytes_reader_done(&reader)) {
-        approval->reviewed.tier = bytes_get_u8(&reader);
-        bytes_get_copy(&reader, approval->reviewed.inputs.bytes, 32);
-    }
-    return bytes_reader_done(&reader) && version == APPROVAL_VERSION;
+    value_check(codec, value_number(codec, APPROVAL_VERSION, 1) == APPROVAL_VERSION);
+    value_hash(codec, &approval->event);
+    value_hash(codec, &approval->key_id);
+    VALUE_NUMBER(codec, approval->time_ms, 8);
+    VALUE_NUMBER(codec, approval->index, 8);
+    value_sized(codec, &approval->by, 2);
+    if (codec->reads) approval->reviewed = (struct reviewed){.tier = 0};
+    if (!value_continues(codec, approval->reviewed.tier != 0)) return;
+    VALUE_NUMBER(codec, approval->reviewed.tier, 1);
+    value_hash(codec, &approval->reviewed.inputs);
 }
 
 enum tally_err approval_at(const struct entries *entries, const struct tally_hash *request,
                            uint32_t number, struct approval *ret_approval)
 {
-    return entry_require(entries, KEY_OF_HASH_AND('q', request, number, 2), "approval",
-                         decode_approval, ret_approval);
+    return value_require(entries, KEY_OF_HASH_AND('q', request, number, 2), "approval",
+                         code_approval, ret_approval);
 }
 
 /* The request and the number under which an event's vote is stored. */
@@ -126,14 +113,12 @@ struct approval_position {
     uint16_t number;
 };
 
-static bool decode_position(struct bytes value, void *ret)
+static void code_position(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct approval_position *position = ret;
+    struct approval_position *position = value;
 
-    bytes_get_copy(&reader, position->request.bytes, sizeof position->request.bytes);
-    position->number = bytes_get_u16(&reader);
-    return bytes_reader_done(&reader);
+    value_hash(codec, &position->request);
+    VALUE_NUMBER(codec, position->number, 2);
 }
 
 enum tally_err approval_get(const struct entries *entries, const struct tally_hash *event,
@@ -143,7 +128,7 @@ enum tally_err approval_get(const struct entries *entries, const struct tally_ha
     struct approval_position position;
     enum tally_err err;
 
-    err = entry_read(entries, KEY_OF_HASH('c', event), "approval", decode_position, &position,
+    err = value_find(entries, KEY_OF_HASH('c', event), "approval", code_position, &position,
                      ret_found);
     if (err != TALLY_OK || !*ret_found) return err;
     *ret_request = position.request;
@@ -153,54 +138,39 @@ enum tally_err approval_get(const struct entries *entries, const struct tally_ha
 enum tally_err approval_put(const struct entries *entries, const struct tally_hash *request,
                             uint32_t number, const struct approval *approval)
 {
-    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE + 1 + 32], position[32 + 2];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct bytes_writer position_writer = bytes_writer(position, sizeof position);
+    const struct approval_position position = {*request, (uint16_t)number};
+    const enum tally_err err =
+        value_put(entries, KEY_OF_HASH_AND('q', request, number, 2), code_approval, approval);
 
-    bytes_put_u8(&writer, APPROVAL_VERSION);
-    bytes_put(&writer, approval->event.bytes, 32);
-    bytes_put(&writer, approval->key_id.bytes, 32);
-    bytes_put_u64(&writer, approval->time_ms);
-    bytes_put_u64(&writer, approval->index);
-    bytes_put_sized(&writer, approval->by, 2);
-    if (approval->reviewed.tier != 0) {
-        bytes_put_u8(&writer, approval->reviewed.tier);
-        bytes_put(&writer, approval->reviewed.inputs.bytes, 32);
-    }
-    ASSERT(!writer.bad);
-    const enum tally_err err = entry_put(entries, KEY_OF_HASH_AND('q', request, number, 2),
-                                         bytes_of(value, writer.at));
-    bytes_put(&position_writer, request->bytes, sizeof request->bytes);
-    bytes_put_u16(&position_writer, (uint16_t)number);
-    return err == TALLY_OK ? entry_put(entries, KEY_OF_HASH('c', &approval->event),
-                                       bytes_of(position, sizeof position))
-                           : err;
+    if (err != TALLY_OK) return err;
+    return value_put(entries, KEY_OF_HASH('c', &approval->event), code_position, &position);
 }
 
 /* ---- stages ---- */
 
-static bool decode_stage(struct bytes value, void *ret)
+static void code_stage(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader), approved = bytes_get_u8(&reader);
-    struct stage *stage = ret;
+    struct stage *stage = value;
 
-    stage->approved = approved == 1;
-    stage->live = bytes_get_u32(&reader);
-    bytes_get_copy(&reader, stage->transition.bytes, 32);
-    stage->index = bytes_get_u64(&reader);
-    stage->time_ms = bytes_get_u64(&reader);
-    stage->policy = bytes_get_u64(&reader);
-    bytes_get_copy(&reader, stage->request.bytes, 32);
-    return bytes_reader_done(&reader) && version == STAGE_VERSION && approved <= 1;
+    value_check(codec, value_number(codec, STAGE_VERSION, 1) == STAGE_VERSION);
+    value_flag(codec, &stage->approved);
+    VALUE_NUMBER(codec, stage->live, 4);
+    value_hash(codec, &stage->transition);
+    VALUE_NUMBER(codec, stage->index, 8);
+    VALUE_NUMBER(codec, stage->time_ms, 8);
+    VALUE_NUMBER(codec, stage->policy, 8);
+    value_hash(codec, &stage->request);
 }
 
 bool stage_read(struct bytes key, struct bytes value, struct bytes *ret_version,
                 struct bytes *ret_environment, struct stage *ret_stage)
 {
     const uint8_t *version = key.data + 1, *end = memchr(version, 0, key.size - 1);
+    struct codec codec = {.reads = true, .in = bytes_reader(value.data, value.size)};
 
-    if (end == NULL || !decode_stage(value, ret_stage)) return false;
+    if (end == NULL) return false;
+    code_stage(&codec, ret_stage);
+    if (!bytes_reader_done(&codec.in)) return false;
     *ret_version = bytes_of(version, (size_t)(end - version));
     *ret_environment = bytes_of(end + 1, (size_t)(key.data + key.size - end) - 1);
     return true;
@@ -210,81 +180,47 @@ enum tally_err stage_get(const struct entries *entries, const char *version,
                          struct bytes environment, struct stage *ret_stage)
 {
     *ret_stage = (struct stage){.approved = false};
-    return entry_read(entries, KEY_OF_PARTS('x', text_bytes(version), environment),
-                      "stage of a version", decode_stage, ret_stage, NULL);
+    return value_get(entries, KEY_OF_PARTS('x', text_bytes(version), environment),
+                     "stage of a version", code_stage, ret_stage);
 }
 
 enum tally_err stage_put(const struct entries *entries, const char *version,
                          struct bytes environment, const struct stage *stage)
 {
-    uint8_t value[2 + 4 + 3 * 8 + 2 * 32];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
-    bytes_put_u8(&writer, STAGE_VERSION);
-    bytes_put_u8(&writer, stage->approved ? 1 : 0);
-    bytes_put_u32(&writer, stage->live);
-    bytes_put(&writer, stage->transition.bytes, 32);
-    bytes_put_u64(&writer, stage->index);
-    bytes_put_u64(&writer, stage->time_ms);
-    bytes_put_u64(&writer, stage->policy);
-    bytes_put(&writer, stage->request.bytes, 32);
-    ASSERT(!writer.bad && writer.at == sizeof value);
-    return entry_put(entries, KEY_OF_PARTS('x', text_bytes(version), environment),
-                     bytes_of(value, sizeof value));
+    return value_put(entries, KEY_OF_PARTS('x', text_bytes(version), environment), code_stage,
+                     stage);
 }
 
 /* ---- consent ---- */
 
-static bool decode_consent(struct bytes value, void *ret)
+static void code_consent(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
-    struct consent *consent = ret;
+    struct consent *consent = value;
 
-    consent->votes_count = bytes_get_u8(&reader);
-    if (consent->votes_count > REQUEST_APPROVALS_MAX) return false;
+    value_check(codec, value_number(codec, CONSENT_VERSION, 1) == CONSENT_VERSION);
+    VALUE_NUMBER(codec, consent->votes_count, 1);
+    if (!value_check(codec, consent->votes_count <= REQUEST_APPROVALS_MAX)) return;
     for (uint32_t i = 0; i < consent->votes_count; i++) {
-        bytes_get_copy(&reader, consent->votes[i].event.bytes, 32);
-        consent->votes[i].index = bytes_get_u64(&reader);
-        consent->votes[i].by = bytes_get_sized(&reader, 2);
+        value_hash(codec, &consent->votes[i].event);
+        VALUE_NUMBER(codec, consent->votes[i].index, 8);
+        value_sized(codec, &consent->votes[i].by, 2);
     }
-    consent->evidence_count = bytes_get_u16(&reader);
-    consent->evidence = (const struct tally_hash *)(const void *)bytes_get(
-        &reader, (size_t)consent->evidence_count * 32);
-    return bytes_reader_done(&reader) && version == CONSENT_VERSION;
+    code_evidence(codec, &consent->evidence, &consent->evidence_count);
 }
 
 enum tally_err consent_get(const struct entries *entries, const char *version,
                            struct bytes environment, struct consent *ret_consent)
 {
     ret_consent->votes_count = ret_consent->evidence_count = 0;
-    return entry_read(entries, KEY_OF_PARTS('V', text_bytes(version), environment),
-                      "list of votes and evidence of an approval", decode_consent, ret_consent,
-                      NULL);
+    return value_get(entries, KEY_OF_PARTS('V', text_bytes(version), environment),
+                     "list of votes and evidence of an approval", code_consent, ret_consent);
 }
 
 enum tally_err consent_put(const struct entries *entries, const char *version,
                            struct bytes environment, const struct consent *consent)
 {
-    const size_t capacity = 4 +
-                            consent->votes_count * (size_t)(32 + 8 + 2 + LIMIT_SUBJECT_SIZE) +
-                            consent->evidence_count * (size_t)32;
-    uint8_t *value = arena_alloc(entries->arena, capacity);
-    struct bytes_writer writer = bytes_writer(value, capacity);
-
-    if (value == NULL) return TALLY_E_NO_MEMORY;
-    bytes_put_u8(&writer, CONSENT_VERSION);
-    bytes_put_u8(&writer, (uint8_t)consent->votes_count);
-    for (uint32_t i = 0; i < consent->votes_count; i++) {
-        bytes_put(&writer, consent->votes[i].event.bytes, 32);
-        bytes_put_u64(&writer, consent->votes[i].index);
-        bytes_put_sized(&writer, consent->votes[i].by, 2);
-    }
-    bytes_put_u16(&writer, (uint16_t)consent->evidence_count);
-    bytes_put(&writer, consent->evidence, (size_t)consent->evidence_count * 32);
-    ASSERT(!writer.bad);
-    return entry_put(entries, KEY_OF_PARTS('V', text_bytes(version), environment),
-                     bytes_of(value, writer.at));
+    return value_put(entries, KEY_OF_PARTS('V', text_bytes(version), environment), code_consent,
+                     consent);
 }
 
 /* The environment follows the root without a separator. */

@@ -85,56 +85,40 @@ uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *k
     return data->masks != NULL && at < data->count ? data->masks[at] : 0;
 }
 
-void value_test_data(struct value_reader *reader, struct test_data *ret_data)
+void value_test_data(struct codec *codec, struct test_data *data)
 {
-    const uint8_t flags = bytes_get_u8(&reader->bytes);
+    uint8_t flags = (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0) |
+                    (data->sets_apart ? SETS_APART : 0) |
+                    (uint8_t)(data->mask_size << MASK_SIZE_SHIFT);
 
-    ret_data->mask_size = flags >> MASK_SIZE_SHIFT;
-    ret_data->masks = NULL;
-    if (ret_data->mask_size > sizeof *ret_data->masks) reader->bytes.bad = true;
-    ret_data->named = (flags & NAMED) != 0;
-    ret_data->sets_apart = (flags & SETS_APART) != 0;
-    if ((flags & HAS_SETS) != 0) value_names(reader, &ret_data->sets);
-    ret_data->truncated = value_flag(reader);
-    ret_data->prefixes = value_list(reader, sizeof *ret_data->prefixes, &ret_data->count);
-    for (uint32_t i = 0; i < ret_data->count; i++)
-        ret_data->prefixes[i] = bytes_get_u64(&reader->bytes);
-    if (ret_data->mask_size == 0 || ret_data->count == 0) return;
-    ret_data->masks = arena_zalloc(reader->arena, ret_data->count, sizeof *ret_data->masks);
-    if (ret_data->masks == NULL) reader->out_of_memory = reader->bytes.bad = true;
-    for (uint32_t i = 0; i < ret_data->count && !reader->bytes.bad; i++)
-        for (uint32_t k = 0; k < ret_data->mask_size; k++)
-            ret_data->masks[i] |= (uint64_t)bytes_get_u8(&reader->bytes) << 8 * k;
+    VALUE_NUMBER(codec, flags, 1);
+    if (codec->reads)
+        *data = (struct test_data){.mask_size = flags >> MASK_SIZE_SHIFT,
+                                   .named = (flags & NAMED) != 0,
+                                   .sets_apart = (flags & SETS_APART) != 0};
+    value_check(codec, data->mask_size <= sizeof *data->masks);
+    if ((flags & HAS_SETS) != 0) value_names(codec, &data->sets);
+    value_flag(codec, &data->truncated);
+    VALUE_LIST(codec, data->prefixes, data->count);
+    for (uint32_t i = 0; i < data->count; i++) VALUE_NUMBER(codec, data->prefixes[i], 8);
+    if (data->mask_size == 0 || data->count == 0) return;
+    if (codec->reads)
+        data->masks = arena_zalloc(codec->arena, data->count, sizeof *data->masks);
+    if (data->masks == NULL) codec->out_of_memory = codec->in.bad = true;
+    for (uint32_t i = 0; i < data->count && !codec->in.bad; i++) {
+        uint64_t mask = htole64(data->masks[i]);
+
+        value_bytes(codec, &mask, data->mask_size);
+        if (codec->reads) data->masks[i] = le64toh(mask);
+    }
 }
 
-void value_put_test_data(struct bytes_writer *writer, const struct test_data *data)
+static void code_list(struct codec *codec, void *value)
 {
-    bytes_put_u8(writer, (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0) |
-                             (data->sets_apart ? SETS_APART : 0) |
-                             (uint8_t)(data->mask_size << MASK_SIZE_SHIFT));
-    if (data->sets.count > 0) value_put_names(writer, &data->sets);
-    bytes_put_u8(writer, data->truncated ? 1 : 0);
-    value_put_count(writer, data->count);
-    for (uint32_t i = 0; i < data->count; i++) bytes_put_u64(writer, data->prefixes[i]);
-    for (uint32_t i = 0; i < data->count; i++)
-        for (uint32_t k = 0; k < data->mask_size; k++)
-            bytes_put_u8(writer, (uint8_t)(data->masks[i] >> 8 * k));
-}
+    struct test_data_list *list = value;
 
-static void decode_list(struct value_reader *reader, void *ret)
-{
-    struct test_data_list *list = ret;
-
-    list->items = value_list(reader, sizeof *list->items, &list->count);
-    for (uint32_t i = 0; i < list->count; i++) value_test_data(reader, &list->items[i]);
-}
-
-static void encode_list(struct bytes_writer *writer, const void *from)
-{
-    const struct test_data_list *list = from;
-
-    value_put_count(writer, list->count);
-    for (uint32_t i = 0; i < list->count; i++) value_put_test_data(writer, &list->items[i]);
+    VALUE_LIST(codec, list->items, list->count);
+    for (uint32_t i = 0; i < list->count; i++) value_test_data(codec, &list->items[i]);
 }
 
 #define SETS_KEY(result) KEY_OF_HASH_AND('S', &(result)->list, (result)->owning_subject, 8)
@@ -143,7 +127,7 @@ static enum tally_err get_list(const struct entries *entries, const struct entry
                                struct test_data_list *ret_list)
 {
     *ret_list = (struct test_data_list){.count = 0};
-    return value_get(entries, key, "list of test data", decode_list, ret_list);
+    return value_get(entries, key, "list of test data", code_list, ret_list);
 }
 
 enum tally_err test_data_get(const struct entries *entries, const struct tally_hash *root,
@@ -178,7 +162,7 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
         err = ARENA_APPEND(entries->arena, list.items, list.count, (struct test_data){0});
     if (err != TALLY_OK) return err;
     list.items[number] = *data;
-    return value_put(entries, key, encode_list, &list);
+    return value_put(entries, key, code_list, &list);
 }
 
 enum tally_err test_data_put(const struct entries *entries, const struct result *result,

@@ -46,8 +46,7 @@ void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys);
 /* The mask of the sets that have this key as content, or as a source. */
 uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key,
                         bool source);
-void value_test_data(struct value_reader *reader, struct test_data *ret_data);
-void value_put_test_data(struct bytes_writer *writer, const struct test_data *data);
+void value_test_data(struct codec *codec, struct test_data *data);
 
 /* The list can be shorter than that of the results; the missing items are zeros. */
 struct test_data_list {

@@ -1,35 +1,53 @@
 #include "governance/state/value.h"
 
+#include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { LONG_COUNT = 255, SMALL_VALUE_SIZE = 2048 };
 
-enum tally_err value_get(const struct entries *entries, const struct entry_key *key,
-                         const char *what, value_decode *decode, void *ret)
+enum tally_err value_find(const struct entries *entries, const struct entry_key *key,
+                          const char *what, value_code *code, void *ret, bool *ret_found)
 {
-    struct value_reader reader = {.arena = entries->arena};
     struct bytes value;
     const enum tally_err err = entry_get(entries, key, &value);
 
+    if (ret_found != NULL) *ret_found = value.data != NULL;
     if (err != TALLY_OK || value.data == NULL) return err;
-    reader.bytes = bytes_reader(value.data, value.size);
-    decode(&reader, ret);
-    if (reader.out_of_memory) return TALLY_E_NO_MEMORY;
-    return bytes_reader_done(&reader.bytes) ? TALLY_OK : entry_damaged(entries, what);
+    struct codec codec = {
+        .reads = true, .in = bytes_reader(value.data, value.size), .arena = entries->arena};
+
+    code(&codec, ret);
+    if (codec.out_of_memory) return TALLY_E_NO_MEMORY;
+    return bytes_reader_done(&codec.in) ? TALLY_OK : entry_damaged(entries, what);
+}
+
+enum tally_err value_get(const struct entries *entries, const struct entry_key *key,
+                         const char *what, value_code *code, void *ret)
+{
+    return value_find(entries, key, what, code, ret, NULL);
+}
+
+enum tally_err value_require(const struct entries *entries, const struct entry_key *key,
+                             const char *what, value_code *code, void *ret)
+{
+    bool found;
+    const enum tally_err err = value_find(entries, key, what, code, ret, &found);
+
+    return err != TALLY_OK || found ? err : entry_damaged(entries, what);
 }
 
 enum tally_err value_put(const struct entries *entries, const struct entry_key *key,
-                         value_encode *encode, const void *from)
+                         value_code *code, const void *from)
 {
     uint8_t small[SMALL_VALUE_SIZE], *buffer = small;
     size_t size = sizeof small;
 
     while (buffer != NULL) {
-        struct bytes_writer writer = bytes_writer(buffer, size);
+        struct codec codec = {.out = bytes_writer(buffer, size)};
 
-        encode(&writer, from);
-        if (!writer.bad) return entry_put(entries, key, bytes_of(buffer, writer.at));
+        code(&codec, (void *)from);
+        if (!codec.out.bad) return entry_put(entries, key, bytes_of(buffer, codec.out.at));
         size *= 4;
         buffer = arena_alloc(entries->arena, size);
     }
@@ -38,68 +56,96 @@ enum tally_err value_put(const struct entries *entries, const struct entry_key *
 
 /* ---- parts ---- */
 
-const char *value_string(struct value_reader *reader)
+bool value_check(struct codec *codec, bool valid)
 {
-    struct bytes_reader *bytes = &reader->bytes;
-    const size_t left = bytes->bad ? 0 : bytes->size - bytes->at;
-    const char *string = left == 0 ? "" : (const char *)bytes->data + bytes->at;
-    const size_t size = strnlen(string, left);
+    if (codec->reads && !valid) codec->in.bad = true;
+    return !codec->in.bad;
+}
+
+uint64_t value_number(struct codec *codec, uint64_t number, size_t size)
+{
+    ASSERT(size <= sizeof number);
+    if (codec->reads) return bytes_get_number(&codec->in, size);
+    bytes_put_number(&codec->out, number, size);
+    return number;
+}
+
+void value_string(struct codec *codec, const char **string)
+{
+    struct bytes_reader *in = &codec->in;
+
+    if (!codec->reads) {
+        bytes_put(&codec->out, *string, strlen(*string) + 1);
+        return;
+    }
+    const size_t left = in->bad ? 0 : in->size - in->at;
+    const char *text = left == 0 ? "" : (const char *)in->data + in->at;
+    const size_t size = strnlen(text, left);
 
     /* No stored string is longer than a subject, and any of them may become part of a key. */
-    if (size > LIMIT_SUBJECT_SIZE) bytes->bad = true;
-    return bytes_get(bytes, size + 1) == NULL ? "" : string;
+    value_check(codec, size <= LIMIT_SUBJECT_SIZE);
+    *string = bytes_get(in, size + 1) == NULL ? "" : text;
 }
 
-void value_decode_string(struct value_reader *reader, void *ret)
+void value_code_string(struct codec *codec, void *value)
 {
-    *(const char **)ret = value_string(reader);
+    value_string(codec, value);
 }
 
-void value_hash(struct value_reader *reader, struct tally_hash *ret_hash)
+void value_bytes(struct codec *codec, void *data, size_t size)
 {
-    bytes_get_copy(&reader->bytes, ret_hash->bytes, sizeof ret_hash->bytes);
-}
-
-bool value_flag(struct value_reader *reader)
-{
-    const uint8_t flag = bytes_get_u8(&reader->bytes);
-
-    if (flag > 1) reader->bytes.bad = true;
-    return flag == 1;
-}
-
-void *value_list(struct value_reader *reader, size_t size, uint32_t *ret_count)
-{
-    struct bytes_reader *bytes = &reader->bytes;
-    uint32_t count = bytes_get_u8(bytes);
-    void *items;
-
-    *ret_count = 0;
-    if (count == LONG_COUNT) count = bytes_get_u32(bytes);
-    if (count > bytes->size - bytes->at) bytes->bad = true;
-    if (bytes->bad || count == 0) return NULL;
-    items = arena_list(reader->arena, count, size);
-    if (items == NULL)
-        reader->out_of_memory = bytes->bad = true;
+    if (codec->reads)
+        bytes_get_copy(&codec->in, data, size);
     else
-        *ret_count = count;
-    return items;
+        bytes_put(&codec->out, data, size);
 }
 
-void value_put_string(struct bytes_writer *writer, const char *string)
+void value_hash(struct codec *codec, struct tally_hash *hash)
 {
-    bytes_put(writer, string, strlen(string) + 1);
+    value_bytes(codec, hash->bytes, sizeof hash->bytes);
 }
 
-void value_put_hash(struct bytes_writer *writer, const struct tally_hash *hash)
+void value_sized(struct codec *codec, struct bytes *bytes, size_t number_size)
 {
-    bytes_put(writer, hash->bytes, sizeof hash->bytes);
+    if (codec->reads)
+        *bytes = bytes_get_sized(&codec->in, number_size);
+    else
+        bytes_put_sized(&codec->out, *bytes, number_size);
 }
 
-void value_put_count(struct bytes_writer *writer, uint32_t count)
+bool value_optional(struct codec *codec, bool present)
 {
-    bytes_put_u8(writer, (uint8_t)(count < LONG_COUNT ? count : LONG_COUNT));
-    if (count >= LONG_COUNT) bytes_put_u32(writer, count);
+    const uint64_t flag = value_number(codec, present, 1);
+
+    return value_check(codec, flag <= 1) && flag == 1;
+}
+
+void value_flag(struct codec *codec, bool *flag)
+{
+    const bool set = value_optional(codec, !codec->reads && *flag);
+
+    if (codec->reads) *flag = set;
+}
+
+bool value_continues(const struct codec *codec, bool present)
+{
+    return codec->reads ? !codec->in.bad && !bytes_reader_done(&codec->in) : present;
+}
+
+void value_list(struct codec *codec, void *items_address, size_t size, uint32_t *count)
+{
+    const uint32_t given = codec->reads ? 0 : *count;
+    uint64_t stored = value_number(codec, given < LONG_COUNT ? given : LONG_COUNT, 1);
+    void *items = NULL;
+
+    if (stored == LONG_COUNT) stored = value_number(codec, given, 4);
+    if (!codec->reads) return;
+    if (value_check(codec, stored <= codec->in.size - codec->in.at) && stored > 0) {
+        items = arena_list(codec->arena, (uint32_t)stored, size);
+        if (items == NULL) codec->out_of_memory = codec->in.bad = true;
+    }
+    *count = items == NULL ? 0 : (uint32_t)stored;
+    memcpy(items_address, &items, sizeof items);
 }
 
 /* ---- sets ---- */
@@ -137,26 +183,15 @@ enum tally_err names_add_copies(struct arena *arena, struct names *names,
     return err;
 }
 
-void value_names(struct value_reader *reader, struct names *ret_names)
+void value_names(struct codec *codec, struct names *names)
 {
-    ret_names->items = value_list(reader, sizeof *ret_names->items, &ret_names->count);
-    for (uint32_t i = 0; i < ret_names->count; i++) ret_names->items[i] = value_string(reader);
+    VALUE_LIST(codec, names->items, names->count);
+    for (uint32_t i = 0; i < names->count; i++) value_string(codec, &names->items[i]);
 }
 
-void value_put_names(struct bytes_writer *writer, const struct names *names)
+void value_code_names(struct codec *codec, void *value)
 {
-    value_put_count(writer, names->count);
-    for (uint32_t i = 0; i < names->count; i++) value_put_string(writer, names->items[i]);
-}
-
-void value_decode_names(struct value_reader *reader, void *ret)
-{
-    value_names(reader, ret);
-}
-
-void value_encode_names(struct bytes_writer *writer, const void *from)
-{
-    value_put_names(writer, from);
+    value_names(codec, value);
 }
 
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
@@ -180,14 +215,8 @@ enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes, struct
     return err;
 }
 
-void value_hashes(struct value_reader *reader, struct hashes *ret_hashes)
+void value_hashes(struct codec *codec, struct hashes *hashes)
 {
-    ret_hashes->items = value_list(reader, sizeof *ret_hashes->items, &ret_hashes->count);
-    for (uint32_t i = 0; i < ret_hashes->count; i++) value_hash(reader, &ret_hashes->items[i]);
-}
-
-void value_put_hashes(struct bytes_writer *writer, const struct hashes *hashes)
-{
-    value_put_count(writer, hashes->count);
-    for (uint32_t i = 0; i < hashes->count; i++) value_put_hash(writer, &hashes->items[i]);
+    VALUE_LIST(codec, hashes->items, hashes->count);
+    for (uint32_t i = 0; i < hashes->count; i++) value_hash(codec, &hashes->items[i]);
 }

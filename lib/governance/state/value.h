@@ -1,4 +1,7 @@
-/* value - Encodes and decodes state entries of variable size (entry.h).
+/* value - Encodes and decodes state entries (entry.h).
+ *
+ * One function, a value_code, states each format. It passes the fields to the functions below,
+ * which read or write them. It must not change its value unless codec->reads is set.
  *
  * A string is stored with its NUL and decoded in place. A list is prefixed with its count.
  * Decoded lists live in entries->arena, and arena_grow() can extend them. A value may come from
@@ -8,42 +11,59 @@
 
 #include "governance/state/entry.h"
 
-struct value_reader {
-    struct bytes_reader bytes;
+struct codec {
+    bool reads; /* from `in`; otherwise it writes to `out` */
+    struct bytes_reader in;
+    struct bytes_writer out;
     struct arena *arena;
     bool out_of_memory;
 };
 
-typedef void value_decode(struct value_reader *reader, void *ret);
-typedef void value_encode(struct bytes_writer *writer, const void *from);
+typedef void value_code(struct codec *codec, void *value);
 
 /* Decode the value of a key into *ret, which is unchanged if the key is absent. `what` names
  * the value in the diagnostic if it is corrupt. */
 TALLY_NODISCARD enum tally_err value_get(const struct entries *entries,
                                          const struct entry_key *key, const char *what,
-                                         value_decode *decode, void *ret);
+                                         value_code *code, void *ret);
+/* The same, and tell whether the key is present. ret_found may be NULL. */
+TALLY_NODISCARD enum tally_err value_find(const struct entries *entries,
+                                          const struct entry_key *key, const char *what,
+                                          value_code *code, void *ret, bool *ret_found);
+/* The same for a value whose absence is corruption. */
+TALLY_NODISCARD enum tally_err value_require(const struct entries *entries,
+                                             const struct entry_key *key, const char *what,
+                                             value_code *code, void *ret);
 TALLY_NODISCARD enum tally_err value_put(const struct entries *entries,
-                                         const struct entry_key *key, value_encode *encode,
+                                         const struct entry_key *key, value_code *code,
                                          const void *from);
 
-/* After an error these return "", zeros or an empty list, and the reader stays in its error
- * state. */
-const char *value_string(struct value_reader *reader);
-value_decode value_decode_string; /* a value that is one string, into a const char * */
-void value_hash(struct value_reader *reader, struct tally_hash *ret_hash);
-bool value_flag(struct value_reader *reader);
-/* Is nothing left to read? Fields that a later feature level appends are absent then. */
-static inline bool value_ends(const struct value_reader *reader)
-{
-    return reader->bytes.bad || bytes_reader_done(&reader->bytes);
-}
-/* Read a count, and allocate a zeroed list of that many items of `size` bytes. */
-void *value_list(struct value_reader *reader, size_t size, uint32_t *ret_count);
+/* After an error these read "", zeros or an empty list, and the error remains. */
+void value_string(struct codec *codec, const char **string);
+value_code value_code_string; /* a value that is one string: a const char * */
+void value_bytes(struct codec *codec, void *data, size_t size);
+void value_hash(struct codec *codec, struct tally_hash *hash);
+/* A byte string that is prefixed with its size in `number_size` bytes. */
+void value_sized(struct codec *codec, struct bytes *bytes, size_t number_size);
+void value_flag(struct codec *codec, bool *flag);
 
-void value_put_string(struct bytes_writer *writer, const char *string);
-void value_put_hash(struct bytes_writer *writer, const struct tally_hash *hash);
-/* One byte below 255; otherwise 255 and a u32. */
-void value_put_count(struct bytes_writer *writer, uint32_t count);
+/* Write the number in `size` bytes and return it, or return the number that is read. */
+uint64_t value_number(struct codec *codec, uint64_t number, size_t size);
+/* The same for an integer or an enumeration that is read into `field`. */
+#define VALUE_NUMBER(codec, field, size)                                                       \
+    ((codec)->reads ? (void)((field) = (__typeof__(field))value_number(codec, 0, size))        \
+                    : (void)value_number(codec, (uint64_t)(field), size))
+/* The count of a list: one byte below 255; otherwise 255 and a u32. Reading it allocates that
+ * many zeroed items. */
+#define VALUE_LIST(codec, items, count) value_list(codec, &(items), sizeof *(items), &(count))
+void value_list(struct codec *codec, void *items_address, size_t size, uint32_t *count);
+
+/* Does an optional part follow? `present` tells when writing, and is stored as a flag. */
+bool value_optional(struct codec *codec, bool present);
+/* The same without a flag, for fields that a later feature level appends to a value. */
+bool value_continues(const struct codec *codec, bool present);
+/* A value that is read is corrupt unless `valid` holds. Returns false if it is. */
+bool value_check(struct codec *codec, bool valid);
 
 /* A set of strings, in the order in which they were added. */
 struct names {
@@ -59,10 +79,8 @@ TALLY_NODISCARD enum tally_err names_add_all(struct arena *arena, struct names *
 /* Add a copy of each of `count` names, unless it is there. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err names_add_copies(struct arena *arena, struct names *names,
                                                 const struct bytes *from, uint32_t count);
-void value_names(struct value_reader *reader, struct names *ret_names);
-void value_put_names(struct bytes_writer *writer, const struct names *names);
-value_decode value_decode_names; /* a value that is one set of names */
-value_encode value_encode_names;
+void value_names(struct codec *codec, struct names *names);
+value_code value_code_names; /* a value that is one set of names */
 
 /* The same for hashes, which are copied. */
 struct hashes {
@@ -74,7 +92,6 @@ TALLY_NODISCARD enum tally_err hashes_add(struct arena *arena, struct hashes *ha
                                           const struct tally_hash *hash);
 TALLY_NODISCARD enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes,
                                               struct hashes from);
-void value_hashes(struct value_reader *reader, struct hashes *ret_hashes);
-void value_put_hashes(struct bytes_writer *writer, const struct hashes *hashes);
+void value_hashes(struct codec *codec, struct hashes *hashes);
 
 #endif

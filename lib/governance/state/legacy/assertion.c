@@ -4,12 +4,7 @@
 #include "crypto/hash.h"
 #include "governance/state/value.h"
 
-enum {
-    ASSERTION_VERSION = 4,
-    OVERRIDE_SIZE = 32 + 3 * 8 + 2,
-    OWN_ASSERTIONS_SIZE = 2 * 32 + 1,
-    ANCESTOR_SIZE = 32 + 2 + 8
-};
+enum { ASSERTION_VERSION = 4, OVERRIDE_SIZE = 32 + 3 * 8 + 2 };
 
 /* ---- status assertions ---- */
 
@@ -65,40 +60,30 @@ enum tally_err assertion_put(const struct entries *entries, const struct tally_h
     return entry_put(entries, KEY_OF_HASH('a', root), bytes_of(value, sizeof value));
 }
 
-static bool decode_own_assertions(struct bytes value, void *ret)
+static void code_own_assertions(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct own_assertions *own_assertions = ret;
+    struct own_assertions *own_assertions = value;
 
-    bytes_get_copy(&reader, own_assertions->quarantine.bytes,
-                   sizeof own_assertions->quarantine.bytes);
-    bytes_get_copy(&reader, own_assertions->stated.bytes, sizeof own_assertions->stated.bytes);
-    own_assertions->status = (enum assertion_status)bytes_get_u8(&reader);
-    return bytes_reader_done(&reader) && own_assertions->status <= ASSERTION_REVOKED;
+    value_hash(codec, &own_assertions->quarantine);
+    value_hash(codec, &own_assertions->stated);
+    VALUE_NUMBER(codec, own_assertions->status, 1);
+    value_check(codec, own_assertions->status <= ASSERTION_REVOKED);
 }
 
 enum tally_err own_assertions_get(const struct entries *entries, const struct tally_hash *root,
                                   uint64_t list, struct own_assertions *ret_own_assertions)
 {
     *ret_own_assertions = (struct own_assertions){.status = ASSERTION_NONE};
-    return entry_read(entries, KEY_OF_HASH_AND('a', root, list, 8),
-                      "status assertion about an artifact", decode_own_assertions,
-                      ret_own_assertions, NULL);
+    return value_get(entries, KEY_OF_HASH_AND('a', root, list, 8),
+                     "status assertion about an artifact", code_own_assertions,
+                     ret_own_assertions);
 }
 
 enum tally_err own_assertions_put(const struct entries *entries, const struct tally_hash *root,
                                   uint64_t list, const struct own_assertions *own_assertions)
 {
-    uint8_t value[OWN_ASSERTIONS_SIZE];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-
-    bytes_put(&writer, own_assertions->quarantine.bytes,
-              sizeof own_assertions->quarantine.bytes);
-    bytes_put(&writer, own_assertions->stated.bytes, sizeof own_assertions->stated.bytes);
-    bytes_put_u8(&writer, (uint8_t)own_assertions->status);
-    ASSERT(!writer.bad && writer.at == sizeof value);
-    return entry_put(entries, KEY_OF_HASH_AND('a', root, list, 8),
-                     bytes_of(value, sizeof value));
+    return value_put(entries, KEY_OF_HASH_AND('a', root, list, 8), code_own_assertions,
+                     own_assertions);
 }
 
 /* ---- overrides ---- */
@@ -170,42 +155,27 @@ enum tally_err overrides_put(const struct entries *entries, const struct tally_h
 #define LINEAGE_KEY(tag, name, owner)                                                          \
     entry_key_numbered(tag, (name).data, (name).size, owner, (owner) == 0 ? 0 : 8, NEW_KEY)
 
-static bool decode_ancestor(struct bytes value, void *ret)
+static void code_ancestor(struct codec *codec, void *value)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct ancestor *ancestor = ret;
-    uint8_t data, made;
+    struct ancestor *ancestor = value;
 
-    bytes_get_copy(&reader, ancestor->root.bytes, sizeof ancestor->root.bytes);
-    data = bytes_get_u8(&reader);
-    made = bytes_get_u8(&reader);
-    ancestor->data = data == 1;
-    ancestor->made = made == 1;
-    ancestor->owning_subject = bytes_get_u64(&reader);
-    return bytes_reader_done(&reader) && data <= 1 && made <= 1;
-}
-
-static void encode_ancestor(struct bytes_writer *writer, const void *from)
-{
-    const struct ancestor *ancestor = from;
-
-    bytes_put(writer, ancestor->root.bytes, sizeof ancestor->root.bytes);
-    bytes_put_u8(writer, ancestor->data ? 1 : 0);
-    bytes_put_u8(writer, ancestor->made ? 1 : 0);
-    bytes_put_u64(writer, ancestor->owning_subject);
+    value_hash(codec, &ancestor->root);
+    value_flag(codec, &ancestor->data);
+    value_flag(codec, &ancestor->made);
+    VALUE_NUMBER(codec, ancestor->owning_subject, 8);
 }
 
 enum tally_err registered_get(const struct entries *entries, const struct tally_hash *event,
                               bool *ret_found, struct ancestor *ret_ancestor)
 {
-    return entry_read(entries, KEY_OF_HASH('b', event), "artifact of a registration event",
-                      decode_ancestor, ret_ancestor, ret_found);
+    return value_find(entries, KEY_OF_HASH('b', event), "artifact of a registration event",
+                      code_ancestor, ret_ancestor, ret_found);
 }
 
 enum tally_err registered_put(const struct entries *entries, const struct tally_hash *event,
                               const struct ancestor *ancestor)
 {
-    return value_put(entries, KEY_OF_HASH('b', event), encode_ancestor, ancestor);
+    return value_put(entries, KEY_OF_HASH('b', event), code_ancestor, ancestor);
 }
 
 void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full)
@@ -228,13 +198,13 @@ static enum tally_err add_stored(const struct entries *entries, const struct ent
     const enum tally_err err = entry_get(entries, key, &value);
 
     if (err != TALLY_OK) return err;
-    if (value.size % ANCESTOR_SIZE != 0)
-        return entry_damaged(entries, "lineage of an artifact");
-    for (size_t at = 0; at < value.size; at += ANCESTOR_SIZE) {
+    struct codec codec = {.reads = true, .in = bytes_reader(value.data, value.size)};
+
+    while (!bytes_reader_done(&codec.in)) {
         struct ancestor ancestor;
 
-        if (!decode_ancestor(bytes_of(value.data + at, ANCESTOR_SIZE), &ancestor))
-            return entry_damaged(entries, "lineage of an artifact");
+        code_ancestor(&codec, &ancestor);
+        if (codec.in.bad) return entry_damaged(entries, "lineage of an artifact");
         lineage_add(lineage, &ancestor, ret_full);
     }
     return TALLY_OK;
@@ -264,28 +234,25 @@ enum tally_err lineage_known(const struct entries *entries, const struct tally_h
     return err;
 }
 
-static enum tally_err put_lineage(const struct entries *entries, const struct entry_key *key,
-                                  const struct lineage *lineage)
+/* Only for writing; add_stored() reads a lineage. */
+static void code_lineage(struct codec *codec, void *value)
 {
-    const size_t size = (size_t)lineage->count * ANCESTOR_SIZE;
-    uint8_t *value = arena_alloc(entries->arena, size);
-    struct bytes_writer writer = bytes_writer(value, size);
+    struct lineage *lineage = value;
 
-    if (value == NULL) return TALLY_E_NO_MEMORY;
-    ASSERT(lineage->count <= LINEAGE_MAX);
-    for (uint32_t i = 0; i < lineage->count; i++) encode_ancestor(&writer, &lineage->items[i]);
-    ASSERT(!writer.bad && writer.at == size);
-    return entry_put(entries, key, bytes_of(value, size));
+    ASSERT(!codec->reads && lineage->count <= LINEAGE_MAX);
+    for (uint32_t i = 0; i < lineage->count; i++) code_ancestor(codec, &lineage->items[i]);
 }
 
 enum tally_err lineage_put(const struct entries *entries, const struct tally_hash *root,
                            uint64_t owning_subject, const struct lineage *lineage)
 {
-    return put_lineage(entries, LINEAGE_KEY('l', hash_bytes(root), owning_subject), lineage);
+    return value_put(entries, LINEAGE_KEY('l', hash_bytes(root), owning_subject), code_lineage,
+                     lineage);
 }
 
 enum tally_err lineage_put_run(const struct entries *entries, const char *run,
                                uint64_t owning_subject, const struct lineage *lineage)
 {
-    return put_lineage(entries, LINEAGE_KEY('n', text_bytes(run), owning_subject), lineage);
+    return value_put(entries, LINEAGE_KEY('n', text_bytes(run), owning_subject), code_lineage,
+                     lineage);
 }

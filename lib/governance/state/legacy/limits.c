@@ -7,8 +7,8 @@ enum tally_err limited_environments_get(const struct entries *entries,
                                         struct names *ret_environments)
 {
     *ret_environments = (struct names){.count = 0};
-    return value_get(entries, ENVIRONMENTS_KEY(root), "list of environments",
-                     value_decode_names, ret_environments);
+    return value_get(entries, ENVIRONMENTS_KEY(root), "list of environments", value_code_names,
+                     ret_environments);
 }
 
 enum tally_err limited_environments_add(const struct entries *entries,
@@ -19,7 +19,7 @@ enum tally_err limited_environments_add(const struct entries *entries,
 
     if (err == TALLY_OK) err = names_add(entries->arena, &environments, environment);
     return err == TALLY_OK
-               ? value_put(entries, ENVIRONMENTS_KEY(root), value_encode_names, &environments)
+               ? value_put(entries, ENVIRONMENTS_KEY(root), value_code_names, &environments)
                : err;
 }
 
