@@ -88,10 +88,13 @@ static void code_finding(struct codec *codec, struct finding *finding)
     VALUE_NUMBER(codec, finding->index, 8);
     value_string(codec, &finding->subject);
     value_string(codec, &finding->actor);
-    value_string(codec, &finding->label);
+    if (kind == FINDING_BREACH)
+        value_long_string(codec, &finding->label); /* the missed threshold */
+    else
+        value_string(codec, &finding->label);
     if (has_root(finding->kind)) value_hash(codec, &finding->root);
     if (kind == FINDING_FAILURE) value_hash(codec, &finding->test_digest);
-    if (kind == FINDING_FAILURE) value_string(codec, &finding->miss);
+    if (kind == FINDING_FAILURE) value_long_string(codec, &finding->miss);
     if (kind == FINDING_WITHDRAWAL) {
         VALUE_NUMBER(codec, finding->effective_ms, 8);
         VALUE_NUMBER(codec, finding->grace_ms, 8);

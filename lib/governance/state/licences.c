@@ -6,7 +6,7 @@ static void code_licence(struct codec *codec, void *value)
 
     VALUE_NUMBER(codec, licence->index, 8);
     value_string(codec, &licence->subject);
-    value_string(codec, &licence->text);
+    value_long_string(codec, &licence->text);
     if (value_continues(codec, licence->corrections.count > 0))
         value_corrections(codec, &licence->corrections);
 }

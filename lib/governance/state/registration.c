@@ -21,7 +21,7 @@ void value_corrections(struct codec *codec, struct corrections *corrections)
         struct correction *correction = &corrections->items[i];
 
         VALUE_NUMBER(codec, correction->index, 8);
-        value_string(codec, &correction->licence);
+        value_long_string(codec, &correction->licence);
         VALUE_NUMBER(codec, correction->kind, 1);
     }
 }

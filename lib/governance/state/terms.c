@@ -115,7 +115,10 @@ static void code_terms(struct codec *codec, void *value)
         VALUE_NUMBER(codec, required->items[i].count, 1);
         VALUE_NUMBER(codec, required->items[i].span_ms, 8);
         VALUE_NUMBER(codec, required->items[i].evidence_kind, 1);
-        value_string(codec, &required->items[i].suite);
+        if (required->items[i].evidence_kind == 0)
+            value_long_string(codec, &required->items[i].suite); /* a list of licences, or "" */
+        else
+            value_string(codec, &required->items[i].suite);
         VALUE_NUMBER(codec, required->items[i].test_data, 1);
         value_thresholds(codec, &required->items[i].thresholds);
     }

@@ -70,7 +70,7 @@ uint64_t value_number(struct codec *codec, uint64_t number, size_t size)
     return number;
 }
 
-void value_string(struct codec *codec, const char **string)
+void value_long_string(struct codec *codec, const char **string)
 {
     struct bytes_reader *in = &codec->in;
 
@@ -82,9 +82,13 @@ void value_string(struct codec *codec, const char **string)
     const char *text = left == 0 ? "" : (const char *)in->data + in->at;
     const size_t size = strnlen(text, left);
 
-    /* No stored string is longer than a subject, and any of them may become part of a key. */
-    value_check(codec, size <= LIMIT_SUBJECT_SIZE);
     *string = bytes_get(in, size + 1) == NULL ? "" : text;
+}
+
+void value_string(struct codec *codec, const char **string)
+{
+    value_long_string(codec, string);
+    if (!value_check(codec, strlen(*string) <= LIMIT_SUBJECT_SIZE)) *string = "";
 }
 
 void value_code_string(struct codec *codec, void *value)

@@ -38,8 +38,10 @@ TALLY_NODISCARD enum tally_err value_put(const struct entries *entries,
                                          const struct entry_key *key, value_code *code,
                                          const void *from);
 
-/* After an error these read "", zeros or an empty list, and the error remains. */
+/* After an error these read "", zeros or an empty list, and the error remains. A string may
+ * become part of a key, so it is corrupt above LIMIT_SUBJECT_SIZE. A long one has no limit. */
 void value_string(struct codec *codec, const char **string);
+void value_long_string(struct codec *codec, const char **string);
 value_code value_code_string; /* a value that is one string: a const char * */
 void value_bytes(struct codec *codec, void *data, size_t size);
 void value_hash(struct codec *codec, struct tally_hash *hash);

@@ -283,6 +283,67 @@ START_TEST(a_report_that_nothing_judges_changes_nothing)
 }
 END_TEST
 
+/* ---- stored texts that are longer than a subject ---- */
+
+#define TEXT_32   "abcdefghijklmnopqrstuvwxyz012345"
+#define TEXT_128  TEXT_32 TEXT_32 TEXT_32 TEXT_32
+#define TEXT_288  TEXT_128 TEXT_128 TEXT_32
+#define LONG_ROW  "metric,group,value\n" TEXT_128 "," TEXT_128 ","
+#define LONG_GOAL "metrics: [{name: " TEXT_128 ", group: " TEXT_128 ", at_most: 0.2}]"
+
+START_TEST(a_long_licence_can_be_read_again)
+{
+    require("{licences: {data: [mit]}}");
+    write_data("long", "a.csv", "5,6\n");
+    team_do("ria", "dataset register --dataset=long --licence=" TEXT_288 " long");
+    team_register("m/1", "a", "--trained-on=long");
+    team_denied("ops", TEXT_32, PROMOTE "m/1");
+}
+END_TEST
+
+START_TEST(a_long_corrected_licence_can_be_read_again)
+{
+    require("{licences: {data: [cc-by-4.0]}}");
+    team_register("m/1", "a", "--trained-on=holdout");
+    team_do("admin+everyone",
+            "correct --subject=dataset/holdout --file=report --licence=" TEXT_288);
+    team_denied("ops", TEXT_32, PROMOTE "m/1");
+}
+END_TEST
+
+START_TEST(a_long_list_of_licences_can_be_read_again)
+{
+    require("{licences: {data: [cc-by-4.0, a" TEXT_32 ", b" TEXT_32 ", c" TEXT_32 ", d" TEXT_32
+            ", e" TEXT_32 ", f" TEXT_32 ", g" TEXT_32 ", h" TEXT_32 "]}}");
+    team_register("m/1", "a", "--trained-on=holdout");
+    team_do("ops", PROMOTE "m/1");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(a_long_breach_can_be_read_again)
+{
+    cli_run_write_text("high.csv", LONG_ROW "0.3\n");
+    serve("events: [monitoring.reported]");
+    publish("events: [monitoring.reported]", "{monitor: {kind: drift, " LONG_GOAL "}}");
+    team_do("ops", "monitor --endpoint=e --from=-1h --kind=drift --report=high.csv");
+    team_answer("a", "yes monitoring_breach");
+}
+END_TEST
+
+START_TEST(a_long_failure_can_be_read_again)
+{
+    cli_run_write_text("low.csv", LONG_ROW "0.1\n");
+    cli_run_write_text("high.csv", LONG_ROW "0.3\n");
+    require("{evidence: {kind: quality, " LONG_GOAL "}}");
+    team_register("m/1", "a", "");
+    team_do("eve", "evaluate --version=m/1 --category=quality --report=low.csv");
+    team_do("ops", PROMOTE "m/1");
+    team_do("eve", "evaluate --version=m/1 --category=quality --report=high.csv");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
 /* ---- test cases of a policy ---- */
 
 #define REPORT                                                                                 \
@@ -344,6 +405,11 @@ int main(void)
                         sizeof later_licences / sizeof later_licences[0]);
     tcase_add_test(all, thresholds_overrule_the_outcome);
     tcase_add_test(all, a_report_that_nothing_judges_changes_nothing);
+    tcase_add_test(all, a_long_licence_can_be_read_again);
+    tcase_add_test(all, a_long_corrected_licence_can_be_read_again);
+    tcase_add_test(all, a_long_list_of_licences_can_be_read_again);
+    tcase_add_test(all, a_long_breach_can_be_read_again);
+    tcase_add_test(all, a_long_failure_can_be_read_again);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(offline, cli_run_open, cli_run_close);
     tcase_add_loop_test(offline, policy_cases, 0, sizeof cases / sizeof cases[0]);
