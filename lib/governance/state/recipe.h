@@ -19,7 +19,8 @@ struct recipe_entry {
     struct bytes proposal; /* the encoded recipe.proposed event; empty: there is no recipe */
     struct parties by;     /* of that event */
     uint32_t approvals_count;
-    struct approval approvals[RECIPE_APPROVALS_MAX]; /* the newest one of each person */
+    /* The newest one of each person. A NUL must follow the bytes of `by`. */
+    struct approval approvals[RECIPE_APPROVALS_MAX];
 };
 TALLY_NODISCARD enum tally_err recipe_entry_get(const struct entries *entries, const char *path,
                                                 struct recipe_entry *ret_entry);

@@ -30,7 +30,6 @@ struct corrections {
         uint8_t kind;        /* EnvironmentKind of an environment; otherwise 0 */
     } *items;
 };
-/* Errors: TALLY_E_NO_MEMORY. */
 void value_corrections(struct codec *codec, struct corrections *corrections);
 
 /* ---- registration ---------------------------------------------------------------------- */

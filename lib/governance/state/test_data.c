@@ -102,9 +102,10 @@ void value_test_data(struct codec *codec, struct test_data *data)
     VALUE_LIST(codec, data->prefixes, data->count);
     for (uint32_t i = 0; i < data->count; i++) VALUE_NUMBER(codec, data->prefixes[i], 8);
     if (data->mask_size == 0 || data->count == 0) return;
-    if (codec->reads)
+    if (codec->reads) {
         data->masks = arena_zalloc(codec->arena, data->count, sizeof *data->masks);
-    if (data->masks == NULL) codec->out_of_memory = codec->in.bad = true;
+        if (data->masks == NULL) codec->out_of_memory = codec->in.bad = true;
+    }
     for (uint32_t i = 0; i < data->count && !codec->in.bad; i++) {
         uint64_t mask = htole64(data->masks[i]);
 

@@ -1,6 +1,5 @@
 #include "governance/state/value.h"
 
-#include "base/assert.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
@@ -60,14 +59,6 @@ bool value_check(struct codec *codec, bool valid)
 {
     if (codec->reads && !valid) codec->in.bad = true;
     return !codec->in.bad;
-}
-
-uint64_t value_number(struct codec *codec, uint64_t number, size_t size)
-{
-    ASSERT(size <= sizeof number);
-    if (codec->reads) return bytes_get_number(&codec->in, size);
-    bytes_put_number(&codec->out, number, size);
-    return number;
 }
 
 void value_string(struct codec *codec, const char **string)

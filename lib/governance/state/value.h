@@ -9,6 +9,7 @@
 #ifndef GOVERNANCE_STATE_VALUE_H
 #define GOVERNANCE_STATE_VALUE_H
 
+#include "base/assert.h"
 #include "governance/state/entry.h"
 
 struct codec {
@@ -47,8 +48,15 @@ void value_hash(struct codec *codec, struct tally_hash *hash);
 void value_sized(struct codec *codec, struct bytes *bytes, size_t number_size);
 void value_flag(struct codec *codec, bool *flag);
 
-/* Write the number in `size` bytes and return it, or return the number that is read. */
-uint64_t value_number(struct codec *codec, uint64_t number, size_t size);
+/* Write the number in `size` bytes and return it, or return the number that is read. It is
+ * inline because every event calls it many times, and a constant size avoids memcpy(). */
+static inline uint64_t value_number(struct codec *codec, uint64_t number, size_t size)
+{
+    ASSERT(size <= sizeof number);
+    if (codec->reads) return bytes_get_number(&codec->in, size);
+    bytes_put_number(&codec->out, number, size);
+    return number;
+}
 /* The same for an integer or an enumeration that is read into `field`. */
 #define VALUE_NUMBER(codec, field, size)                                                       \
     ((codec)->reads ? (void)((field) = (__typeof__(field))value_number(codec, 0, size))        \
@@ -62,7 +70,8 @@ void value_list(struct codec *codec, void *items_address, size_t size, uint32_t 
 bool value_optional(struct codec *codec, bool present);
 /* The same without a flag, for fields that a later feature level appends to a value. */
 bool value_continues(const struct codec *codec, bool present);
-/* A value that is read is corrupt unless `valid` holds. Returns false if it is. */
+/* A value that is read is corrupt unless `valid` holds. Returns false if it is corrupt for any
+ * reason. Writing checks nothing. */
 bool value_check(struct codec *codec, bool valid);
 
 /* A set of strings, in the order in which they were added. */

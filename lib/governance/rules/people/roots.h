@@ -50,7 +50,8 @@ TALLY_NODISCARD enum tally_err roots_gather(const struct entries *entries,
                                             const struct batch *batch,
                                             const struct event *event,
                                             struct decide_root *ret_facts);
-/* The rules of root.rotated, ledger.upgraded and recovery.acknowledged. */
+/* What the root keys may sign, and the rules of root.rotated, ledger.upgraded and
+ * recovery.acknowledged. */
 void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures);
 TALLY_NODISCARD enum tally_err roots_change(struct govern *govern, const struct event *event);

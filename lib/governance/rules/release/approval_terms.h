@@ -34,13 +34,10 @@ counted_results_keep_baselines(struct arena *arena, const struct policy_evidence
                                const struct policy_view *view,
                                const struct policy_result *result, struct approval_pass *pass);
 
-/* Records what a new approval rests on, from feature level 6 on: the
- * circumstances of its promotion, and the corrections that it needed. Call the function once
- * the policy's view is complete. Errors and threads are as in govern.h. */
-
 /* Add a correction to the authorisation chain of a promotion if the policy would deny that with
  * one of the statements that the correction replaced, and likewise the grants of its voters.
- * Other events are ignored. */
+ * Other events, and all below feature level 6, are ignored. Call it once the policy's view is
+ * complete. */
 TALLY_NODISCARD enum tally_err approval_premises_gather(const struct govern *govern,
                                                         const struct event *event,
                                                         struct facts *facts);
