@@ -1,6 +1,7 @@
 #include "governance/state/duty.h"
 
 #include "base/assert.h"
+#include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "governance/state/subject.h"
 #include "governance/state/value.h"
@@ -32,6 +33,12 @@ static void code_emergency(struct codec *codec, void *value)
 enum tally_err emergency_get(const struct entries *entries, const struct tally_hash *opening,
                              bool *ret_found, struct emergency *ret_emergency)
 {
+    /* An event can cite any hash, even one that spells the key of an environment's list. */
+    const char *text = (const char *)opening->bytes;
+
+    *ret_found = false;
+    if (strnlen(text, sizeof *opening) == sizeof *opening - 1 && event_segment_valid(text))
+        return TALLY_OK;
     return value_find(entries, KEY_OF_HASH('h', opening), "emergency", code_emergency,
                       ret_emergency, ret_found);
 }
