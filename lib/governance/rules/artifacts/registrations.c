@@ -71,6 +71,10 @@ static enum tally_err add_version_inputs(const struct entries *entries,
     return err == TALLY_OK ? names_add_all(entries->arena, inputs, &other.inputs) : err;
 }
 
+/* Weights own at most the keys of their registration and of the first one with their root. Only
+ * prompts that are stacked on prompts have more, and each step would double their number. */
+enum { WEIGHT_KEYS_MAX = 2 * (LIMIT_REPEATED + 2) };
+
 /* Moves the input that the version's manifest root covers to the front of `inputs`, where a
  * check expects the base. Sets *unmatched if there is no such input. It does nothing for
  * another kind of version. */
@@ -87,7 +91,7 @@ static enum tally_err order_prompt_inputs(const struct entries *entries,
 
         if (err != TALLY_OK) return err;
         if (event_subject_kind(name, NULL) == SUBJECT_DATASET || input.hosted != NULL ||
-            !prompts_are_for(event, &input.root))
+            input.own_count > WEIGHT_KEYS_MAX || !prompts_are_for(event, &input.root))
             continue;
         for (; i > 0; i--) inputs->items[i] = inputs->items[i - 1];
         inputs->items[0] = name;
