@@ -81,10 +81,14 @@ enum tally_err principal_get(const struct entries *entries, const char *subject,
                              bool *ret_found, struct principal *ret_principal)
 {
     struct entry_key key;
-    enum tally_err err;
+    enum tally_err err = TALLY_OK;
 
-    key_of_principal(subject, &key);
-    err = entry_read(entries, &key, "principal", decode_principal, ret_principal, ret_found);
+    *ret_found = false;
+    if (strlen(subject) > PRINCIPAL_PREFIX_SIZE) { /* a query can give any text */
+        key_of_principal(subject, &key);
+        err =
+            entry_read(entries, &key, "principal", decode_principal, ret_principal, ret_found);
+    }
     if (!*ret_found) *ret_principal = (struct principal){0};
     return err;
 }

@@ -285,6 +285,7 @@ START_TEST(names_that_cannot_be)
         {.version = "model/m/version/1", .environment = name},
         {.version = name},
         {.person = name},
+        {.person = "bob"},
         {.after = name},
         {.after = "/"},
         {.environment = name},
