@@ -85,10 +85,27 @@ def prompts_on_prompts():
             break
         base["subject"] = f"base/p{number}"
         base["artifacts"] = [{**prompts["artifacts"][0], "role": base["artifacts"][0]["role"]}]
-    check(number > 0 and "merged_other" in result.text, f"step {number}: {result.text}")
+    check(number > 0 and "lineage_limit" in result.text, f"step {number}: {result.text}")
 
 
-for case in an_opening_that_spells_an_environment, the_root_key_requests_and_votes, prompts_on_prompts:
+def bases_that_inherit_digests():
+    """Each base states a key of the previous one as its manifest root, and adds 250 digests."""
+    base = tally("base register --base=first --key=alice --draft ./base").json()
+    artifact, statuses = base["artifacts"][0], []
+    for number in range(5):
+        digests = sorted(tagged(f"{number}/{each}") for each in range(250))
+        artifact["aliases"] = [{"kind": "weights-primary", "digest": digest} for digest in digests]
+        statuses.append(append("alice", {**base, "subject": f"base/b{number}"}).status)
+        artifact["manifest_root"] = tagged("content", digests[0])
+    check(statuses == [0, 0, 0, 0, DENIED], str(statuses))
+
+
+for case in (
+    an_opening_that_spells_an_environment,
+    the_root_key_requests_and_votes,
+    prompts_on_prompts,
+    bases_that_inherit_digests,
+):
     with sandbox():
         case()
         tally("audit")

@@ -26,7 +26,7 @@ struct decide_assertion {
     bool again;        /* *.quarantined: its subject is in a quarantine already */
     bool tainted;      /* an input is revoked */
     bool discouraged;  /* the base of a new run or version is deprecated */
-    bool full;         /* it has more inputs than the limit */
+    bool full;         /* it has more inputs or keys than the limit */
     bool ends_it;      /* *.released: it names the quarantine that its subject is in */
     bool merged_other; /* a merge source is not a registered version with the stated root */
     bool data_unknown; /* a new data set names another one that is not registered */

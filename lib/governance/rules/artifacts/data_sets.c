@@ -113,7 +113,7 @@ enum tally_err data_sets_gather(const struct entries *entries, const struct even
     if (err != TALLY_OK || data->inputs.count == 0) return err;
     err = provenance_read(entries, facts->governance.level, event->subject, data, NULL,
                           &provenance);
-    facts->facts.assertion.full = provenance.declared_count > PROVENANCE_DECLARED_MAX + 1;
+    facts->facts.assertion.full |= provenance.declared_count > PROVENANCE_DECLARED_MAX + 1;
     return err;
 }
 

@@ -71,10 +71,6 @@ static enum tally_err add_version_inputs(const struct entries *entries,
     return err == TALLY_OK ? names_add_all(entries->arena, inputs, &other.inputs) : err;
 }
 
-/* Weights own at most the keys of their registration and of the first one with their root. Only
- * prompts that are stacked on prompts have more, and each step would double their number. */
-enum { WEIGHT_KEYS_MAX = 2 * (LIMIT_REPEATED + 2) };
-
 /* Moves the input that the version's manifest root covers to the front of `inputs`, where a
  * check expects the base. Sets *unmatched if there is no such input. It does nothing for
  * another kind of version. */
@@ -91,7 +87,7 @@ static enum tally_err order_prompt_inputs(const struct entries *entries,
 
         if (err != TALLY_OK) return err;
         if (event_subject_kind(name, NULL) == SUBJECT_DATASET || input.hosted != NULL ||
-            input.own_count > WEIGHT_KEYS_MAX || !prompts_are_for(event, &input.root))
+            !prompts_are_for(event, &input.root))
             continue;
         for (; i > 0; i--) inputs->items[i] = inputs->items[i - 1];
         inputs->items[0] = name;
@@ -229,6 +225,9 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
     return err;
 }
 
+/* Keys are inherited, and prompts double them, so a chain of events could add ever more. */
+enum { KEYS_MAX = 1024 };
+
 enum tally_err registrations_gather(const struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
@@ -251,6 +250,8 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
                                       &facts->facts.assertion.merged_other);
     }
     if (err == TALLY_OK) err = add_keys(entries, event, facts->governance.level, registration);
+    facts->facts.assertion.full =
+        facts->governance.level >= LEVEL_APPLICATIONS && registration->keys.count > KEYS_MAX;
     if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
     return inherit_origin(entries, event->type == EVENT_BASE_MODEL_REGISTERED, registration);
 }

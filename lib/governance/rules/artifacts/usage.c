@@ -114,7 +114,7 @@ static enum tally_err gather_new(const struct govern *govern, const struct event
 
     if (err != TALLY_OK) return err;
     reasons = concerns_reasons(&concerns, govern->time_ms, !trains);
-    assertion->full = concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
+    assertion->full |= concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
     assertion->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
     assertion->withdrawn = trains && (reasons & unusable_input) != 0;
     for (uint32_t i = 0; i < concerns.count; i++) {
