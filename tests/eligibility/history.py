@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
 DAY = 86_400_000
-NEWEST_LEVEL = 6
+NEWEST_LEVEL = 7
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
 
 # The kind of each environment, and the environment of each endpoint.

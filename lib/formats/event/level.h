@@ -14,8 +14,8 @@
  *   level 5   one definition of evidence; hosted models and prompts; status proofs cover
  *             endpoints; the ledger records who may read; RS256 passkeys; a passkey's client
  *             data is parsed as JSON
- *   level 6   eligibility as docs/reference/eligibility.md defines it: independent
- *             applications, and one table of what each adverse record reaches
+ *   level 6   independent applications, and one table of what each adverse record reaches
+ *   level 7   an answer reads current facts, so age alone neither enlarges it nor fills a list
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -35,7 +35,8 @@ enum {
     LEVEL_READERS = 5,
     LEVEL_AUTHENTICATORS = 5,
     LEVEL_APPLICATIONS = 6,
-    LEVEL_NEWEST = LEVEL_APPLICATIONS, /* new ledgers begin with it */
+    LEVEL_AGEING = 7,
+    LEVEL_NEWEST = LEVEL_AGEING, /* new ledgers begin with it */
 };
 
 /* Does this program support the level? */

@@ -35,6 +35,11 @@ static inline bool inquiry_at_level_6(const struct inquiry *inquiry)
 {
     return inquiry->governance.level >= LEVEL_APPLICATIONS;
 }
+/* Does the answer read only current facts, as from feature level 7 on? */
+static inline bool inquiry_at_level_7(const struct inquiry *inquiry)
+{
+    return inquiry->governance.level >= LEVEL_AGEING;
+}
 /* The answer depends on this record. */
 void inquiry_note(struct inquiry *inquiry, uint64_t index);
 /* The answer can change at this time. Times that are not in the future are ignored. */

@@ -180,7 +180,7 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
 {
     /* The releases by the highest level that each supports. */
     static const char *const releases[LEVEL_NEWEST] = {
-        [2] = "c1f8f20", [3] = "03c9530", [4] = "8c4dfcb", [5] = "d97317c"};
+        [2] = "c1f8f20", [3] = "03c9530", [4] = "8c4dfcb", [5] = "d97317c", [6] = "fb83f7a"};
     struct tally_serving_query query = {.next_level = true};
     enum tally_err err = TALLY_OK;
 
