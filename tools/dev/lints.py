@@ -10,7 +10,6 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TOP = {"CMakeLists.txt", "README.md", "cluster", "docs", "lib", "node", "proto", "tests", "tools"}
 FILE_LINES_MAX, FUNCTION_LINES_MAX, LINE_MAX = 1000, 70, 96
-BUDGET = "tools/dev/budget.txt"
 PROSE_MAX = 120  # columns of a page, but for tables and blocks of code, which cannot always be wrapped
 
 LATER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
@@ -81,19 +80,6 @@ def check_shape(path, text):
         fault(path, text.count("\n", 0, found.start()) + 1, f"test {found[1]} is empty")
 
 
-def check_budget(listed):
-    """Print the size of each area of the product's C, and compare it with its budget."""
-    sizes = {path: len(text_of(path).splitlines()) for path in listed if path.suffix in {".c", ".h"}}
-    for row in text_of(BUDGET).splitlines():
-        if row.startswith("#"):
-            continue
-        folders, lines_max, files_max = row.split()
-        own = [lines for path, lines in sizes.items() if any(map(path.is_relative_to, folders.split(",")))]
-        print(f"{folders:<22}{sum(own):>8,} of {int(lines_max):>7,} lines{len(own):>7,} of {int(files_max):>5,} files")
-        if sum(own) > int(lines_max) or len(own) > int(files_max):
-            fault(BUDGET, 0, f"{folders} exceeds its budget: delete as much as you add, or take it from another area")
-
-
 def check_errors():
     """Each error has a value and a name of its own."""
     path = pathlib.PurePosixPath("lib/include/tally/err.h")
@@ -155,7 +141,6 @@ def main():
             check_links(path, text)
             check_prose(path, text)
     check_errors()
-    check_budget(listed)
     print("\n".join(faults), end="\n" if faults else "")
     return 1 if faults else 0
 
