@@ -1,12 +1,10 @@
 /* evidence - Records the results that policies can require as evidence, from
- * evaluation.recorded, risk.assessed and attestation.attached events. It also finds the data
- * on which a result was measured. */
+ * evaluation.recorded, risk.assessed and attestation.attached events. */
 #ifndef ARTIFACTS_EVIDENCE_H
 #define ARTIFACTS_EVIDENCE_H
 
 #include "governance/rules/module.h"
 #include "governance/state/content.h"
-#include "governance/state/test_data.h"
 
 /* The share of one principal. While an artifact has fewer results, none has been replaced. */
 enum { RESULTS_OF_ONE_MAX = 64 };
@@ -26,14 +24,5 @@ govern_const_step evidence_change;
 /* Note who retracts a result. As with a typed failure, only its recorder can remove a result
  * that misses a threshold. */
 govern_const_step evidence_retract;
-
-/* ---- tested data ----------------------------------------------------------------------- */
-
-/* Finds the data on which a new result was measured (state/test_data.h). */
-
-/* Errors are those of the entries. */
-TALLY_NODISCARD enum tally_err tested_data_of(const struct entries *entries,
-                                              const struct event *event, uint32_t level,
-                                              struct test_data *ret_data);
 
 #endif

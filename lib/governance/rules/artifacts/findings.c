@@ -18,6 +18,7 @@
 #include "governance/rules/artifacts/breaches.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
 #include "governance/state/content.h"
 #include "governance/state/finding.h"
