@@ -179,3 +179,26 @@ enum tally_err test_data_put(const struct entries *entries, const struct result 
     if (err != TALLY_OK || !shared.sets_apart) return err;
     return put_item(entries, SETS_KEY(result), number, &(struct test_data){.sets = data->sets});
 }
+
+enum tally_err test_data_move(const struct entries *entries, const struct result *result,
+                              uint32_t from, uint32_t to)
+{
+    struct test_data_list list;
+    struct test_data data = {.count = 0};
+    enum tally_err err = test_data_get(entries, &result->list, &list);
+
+    if (from < list.count) data = list.items[from];
+    if (err == TALLY_OK) err = test_data_get_sets(entries, result, from, &list, &data.sets);
+    return err == TALLY_OK ? test_data_put(entries, result, to, &data) : err;
+}
+
+enum tally_err test_data_truncate(const struct entries *entries, const struct tally_hash *list,
+                                  uint32_t count)
+{
+    struct test_data_list stored;
+    const enum tally_err err = test_data_get(entries, list, &stored);
+
+    if (err != TALLY_OK || stored.count <= count) return err;
+    stored.count = count;
+    return value_put(entries, KEY_OF_HASH('S', list), code_list, &stored);
+}

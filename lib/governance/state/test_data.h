@@ -65,5 +65,14 @@ TALLY_NODISCARD enum tally_err test_data_get_sets(const struct entries *entries,
 TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries,
                                              const struct result *result, uint32_t number,
                                              const struct test_data *data);
+/* Give slot `to` the data of `result`, which moves there from slot `from`. Slot `from` must
+ * then be stored again or removed with test_data_truncate(). */
+TALLY_NODISCARD enum tally_err test_data_move(const struct entries *entries,
+                                              const struct result *result, uint32_t from,
+                                              uint32_t to);
+/* Remove the data of the slots from `count` on, after the list of results has shrunk. */
+TALLY_NODISCARD enum tally_err test_data_truncate(const struct entries *entries,
+                                                  const struct tally_hash *list,
+                                                  uint32_t count);
 
 #endif
