@@ -3,6 +3,9 @@
  *
  * A content key is a manifest root, or is derived from a weight digest by content_key().
  *
+ * From feature level 7 on, a finding that many files of a data set have is stored once, as the
+ * content of content_finding_key(), and the content of each file refers to it.
+ *
  *   key                                              value
  *   'W' content key                                  struct content
  *   'F' test digest, evidence kind u8, suite         1 u8: this test has failed somewhere
@@ -10,6 +13,7 @@
 #ifndef GOVERNANCE_STATE_CONTENT_H
 #define GOVERNANCE_STATE_CONTENT_H
 
+#include "base/map.h"
 #include "formats/event/content_key.h"
 #include "governance/state/finding.h"
 #include "governance/state/registration.h"
@@ -40,6 +44,10 @@ struct content {
     uint32_t claims_count;
     struct input_claim *claims;
     struct findings findings;
+    /* The records of those findings that are stored apart, in ascending order. content_put()
+     * does not store a change to one of them. */
+    uint32_t references_count;
+    uint64_t *references;
 };
 
 /* Empty if nothing is recorded. */
@@ -49,6 +57,22 @@ TALLY_NODISCARD enum tally_err content_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err content_put(const struct entries *entries,
                                            const struct tally_hash *key,
                                            const struct content *content);
+
+/* The findings that are stored apart and were read already. A zeroed cache is empty. */
+struct content_cache {
+    MAP_OF(const struct finding *) findings; /* by record index */
+};
+/* Like content_get(), for a caller that reads many contents and writes none. */
+TALLY_NODISCARD enum tally_err content_get_cached(const struct entries *entries,
+                                                  struct content_cache *cache,
+                                                  const struct tally_hash *key,
+                                                  struct content *ret_content);
+/* The key under which the finding of this record is stored apart, if it is. An ending must be
+ * added there as well as under the keys of the finding's subject. */
+void content_finding_key(uint64_t index, struct tally_hash *ret_key);
+/* Replace the withdrawals and quarantines of data sets under this key by references. */
+TALLY_NODISCARD enum tally_err content_store_apart(const struct entries *entries,
+                                                   const struct tally_hash *key);
 
 /* The registration of an artifact as `subject`, or else its first one. If there is none, only
  * the root is set. */

@@ -7,6 +7,8 @@
  * every count. */
 #include "governance/state/registration.h"
 
+#include <stdlib.h>
+
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -28,6 +30,60 @@ void value_corrections(struct codec *codec, struct corrections *corrections)
 
 /* ---- registrations --------------------------------------------------------------------- */
 
+#define COMMON_KEY(hash) KEY_OF_PARTS('O', text_bytes(""), hash_bytes(hash))
+
+enum { HAS_COMMON_KEYS = 0x8000 }; /* is added to the stored named_count */
+
+/* Reading leaves the common keys out of `shared`. */
+static void code_overlaps(struct codec *codec, struct registration *data)
+{
+    struct hashes further = data->shared;
+
+    if (data->common_count > 0)
+        further = (struct hashes){further.count - data->common_count,
+                                  further.items + data->common_count};
+    value_hashes(codec, &further);
+    value_hashes(codec, &data->overlaps);
+    const uint64_t named = value_number(
+        codec, data->named_count | (data->common_count > 0 ? HAS_COMMON_KEYS : 0U), 2);
+
+    if ((named & HAS_COMMON_KEYS) != 0) value_hash(codec, &data->common);
+    if (!codec->reads) return;
+    data->shared = further;
+    data->named_count = (uint16_t)(named % HAS_COMMON_KEYS);
+}
+
+static void code_common(struct codec *codec, void *value)
+{
+    value_hashes(codec, value);
+}
+
+static enum tally_err add_common(const struct entries *entries, struct registration *data)
+{
+    struct hashes all = {.count = 0};
+    enum tally_err err =
+        value_require(entries, COMMON_KEY(&data->common),
+                      "list of the shared files of a data set", code_common, &all);
+
+    data->common_count = all.count;
+    for (uint32_t i = 0; i < data->shared.count && err == TALLY_OK; i++)
+        err = ARENA_APPEND(entries->arena, all.items, all.count, data->shared.items[i]);
+    data->shared = all;
+    return err;
+}
+
+enum tally_err registration_put_common(const struct entries *entries, struct registration *data,
+                                       uint32_t count)
+{
+    const struct hashes common = {count, data->shared.items};
+
+    ASSERT(count > 0 && count <= data->shared.count);
+    qsort(common.items, count, sizeof *common.items, hash_compare);
+    hash_tagged("tally/shared/v1", common.items, count * sizeof *common.items, &data->common);
+    data->common_count = count;
+    return value_put(entries, COMMON_KEY(&data->common), code_common, &common);
+}
+
 static void code_registration(struct codec *codec, void *value)
 {
     struct registration *registration = value;
@@ -38,9 +94,7 @@ static void code_registration(struct codec *codec, void *value)
     VALUE_NUMBER(codec, registration->index, 8);
     VALUE_NUMBER(codec, kind, 1);
     if (codec->reads ? kind == KIND_OVERLAPPING_DATA : overlaps) {
-        value_hashes(codec, &registration->shared);
-        value_hashes(codec, &registration->overlaps);
-        VALUE_NUMBER(codec, registration->named_count, 2);
+        code_overlaps(codec, registration);
     } else if (codec->reads) {
         registration->kind = kind;
     }
@@ -71,8 +125,11 @@ enum tally_err registration_get(const struct entries *entries, const char *path,
                                 struct registration *ret_registration)
 {
     *ret_registration = (struct registration){.index = 0};
-    return value_get(entries, KEY_OF_TEXT('O', path), "registration", code_registration,
-                     ret_registration);
+    const enum tally_err err = value_get(entries, KEY_OF_TEXT('O', path), "registration",
+                                         code_registration, ret_registration);
+
+    if (err != TALLY_OK || hash_is_zero(&ret_registration->common)) return err;
+    return add_common(entries, ret_registration);
 }
 
 enum tally_err registration_put(const struct entries *entries, const char *path,

@@ -4,6 +4,7 @@
  *
  *   key              value
  *   'O' path         struct registration of a base, data set, version, run or code
+ *   'O' 0, hash      from level 7 on, shared keys that data sets have in common
  *   'B' event hash   the path of the base, data set, version or code that this event registered
  *   'N' path         struct setting of a model, an environment, a run or code
  *   'I' path         struct incident_links */
@@ -46,6 +47,9 @@ struct registration {
      * findings on both lists concern it, and those against it also attach to `shared`. */
     struct hashes shared, overlaps;
     uint16_t named_count; /* of the later data sets that added to `overlaps` */
+    /* The first `common_count` keys of `shared` are stored under their hash, `common`. */
+    uint32_t common_count;
+    struct tally_hash common;
     /* The content keys (content.h) of everything that it contains. Findings against the subject
      * attach to the first `own_count` of them. */
     struct hashes keys;
@@ -67,6 +71,12 @@ TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, c
                                                 struct registration *ret_registration);
 TALLY_NODISCARD enum tally_err registration_put(const struct entries *entries, const char *path,
                                                 const struct registration *registration);
+/* Store the first `count` shared keys in an entry of their own, so that a status proof holds
+ * them once for all editions that have the same ones. It sorts them. The caller then stores the
+ * registration. */
+TALLY_NODISCARD enum tally_err registration_put_common(const struct entries *entries,
+                                                       struct registration *data,
+                                                       uint32_t count);
 /* The keys to which its findings attach; they borrow from the registration. */
 static inline struct hashes registration_own(const struct registration *registration)
 {
