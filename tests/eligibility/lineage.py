@@ -210,6 +210,25 @@ class Lineage:
             weights |= origin.files
         return bool(weights & (subject.contains | subject.files)) or any(weights & each.own for each in subject.shares)
 
+    @staticmethod
+    def stopped_parts(withdrawn: Subject, data: Subject) -> tuple[set[object], set[object]]:
+        """Return what a data set contains of a withdrawn one, and what it overlaps only by a naming."""
+        stopped = {*withdrawn.own, *withdrawn.files, *withdrawn.namers}
+        named = {*data.named_by, *(digest for each in data.shares for digest in each.own)}
+        return stopped & {*data.contains, *data.files, *data.namers}, stopped & named
+
+    def inherits_exemption(self, data: Subject, withdrawn: Subject, exempt: Container[str]) -> bool:
+        """Is the data set exempt from a withdrawal because its sources are?"""
+        if not data.named or any(each.name not in exempt for each in data.named):
+            return False
+        if min(self.origin(each).index for each in data.own) <= withdrawn.index:
+            return False
+        contained, named = self.stopped_parts(withdrawn, data)
+        for source in data.named:
+            theirs, their_named = self.stopped_parts(withdrawn, source)
+            contained, named = contained - theirs, named - theirs - their_named
+        return not contained and not named
+
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject
         if subject.kind != "run":

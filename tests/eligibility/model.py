@@ -42,13 +42,27 @@ def reason_for(kind: str, target: Subject, version: Subject) -> str:
 class Model(Evidence, Monitoring):
     # ---- Which findings concern a version, and how they end ----
 
+    def exempt_data(self, record: Record) -> set[str]:
+        """Return the data sets that an override exempts from a finding, and those that inherit the exemption."""
+        overrides = (each for each in record.endings if each.step.other.startswith("dataset/"))
+        exempt = {each.step.other for each in overrides if self.trusted(each)}
+        if exempt and self.level > 6 and record.step.command == "dataset withdraw":
+            assert record.subject
+            for each in self.lineage.subjects.values():  # a source precedes its editions
+                if each.kind == "dataset" and any(source.name in exempt for source in each.named):
+                    inherits = self.lineage.inherits_exemption(each, record.subject, exempt)
+                    if self.reach("an edition inherits an exemption", inherits):
+                        exempt.add(each.name)
+        return exempt
+
     def targets(self, record: Record, version: Subject) -> Iterator[tuple[Subject, bool]]:
         """Yield the version and those inputs that contain the record's weights.
 
         The second value says whether the record is binding for the version.
         """
-        overrides = (each for each in record.endings if each.step.other.startswith("dataset/"))
-        spared = {each.step.other for each in overrides if self.trusted(each)}
+        spared = self.exempt_data(record)
+        if version.name in spared:  # it is a data set
+            return
         inputs = self.lineage.inputs_without(version, spared) if spared else self.lineage.inputs(version)
         for subject, declared, by_maker in (Input(version, True, False), *inputs):
             if not self.lineage.reaches(record.weights, record.subject, subject):

@@ -1,5 +1,31 @@
 #include "governance/eligibility/ancestry.h"
 
+/* A list of distinct names, with an index, because it can have one for each ancestor. */
+struct name_set {
+    struct names names;
+    MAP_OF(bool) index;
+};
+
+static enum tally_err set_add(struct arena *arena, struct name_set *set, const char *name)
+{
+    bool *is_known = MAP_PUT(arena, &set->index, name);
+
+    if (is_known == NULL) return TALLY_E_NO_MEMORY;
+    if (*is_known) return TALLY_OK;
+    *is_known = true;
+    return ARENA_APPEND(arena, set->names.items, set->names.count, name);
+}
+
+static enum tally_err set_add_all(struct arena *arena, struct name_set *set,
+                                  const struct names *names)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < names->count && err == TALLY_OK; i++)
+        err = set_add(arena, set, names->items[i]);
+    return err;
+}
+
 static bool is_ancestor(const struct inquiry *inquiry, const struct provenance *provenance,
                         uint32_t position)
 {
@@ -21,25 +47,27 @@ enum tally_err ancestry_authors(const struct inquiry *inquiry,
                                 const struct provenance *provenance, struct names *ret_authors)
 {
     struct arena *arena = inquiry->entries->arena;
+    struct name_set authors = {.names.count = 0};
     enum tally_err err = TALLY_OK;
 
-    *ret_authors = (struct names){.count = 0};
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance->items[i];
 
         if (!is_ancestor(inquiry, provenance, i)) continue;
-        err = names_add_all(arena, ret_authors, &item->registration.authors);
+        err = set_add_all(arena, &authors, &item->registration.authors);
         for (uint32_t k = 0; k < item->registration.own_count && err == TALLY_OK; k++)
-            err = names_add_all(arena, ret_authors, &item->contents[k].makers);
+            err = set_add_all(arena, &authors, &item->contents[k].makers);
     }
+    *ret_authors = authors.names;
     return err;
 }
 
-static enum tally_err add_model(struct arena *arena, struct names *models, const char *version)
+static enum tally_err add_model(struct arena *arena, struct name_set *models,
+                                const char *version)
 {
     const char *model = subject_top(arena, version);
 
-    return model == NULL ? TALLY_E_NO_MEMORY : names_add(arena, models, model);
+    return model == NULL ? TALLY_E_NO_MEMORY : set_add(arena, models, model);
 }
 
 enum tally_err ancestry_settings(const struct inquiry *inquiry,
@@ -47,29 +75,29 @@ enum tally_err ancestry_settings(const struct inquiry *inquiry,
                                  struct setting **ret_settings, uint32_t *ret_count)
 {
     struct arena *arena = inquiry->entries->arena;
-    struct names paths = {.count = 0};
+    struct name_set paths = {.names.count = 0};
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         if (!is_ancestor(inquiry, provenance, i)) continue;
         err = add_model(arena, &paths, provenance->items[i].subject);
         if (err == TALLY_OK && origins)
-            err = names_add_all(arena, &paths, &provenance->items[i].registration.origins);
+            err = set_add_all(arena, &paths, &provenance->items[i].registration.origins);
     }
-    struct setting *settings = arena_zalloc(arena, paths.count, sizeof *settings);
+    struct setting *settings = arena_zalloc(arena, paths.names.count, sizeof *settings);
 
     if (settings == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < paths.count && err == TALLY_OK; i++)
-        err = setting_get(inquiry->entries, paths.items[i], &settings[i]);
+    for (uint32_t i = 0; i < paths.names.count && err == TALLY_OK; i++)
+        err = setting_get(inquiry->entries, paths.names.items[i], &settings[i]);
     *ret_settings = settings;
-    *ret_count = paths.count;
+    *ret_count = paths.names.count;
     return err;
 }
 
 /* Add the models, other than that of `version`, for which the item's weights were registered or
  * trained. */
 static enum tally_err add_claimants(struct arena *arena, const struct provenance_item *item,
-                                    const char *version, struct names *models)
+                                    const char *version, struct name_set *models)
 {
     enum tally_err err = TALLY_OK;
 
@@ -78,7 +106,7 @@ static enum tally_err add_claimants(struct arena *arena, const struct provenance
 
         for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
             if (!subject_same_top(content->claims[k].model, version))
-                err = names_add(arena, models, content->claims[k].model);
+                err = set_add(arena, models, content->claims[k].model);
     }
     return err;
 }
@@ -101,7 +129,7 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
 {
     const struct provenance *provenance = &concerns->provenance;
     struct arena *arena = inquiry->entries->arena;
-    struct names models = {.count = 0};
+    struct name_set models = {.names.count = 0};
     enum tally_err err = TALLY_OK;
 
     *ret_tier = assessed_tier(concerns);
@@ -116,10 +144,10 @@ enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concern
         if (err == TALLY_OK && i > 0)
             err = add_model(arena, &models, provenance->items[i].subject);
     }
-    for (uint32_t i = 0; i < models.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < models.names.count && err == TALLY_OK; i++) {
         struct setting model;
 
-        err = setting_get(inquiry->entries, models.items[i], &model);
+        err = setting_get(inquiry->entries, models.names.items[i], &model);
         if (model.grade > *ret_tier) *ret_tier = model.grade;
     }
     return err;
@@ -144,7 +172,7 @@ enum tally_err ancestry_provable_tier(const struct inquiry *inquiry,
                                       uint8_t *ret_tier)
 {
     const struct provenance *provenance = &concerns->provenance;
-    struct names others = {.count = 0};
+    struct name_set others = {.names.count = 0};
     struct setting *models;
     uint32_t count = 0;
     enum tally_err err = TALLY_OK;
@@ -154,7 +182,7 @@ enum tally_err ancestry_provable_tier(const struct inquiry *inquiry,
             err = add_claimants(inquiry->entries->arena, &provenance->items[i],
                                 provenance->items[0].subject, &others);
     if (err != TALLY_OK) return err;
-    if (others.count <= PROVENANCE_BY_OTHERS_MAX)
+    if (others.names.count <= PROVENANCE_BY_OTHERS_MAX)
         return ancestry_applied_tier(inquiry, concerns, ret_tier);
     *ret_tier = approved > assessed_tier(concerns) ? approved : assessed_tier(concerns);
     err = ancestry_settings(inquiry, provenance, false, &models, &count);
@@ -176,7 +204,8 @@ enum tally_err ancestry_view(const struct inquiry *inquiry, const struct provena
         view->ancestor_kinds |= item->registration.kind > POLICY_KIND_QUANTISED
                                     ? UINT32_MAX /* an unknown kind may be any */
                                     : UINT32_C(1) << item->registration.kind;
-        err = names_add(inquiry->entries->arena, &sources, item->subject);
+        err =
+            ARENA_APPEND(inquiry->entries->arena, sources.items, sources.count, item->subject);
     }
     view->ancestors = sources.items;
     view->ancestors_count = sources.count;

@@ -14,7 +14,7 @@
 #include "formats/event/outcome.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/ancestry.h"
-#include "governance/eligibility/exempt_data.h"
+#include "governance/eligibility/input_findings.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/provenance.h"
@@ -709,6 +709,7 @@ struct search {
     const struct provenance_item *version; /* the first item of the provenance */
     const struct terms *terms;
     struct evidence evidence; /* opened for the first failure */
+    struct input_findings findings;
 };
 
 static bool is_binding(const struct search *search, const struct provenance_item *item,
@@ -778,7 +779,8 @@ static enum tally_err is_spared(const struct inquiry *inquiry, const struct conc
     return err;
 }
 
-static enum tally_err has_ended(struct search *search, struct concern *concern, bool *ret_ended)
+static enum tally_err has_ended(struct search *search, struct concern *concern,
+                                struct exemption *exemption, bool *ret_ended)
 {
     struct inquiry *inquiry = search->inquiry;
     const struct finding *finding = concern->finding;
@@ -790,7 +792,7 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
         err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, search->version->subject,
                             ret_ended);
     if (err == TALLY_OK && !*ret_ended)
-        err = exempt_data_has(inquiry, &search->concerns->provenance, concern->item, finding,
+        err = exempt_data_has(&search->findings.exempt, exemption, concern->item, finding,
                               ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
     if (adverse_ends_by(finding, ENDS_BY_PASS)) return is_cleared(search, concern, ret_ended);
@@ -821,49 +823,38 @@ static enum tally_err compare_behaviour(const struct search *search, struct conc
 }
 
 static enum tally_err add_concern(struct search *search, const struct provenance_item *item,
-                                  const struct finding *finding)
+                                  struct input_finding found)
 {
+    const struct finding *finding = found.finding;
     struct concerns *concerns = search->concerns;
     struct concern concern = {.finding = finding,
                               .item = item,
                               .reason = adverse_reason(&concerns->provenance, item, finding),
-                              .binding = is_binding(search, item, &finding->authority)};
+                              .binding = item->link == LINK_DECLARED
+                                             ? found.facts->covers_declared
+                                             : is_binding(search, item, &finding->authority)};
     bool ended = false;
-    enum tally_err err = has_ended(search, &concern, &ended);
+    enum tally_err err = has_ended(search, &concern, &found.facts->exemption, &ended);
 
     if (err == TALLY_OK && !ended) err = compare_behaviour(search, &concern);
     inquiry_note(search->inquiry, finding->index);
     if (err != TALLY_OK || ended) return err;
+    if (!input_findings_is_news(&search->findings, item, found, concern.binding))
+        return TALLY_OK;
     return ARENA_APPEND(search->inquiry->entries->arena, concerns->items, concerns->count,
                         concern);
 }
 
-/* A finding is stored under each key of its subject. Was it under an earlier key of this item?
- */
-static bool is_repeated(const struct provenance_item *item, uint32_t key, uint64_t index)
-{
-    for (uint32_t i = 0; i < key; i++)
-        if (findings_at(&item->contents[i].findings, index) != NULL) return true;
-    return false;
-}
-
 static enum tally_err add_concerns_of(struct search *search, const struct provenance_item *item)
 {
-    enum tally_err err = TALLY_OK;
+    struct input_finding_list list;
+    enum tally_err err = input_findings_of(&search->findings, item, &list);
 
     inquiry_note(search->inquiry, item->registration.index);
-    for (uint32_t key = 0; key < item->registration.keys.count; key++) {
-        const struct findings *findings = &item->contents[key].findings;
-
-        for (uint32_t i = 0; i < findings->count && err == TALLY_OK; i++) {
-            const struct finding *finding = &findings->items[i];
-
-            if (adverse_reaches(search->inquiry, &search->concerns->provenance, item,
-                                finding) &&
-                !is_repeated(item, key, finding->index))
-                err = add_concern(search, item, finding);
-        }
-    }
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
+        if (adverse_reaches(search->inquiry, &search->concerns->provenance, item,
+                            list.items[i].finding))
+            err = add_concern(search, item, list.items[i]);
     return err;
 }
 
@@ -888,6 +879,7 @@ enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
     err = provenance_read(inquiry->entries, inquiry->governance.level, subject, registration,
                           inquiry->found, &ret_concerns->provenance);
     search.version = provenance->items;
+    if (err == TALLY_OK) err = input_findings_open(inquiry, provenance, &search.findings);
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         err = add_concerns_of(&search, &provenance->items[i]);
     return err;
@@ -905,6 +897,7 @@ enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_s
     enum tally_err err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
                                          NULL, NULL, &ret_concerns->provenance);
     search.version = provenance->items;
+    if (err == TALLY_OK) err = input_findings_open(inquiry, provenance, &search.findings);
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         if (provenance->items[i].what == ITEM_DATA)
             err = add_concerns_of(&search, &provenance->items[i]);

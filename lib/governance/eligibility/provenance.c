@@ -1,10 +1,21 @@
 #include "governance/eligibility/provenance.h"
 
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/state/application.h"
 #include "governance/state/subject.h"
+
+/* A content key that the walk has read. The editions of a data set have most of their keys in
+ * common. The keys form a trie, of which each level consumes two bits. */
+struct known_key {
+    struct tally_hash hash;
+    struct content content;
+    uint32_t number;
+    uint32_t items_count; /* the items up to the last one that has it */
+    struct known_key *children[4];
+};
 
 struct walk {
     const struct entries *entries;
@@ -15,26 +26,45 @@ struct walk {
     uint32_t count_max;                 /* no more items are added beyond this count */
     uint32_t direct_count;              /* of the subject and the inputs that it has itself */
     const struct provenance_item *user; /* whose inputs are being added; NULL at first */
+    struct known_key *keys;
+    struct content_cache cache;
 };
 
-/* The first item is the version, and the second is its base. A data set also contains what it
- * has in common with others. */
-static enum tally_err add_further_keys(const struct walk *walk, struct registration *item)
+static enum tally_err read_key(struct walk *walk, const struct tally_hash *hash,
+                               struct known_key **ret_key)
 {
-    const uint32_t position = walk->provenance->count;
-    struct hashes found = {.count = 0};
-    enum tally_err err = TALLY_OK;
+    struct known_key **link = &walk->keys;
 
-    if (walk->found != NULL && position <= 1)
-        found = position == 0 ? walk->found->version : walk->found->base;
-    else if (item->shared.count + item->overlaps.count == 0)
-        return TALLY_OK;
-    const struct hashes parts[] = {item->keys, found, item->shared, item->overlaps};
+    for (uint32_t bit = 0; *link != NULL && !hash_equal(&(*link)->hash, hash); bit += 2)
+        link = &(*link)->children[hash->bytes[bit / 8] >> bit % 8 & 3];
+    *ret_key = *link;
+    if (*link != NULL) return TALLY_OK;
+    struct known_key *key = arena_alloc(walk->entries->arena, sizeof *key);
 
-    item->keys = (struct hashes){.count = 0};
-    for (size_t i = 0; i < COUNT(parts) && err == TALLY_OK; i++)
-        err = hashes_add_all(walk->entries->arena, &item->keys, parts[i]);
-    return err;
+    if (key == NULL) return TALLY_E_NO_MEMORY;
+    *key = (struct known_key){.hash = *hash, .number = walk->provenance->keys_count++};
+    *ret_key = *link = key;
+    return content_get_cached(walk->entries, &walk->cache, hash, &key->content);
+}
+
+/* Give the next item those of the keys that it lacks. Its lists have space for them. */
+static enum tally_err add_keys(struct walk *walk, struct provenance_item *item,
+                               struct hashes keys)
+{
+    struct hashes *to = &item->registration.keys;
+
+    for (uint32_t i = 0; i < keys.count; i++) {
+        struct known_key *key;
+        const enum tally_err err = read_key(walk, &keys.items[i], &key);
+
+        if (err != TALLY_OK) return err;
+        if (key->items_count > walk->provenance->count) continue;
+        key->items_count = walk->provenance->count + 1;
+        item->contents[to->count] = key->content;
+        item->key_numbers[to->count] = key->number;
+        to->items[to->count++] = key->hash;
+    }
+    return TALLY_OK;
 }
 
 static bool is_from_data(const struct walk *walk)
@@ -48,6 +78,39 @@ static bool is_hosted_version(const struct walk *walk, const struct registration
            registration->hosted != NULL;
 }
 
+/* The first item is the version, and the second is its base. A data set also contains what it
+ * has in common with others. A hosted version shares the findings of an application with the
+ * same root. */
+static enum tally_err read_contents(struct walk *walk, const struct registration *registration,
+                                    struct provenance_item *item)
+{
+    const uint32_t position = walk->provenance->count;
+    struct arena *arena = walk->entries->arena;
+    struct tally_hash root = registration->root;
+    struct hashes found = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (walk->found != NULL && position <= 1)
+        found = position == 0 ? walk->found->version : walk->found->base;
+    const struct hashes contained[] = {registration->keys,
+                                       found,
+                                       registration->shared,
+                                       {is_hosted_version(walk, registration) ? 1 : 0, &root}};
+    uint32_t count = registration->overlaps.count;
+
+    for (size_t i = 0; i < COUNT(contained); i++) count += contained[i].count;
+    item->registration.keys = (struct hashes){0, arena_zalloc(arena, count, sizeof root)};
+    item->contents = arena_zalloc(arena, count, sizeof *item->contents);
+    item->key_numbers = arena_zalloc(arena, count, sizeof *item->key_numbers);
+    if (item->registration.keys.items == NULL || item->contents == NULL ||
+        item->key_numbers == NULL)
+        return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < COUNT(contained) && err == TALLY_OK; i++)
+        err = add_keys(walk, item, contained[i]);
+    item->contained_count = item->registration.keys.count;
+    return err == TALLY_OK ? add_keys(walk, item, registration->overlaps) : err;
+}
+
 static enum tally_err add_item(struct walk *walk, const char *subject,
                                const struct registration *registration)
 {
@@ -57,24 +120,20 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
                                    .link = walk->link,
                                    .registration = *registration,
                                    .listed_count = registration->keys.count};
-    const struct hashes *keys = &item.registration.keys;
-    enum tally_err err = add_further_keys(walk, &item.registration);
+    enum tally_err err = read_contents(walk, registration, &item);
 
-    /* It shares the findings of an application with the same root. */
-    if (err == TALLY_OK && is_hosted_version(walk, registration))
-        err = hashes_add(arena, &item.registration.keys, &registration->root);
-    item.contents = arena_zalloc(arena, keys->count, sizeof *item.contents);
-    if (item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;
     if (bytes_begin_with(text_bytes(subject), text_bytes("dataset/"))) item.what = ITEM_DATA;
     item.is_source_only = is_from_data(walk);
     item.is_behind_data =
         walk->user != NULL && (is_from_data(walk) || walk->user->is_behind_data);
-    for (uint32_t i = 0; i < keys->count && err == TALLY_OK; i++)
-        err = content_get(walk->entries, &keys->items[i], &item.contents[i]);
     if (err == TALLY_OK && registration->is_application && registration->hosted != NULL)
-        legacy_hosted_drop_claims(&item);
+        err = legacy_hosted_drop_claims(arena, &item);
     if (err != TALLY_OK) return err;
+    uint32_t *position = MAP_PUT(arena, &provenance->positions, subject);
+
+    if (position == NULL) return TALLY_E_NO_MEMORY;
+    *position = provenance->count;
     return ARENA_APPEND(arena, provenance->items, provenance->count, item);
 }
 
@@ -82,16 +141,17 @@ static enum tally_err add_input(struct walk *walk, const char *subject)
 {
     const struct provenance *provenance = walk->provenance;
     struct registration registration;
-    enum tally_err err;
 
     if (provenance->count >= walk->count_max) return TALLY_OK;
-    for (uint32_t i = 0; i < provenance->count; i++) {
-        if (strcmp(provenance->items[i].subject, subject) != 0) continue;
+    const uint32_t *known = MAP_GET(&provenance->positions, subject);
+
+    if (known != NULL) {
         if (!is_from_data(walk) && walk->link != LINK_BY_OTHERS)
-            provenance->items[i].is_source_only = false;
+            provenance->items[*known].is_source_only = false;
         return TALLY_OK;
     }
-    err = registration_get(walk->entries, subject, &registration);
+    const enum tally_err err = registration_get(walk->entries, subject, &registration);
+
     return err == TALLY_OK ? add_item(walk, subject, &registration) : err;
 }
 
@@ -233,8 +293,38 @@ enum tally_err provenance_read(const struct entries *entries, uint32_t level,
     ret_provenance->declared_count = ret_provenance->count;
     if (err == TALLY_OK && ret_provenance->items[0].registration.is_application)
         mark_carriers(&walk);
-    if (err == TALLY_OK) err = add_all(&walk, LINK_BY_MAKER, PROVENANCE_BY_MAKER_MAX);
+    if (err == TALLY_OK)
+        err = add_all(&walk, LINK_BY_MAKER,
+                      level >= LEVEL_AGEING ? INT32_MAX : PROVENANCE_BY_MAKER_MAX);
+    ret_provenance->established_count = ret_provenance->count;
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
+}
+
+const struct provenance_item *provenance_find(const struct provenance *provenance,
+                                              const char *subject)
+{
+    const uint32_t *position = MAP_GET(&provenance->positions, subject);
+
+    return position == NULL ? NULL : &provenance->items[*position];
+}
+
+struct provenance_use provenance_use_at(const struct provenance *provenance, uint32_t level)
+{
+    if (level >= LEVEL_AGEING)
+        return (struct provenance_use){provenance->established_count - 1,
+                                       PROVENANCE_INPUTS_MAX};
+    return (struct provenance_use){provenance->declared_count - 1, PROVENANCE_DECLARED_MAX};
+}
+
+/* The inputs that a subject names itself must all fit into the claims about its weights, or a
+ * copy of those weights would lose some. */
+bool provenance_too_long(const struct provenance *provenance, uint32_t level)
+{
+    const struct provenance_use use = provenance_use_at(provenance, level);
+
+    _Static_assert((int)PROVENANCE_DECLARED_MAX <= (int)CONTENT_CLAIMS_MAX, "claims fit");
+    return use.count > use.limit ||
+           provenance->items[0].registration.inputs.count > PROVENANCE_DECLARED_MAX;
 }
 
 bool provenance_covered(const struct provenance *provenance, const struct authority *authority)

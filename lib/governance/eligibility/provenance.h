@@ -8,13 +8,21 @@
 #ifndef GOVERNANCE_ELIGIBILITY_PROVENANCE_H
 #define GOVERNANCE_ELIGIBILITY_PROVENANCE_H
 
+#include "base/map.h"
+#include "governance/state/cap.h"
 #include "governance/state/content.h"
 #include "governance/state/registration.h"
 
+/* From feature level 7 on, the established inputs of a new run, version or data set. */
+#define PROVENANCE_INPUTS_MAX 2048
+
 enum {
-    PROVENANCE_DECLARED_MAX = 256, /* inputs of a new run or version */
-    /* Attributed inputs that are followed. Anybody can add those of the second kind, and must
-     * not be able to make the status proofs of others too large. */
+    /* The inputs that a run or a version names itself. Below feature level 7, all declared
+     * inputs. */
+    PROVENANCE_DECLARED_MAX = 256,
+    /* Attributed inputs that are followed. From feature level 7 on, all of the first kind are.
+     * Anybody can add those of the second kind, and must not be able to make the status proofs
+     * of others too large. */
     PROVENANCE_BY_MAKER_MAX = 256,
     PROVENANCE_BY_OTHERS_MAX = 16,
 };
@@ -31,8 +39,11 @@ struct provenance_item {
     enum provenance_link link;
     enum { ITEM_VERSION, ITEM_BASE, ITEM_DATA } what; /* a run counts as a version */
     struct registration registration;
-    struct content *contents; /* one for each of registration.keys */
+    /* One of each for each of registration.keys. Items share the lists in their contents. */
+    struct content *contents;
+    uint32_t *key_numbers;    /* below keys_count; equal keys have equal numbers */
     uint32_t listed_count;    /* of those keys; the others are found keys, or overlaps */
+    uint32_t contained_count; /* of those keys; the others are registration.overlaps */
     bool is_source_only;      /* only data sets name it; others' attributions do not count */
     bool is_behind_data;      /* it was first reached through a data set */
     bool carries_subject;     /* see provenance_runs_on() */
@@ -40,9 +51,23 @@ struct provenance_item {
 
 /* The subject itself, then its declared inputs, then its attributed inputs; each once. */
 struct provenance {
-    uint32_t count, declared_count; /* both include the subject itself */
+    uint32_t count, declared_count, established_count; /* all include the subject itself */
     struct provenance_item *items;
+    uint32_t keys_count;        /* of the distinct content keys of all items */
+    MAP_OF(uint32_t) positions; /* in `items`, by subject */
 };
+
+/* The item of a subject, or NULL. */
+const struct provenance_item *provenance_find(const struct provenance *provenance,
+                                              const char *subject);
+
+/* The inputs that count against the limit of a feature level, and that limit. */
+struct provenance_use {
+    uint32_t count, limit;
+};
+struct provenance_use provenance_use_at(const struct provenance *provenance, uint32_t level);
+/* Does the subject have more inputs than a new one may have? */
+bool provenance_too_long(const struct provenance *provenance, uint32_t level);
 
 /* Was the item declared, or named by a maker of the weights before the registration? Only
  * those count as training data and for licences, so that others cannot block the version. */

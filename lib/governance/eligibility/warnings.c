@@ -377,12 +377,19 @@ void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings)
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
                           struct warnings *warnings)
 {
+    const struct concern *last = NULL; /* that could give a warning */
+
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
         const uint64_t deadline_ms = verdict->deadlines_ms[i], index = concern->finding->index;
         const char *text;
 
         if (concern->reason == REASON_NONE || (concern->binding && deadline_ms == 0)) continue;
+        /* Each edition of a data set can repeat a finding. */
+        if (last != NULL && last->finding == concern->finding &&
+            last->binding == concern->binding)
+            continue;
+        last = concern;
         if (!concern->binding &&
             (concern->spares_served || binds(&verdict->concerns, concern->finding)))
             continue;

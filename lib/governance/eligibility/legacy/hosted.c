@@ -20,7 +20,8 @@ enum tally_err legacy_hosted_contain(const struct entries *entries, const struct
     return err;
 }
 
-void legacy_hosted_drop_claims(struct provenance_item *application)
+enum tally_err legacy_hosted_drop_claims(struct arena *arena,
+                                         struct provenance_item *application)
 {
     const struct registration *registration = &application->registration;
     const struct names *versions = &application->contents[0].versions; /* of its root */
@@ -28,13 +29,18 @@ void legacy_hosted_drop_claims(struct provenance_item *application)
 
     for (uint32_t i = registration->own_count; i < registration->keys.count; i++) {
         struct content *content = &application->contents[i];
+        /* Other items share the stored list. */
+        struct input_claim *claims = arena_list(arena, content->claims_count, sizeof *claims);
         uint32_t kept = 0;
 
+        if (claims == NULL) return TALLY_E_NO_MEMORY;
         for (uint32_t k = 0; k < content->claims_count; k++)
             if (subject_same_top(content->claims[k].model, first))
-                content->claims[kept++] = content->claims[k];
+                claims[kept++] = content->claims[k];
+        content->claims = claims;
         content->claims_count = kept;
     }
+    return TALLY_OK;
 }
 
 enum tally_err legacy_hosted_deployed(const struct entries *entries,

@@ -15,7 +15,8 @@ TALLY_NODISCARD enum tally_err legacy_hosted_contain(const struct entries *entri
                                                      struct registration *application);
 /* Of the inputs and tiers that come with what a hosted application only contains, keep those of
  * the model that first registered its artifact. */
-void legacy_hosted_drop_claims(struct provenance_item *application);
+TALLY_NODISCARD enum tally_err legacy_hosted_drop_claims(struct arena *arena,
+                                                         struct provenance_item *application);
 /* At level 5, any prompt stands for all approved versions of its hosted model. Sets *ret_model,
  * which must be NULL, if one of them is deployed at the question's endpoint. */
 TALLY_NODISCARD enum tally_err

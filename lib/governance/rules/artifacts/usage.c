@@ -111,7 +111,7 @@ static enum tally_err gather_new(const struct event *event, struct facts *facts)
 
     if (err != TALLY_OK) return err;
     reasons = concerns_reasons(&concerns, facts->govern->time_ms, !trains);
-    assertion->full |= concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
+    assertion->full |= provenance_too_long(&concerns.provenance, facts->governance.level);
     assertion->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
     assertion->withdrawn = trains && (reasons & unusable_input) != 0;
     for (uint32_t i = 0; i < concerns.count; i++) {
