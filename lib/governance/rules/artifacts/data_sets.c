@@ -5,8 +5,10 @@
 #include "governance/state/data_files.h"
 #include "governance/state/licences.h"
 
-/* Others can add overlaps to a data set, and must not make its status proofs too large. */
-enum { OVERLAPS_MAX = 256 };
+/* Below feature level 7, a data set does not learn of more later ones that name it. */
+enum { LEGACY_NAMED_MAX = 256 };
+/* Fewer shared keys take less space in a proof than an entry of their own would. */
+#define COMMON_KEYS_MIN 8
 
 static void overlap_key(const char *subject, struct tally_hash *ret_key)
 {
@@ -60,6 +62,8 @@ static enum tally_err add_named(const struct event *event, struct facts *facts)
     for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++) {
         err = registration_get(entries, event->shares_files_with.items[i], &other);
         *unknown = *unknown || other.index == 0;
+        if (facts->governance.level >= LEVEL_AGEING && other.named_count >= DATA_SETS_NAMED_MAX)
+            facts->facts.assertion.full = true;
         if (err == TALLY_OK)
             err = hashes_add_all(entries->arena, &data->overlaps, registration_own(&other));
     }
@@ -112,8 +116,9 @@ enum tally_err data_sets_gather(const struct event *event, struct facts *facts)
     if (err != TALLY_OK || data->inputs.count == 0) return err;
     err = provenance_read(facts->entries, facts->governance.level, event->subject, data, NULL,
                           &provenance);
-    facts->facts.assertion.full |= provenance.declared_count > PROVENANCE_DECLARED_MAX + 1;
-    return err;
+    if (err != TALLY_OK) return err;
+    facts->facts.assertion.full |= provenance_too_long(&provenance, facts->governance.level);
+    return TALLY_OK;
 }
 
 /* ---- earlier data sets ---- */
@@ -200,18 +205,67 @@ static enum tally_err list_file(const struct entries *entries, const char *path,
                : err;
 }
 
-static enum tally_err add_overlap(const struct entries *entries, const char *path,
+static enum tally_err add_overlap(const struct facts *facts, const char *path,
                                   const char *named_by)
 {
+    const struct entries *entries = facts->entries;
     struct registration named;
     struct tally_hash key;
     enum tally_err err = registration_get(entries, path, &named);
 
-    if (err != TALLY_OK || named.named_count == OVERLAPS_MAX) return err;
+    if (err != TALLY_OK) return err;
+    if (facts->governance.level < LEVEL_AGEING && named.named_count == LEGACY_NAMED_MAX)
+        return TALLY_OK;
     named.named_count++;
     overlap_key(named_by, &key);
     err = hashes_add(entries->arena, &named.overlaps, &key);
     return err == TALLY_OK ? registration_put(entries, path, &named) : err;
+}
+
+/* The key that is derived from its subject stays with the data set, since no other has it. */
+static enum tally_err put_common(const struct entries *entries, const char *path,
+                                 struct registration *data)
+{
+    struct hashes shared = {.count = 0};
+    struct tally_hash own;
+    enum tally_err err = TALLY_OK;
+
+    overlap_key(path, &own);
+    for (uint32_t i = 0; i < data->shared.count && err == TALLY_OK; i++)
+        if (!hash_equal(&data->shared.items[i], &own))
+            err =
+                ARENA_APPEND(entries->arena, shared.items, shared.count, data->shared.items[i]);
+    const uint32_t count = shared.count;
+
+    if (err != TALLY_OK || count < COMMON_KEYS_MIN) return err;
+    if (count < data->shared.count)
+        err = ARENA_APPEND(entries->arena, shared.items, shared.count, own);
+    data->shared = shared;
+    return err == TALLY_OK ? registration_put_common(entries, data, count) : err;
+}
+
+static enum tally_err store_apart(const struct entries *entries, struct hashes keys)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = content_store_apart(entries, &keys.items[i]);
+    return err;
+}
+
+enum tally_err data_sets_store_apart(const struct event *event, const struct facts *facts)
+{
+    const bool may_change_findings = event->type == EVENT_DATASET_REGISTERED ||
+                                     event->type == EVENT_CORRECTION_RECORDED ||
+                                     artifacts_asserted(event) != NULL;
+    struct registration data;
+
+    if (facts->governance.level < LEVEL_AGEING || !may_change_findings ||
+        event_subject_kind(event->subject, NULL) != SUBJECT_DATASET)
+        return TALLY_OK;
+    const enum tally_err err = registration_get(facts->entries, event->subject, &data);
+
+    return err == TALLY_OK ? store_apart(facts->entries, data.shared) : err;
 }
 
 enum tally_err data_sets_change(const struct event *event, const struct facts *facts)
@@ -223,13 +277,17 @@ enum tally_err data_sets_change(const struct event *event, const struct facts *f
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++)
-        err = add_overlap(facts->entries, event->shares_files_with.items[i], event->subject);
+        err = add_overlap(facts, event->shares_files_with.items[i], event->subject);
     if (err != TALLY_OK || files->count == 0) return err;
     for (uint32_t i = 0; i < files->count && err == TALLY_OK; i++)
         err = list_file(facts->entries, event->subject, &data, &files->items[i]);
     if (err == TALLY_OK) err = data_files_put(facts->entries, event->subject, files);
     if (err == TALLY_OK) err = licence_put_first(facts->entries, &licence, *files);
-    return err == TALLY_OK && data.shared.count > facts->registration.shared.count
-               ? registration_put(facts->entries, event->subject, &data)
-               : err;
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
+        err = put_common(facts->entries, event->subject, &data);
+    const bool changed =
+        data.shared.count > facts->registration.shared.count || data.common_count > 0;
+
+    return err == TALLY_OK && changed ? registration_put(facts->entries, event->subject, &data)
+                                      : err;
 }

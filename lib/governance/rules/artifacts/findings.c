@@ -594,11 +594,16 @@ static enum tally_err end_finding(const struct event *event, const struct facts 
     const struct entries *entries = facts->entries;
     const bool retracts = event_type_info(event->type)->effect == EFFECT_RETRACTS;
     struct event_position position = {.index = 0};
-    struct hashes keys = {.count = 0};
+    struct hashes attached = {.count = 0}, keys = {.count = 0};
+    struct tally_hash apart;
     enum tally_err err = event_position_get(entries, ended, NULL, &position);
 
     ending.index = facts->govern->index;
-    if (err == TALLY_OK) err = keys_of_subject(entries, event, facts, &keys);
+    if (err == TALLY_OK) err = keys_of_subject(entries, event, facts, &attached);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, &keys, attached);
+    content_finding_key(position.index, &apart);
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
+        err = hashes_add(entries->arena, &keys, &apart);
     if (err != TALLY_OK) return err;
     /* Below level 4 others could retract a failure. That does not end it. */
     return add_ending(entries, keys, position.index, retracts ? event->actor : NULL, ending);
