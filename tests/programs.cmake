@@ -134,9 +134,32 @@ set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb
 
 # ---- other programs ----
 
-tally_program(eligibility_driver eligibility/driver.c tally_cli tally_ledger tally_http_server tally_node_store tally_internal ${POPT})
-target_sources(eligibility_driver PRIVATE eligibility/disclosure.c eligibility/programs.c eligibility/surfaces.c)
-target_link_options(eligibility_driver PRIVATE -Wl,--wrap=clock_wall_ms)
+file(GLOB sources CONFIGURE_DEPENDS eligibility/*.c)
+add_library(eligibility_objects OBJECT ${sources})
+target_link_libraries(eligibility_objects PRIVATE tally_support tally_cli)
+add_executable(eligibility_driver $<TARGET_OBJECTS:eligibility_objects>)
+target_link_libraries(eligibility_driver PRIVATE tally_support tally_cli tally_ledger tally_http_server tally_node_store
+  tally_internal ${POPT})
+
+# The same program with the small caps of governance/state/cap.h. Its edition of tally_internal has another cap.c. The other
+# archives are linked by path, because their targets pull in tally_internal.
+add_library(tally_small_caps STATIC ${PROJECT_SOURCE_DIR}/lib/governance/state/cap.c $<TARGET_OBJECTS:tally_internal>
+  $<TARGET_OBJECTS:tally_proto> "$<FILTER:$<TARGET_OBJECTS:tally_objects>,EXCLUDE,/state/cap\\.c\\.o$>")
+target_compile_definitions(tally_small_caps PRIVATE TALLY_SMALL_CAPS)
+target_include_directories(tally_small_caps PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+get_target_property(libraries tally_objects LINK_LIBRARIES)
+target_link_libraries(tally_small_caps PUBLIC ${libraries} PkgConfig::YAML)
+add_executable(eligibility_driver_small $<TARGET_OBJECTS:eligibility_objects>)
+foreach(archive tally_support tally_cli tally_node_store tally_ledger tally_http_server)
+  target_link_libraries(eligibility_driver_small PRIVATE $<TARGET_FILE:${archive}>)
+  add_dependencies(eligibility_driver_small ${archive})
+endforeach()
+target_link_libraries(eligibility_driver_small PRIVATE tally_small_caps tally_llhttp PkgConfig::CHECK ${STATIC_expat}
+  ${STATIC_sqlite3} ${ROCKSDB} ${POPT} m)
+add_dependencies(eligibility_driver eligibility_driver_small) # tests/eligibility/run needs both
+foreach(program eligibility_driver eligibility_driver_small)
+  target_link_options(${program} PRIVATE -Wl,--wrap=clock_wall_ms)
+endforeach()
 
 # Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file of its corpus and seeded
 # mutations of them.

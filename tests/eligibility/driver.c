@@ -411,6 +411,8 @@ static void reply(struct driver *driver, char *request)
         put_support(driver, (uint32_t)next_number(&request));
     } else if (strcmp(verb, "types") == 0) {
         put_types();
+    } else if (strcmp(verb, "caps") == 0) {
+        caps_put();
     } else if (strcmp(verb, "key") == 0) {
         sign_key_id(person_named(request)->key.public_key, &id);
         printf("%s", hex_of(driver, &id, sizeof id));

@@ -5,6 +5,7 @@
  *
  *   policy YAML                    compile a policy: "HEX DIGEST"
  *   types                          the description of each event type, followed by a tab
+ *   caps                           "real" or "small", and " NAME=VALUE" for each cap
  *   key NAME                       the id of this person's key
  *   public NAME                    this person's public key
  *   open LEVEL HEX NAME:ROLE,...   start a new ledger with this policy and these people
@@ -66,6 +67,9 @@ void disclosure_put_remarks(struct driver *driver, struct bytes event);
  * and a tab. */
 void disclosure_put_requests(struct driver *driver);
 void disclosure_close(struct driver *driver);
+
+/* Reply to `caps`. */
+void caps_put(void);
 
 /* Reply to `export`, `tally` or `http`. False: `verb` is none of them. */
 bool programs_reply(struct driver *driver, const char *verb, char *request);

@@ -11,6 +11,7 @@ from functools import lru_cache
 from random import Random
 from typing import NamedTuple
 
+import caps
 import events
 from history import (
     ENDPOINTS,
@@ -62,6 +63,8 @@ class Driver:
         self.queue: list[tuple[str, Handler | None]] = []
         self.constants: dict[object, str] = {}
         self.start()
+        reply = self.call("caps")
+        self.has_small_caps, self.caps = reply.startswith("small"), caps.parse(reply)
 
     def start(self) -> None:
         pipe = subprocess.PIPE
@@ -137,6 +140,7 @@ class Session:
         self.history = History(level, policy, [])
         self.model = AllLevels(level, policy)
         self.coverage: Counter[str] = self.model.reached
+        caps.use(driver.caps, self.coverage)
         self.denied: set[int] = set()
         self.watched: dict[Question, None] = {}  # these questions are asked after every step
         self.observed: dict[Question, Observation] = {}  # the implementation's latest answers
