@@ -1,10 +1,7 @@
 /* Stores evaluations, risk assessments and attestations as results, with the data that they
  * were measured on (evidence.h).
  *
- * An artifact has a limited number of slots for results, and each principal has a share of
- * them, so that no single one can fill them. From feature level 3 on a result can replace one
- * that has no effect any more, and a failure can replace any result that is not a failure.
- * From level 5 on, artifacts with the same behaviour share one list. */
+ * From feature level 5 on, artifacts with the same behaviour share one list. */
 #include "governance/rules/artifacts/evidence.h"
 
 #include "crypto/hash.h"
@@ -14,6 +11,7 @@
 #include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/legacy/result_slots.h"
 #include "governance/state/content.h"
 #include "governance/state/data_files.h"
 #include "governance/state/legacy/weights.h"
@@ -82,129 +80,6 @@ bool evidence_clears(const struct event *event, const struct facts *facts)
 bool evidence_adds(const struct event *event)
 {
     return evidence_kind(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
-}
-
-/* ---- slots ----------------------------------------------------------------------------- */
-
-/* Choose the slot for a new result about an artifact or its weights. Each principal may use
- * only a share of the slots, so that no single one can fill them. From feature level 3 on, a
- * result can replace an older one that has no effect any more, and a failure always gets a slot
- * if any slot holds a result that is not a failure. */
-struct slots {
-    const struct entries *entries;
-    const struct tally_hash *about;
-    const struct result *newer; /* the new one, without its event */
-    uint32_t count, own;
-    uint64_t failed_index; /* the newest failure of the same test by the same actor */
-    struct slot {
-        uint32_t number;
-        uint64_t index;                   /* UINT64_MAX: there is none */
-    } repeated, same, own_passed, passed; /* the oldest of each kind */
-    uint32_t runs_count;
-    struct test_run {
-        struct slot slot;
-        struct tally_hash tests;
-        uint8_t verdict, standing;
-    } runs[RESULTS_MAX]; /* the results that the new one may replace */
-};
-
-static void take_older(struct slot *slot, uint32_t number, const struct result *result)
-{
-    if (result->index >= slot->index) return;
-    *slot = (struct slot){.number = number, .index = result->index};
-}
-
-static bool is_same_test(const struct result *a, const struct result *b)
-{
-    return a->kind == b->kind && a->owning_subject == b->owning_subject &&
-           bytes_equal(a->suite, b->suite);
-}
-
-/* A miss of a relative limit is not stored as a failure. From feature level 6 on, results that
- * a newer one repeats are therefore replaced first, so that another test does not evict it. */
-static enum tally_err note_run(struct slots *slots, uint32_t number,
-                               const struct result *result)
-{
-    struct measurement measurement;
-    const enum tally_err err = measurement_get(slots->entries, result, number, &measurement);
-    const struct test_run run = {{number, result->index},
-                                 measurement.test_digest,
-                                 result->verdict,
-                                 (uint8_t)result->standing};
-
-    for (uint32_t i = 0; i < slots->runs_count; i++) {
-        const struct test_run *other = &slots->runs[i];
-        const struct slot older = other->slot.index < run.slot.index ? other->slot : run.slot;
-
-        if (older.index < slots->repeated.index && other->verdict == run.verdict &&
-            other->standing == run.standing && hash_equal(&other->tests, &run.tests))
-            slots->repeated = older;
-    }
-    if (slots->runs_count < RESULTS_MAX) slots->runs[slots->runs_count++] = run;
-    return err;
-}
-
-/* Called twice: the first pass finds the values that the second one needs. */
-static enum tally_err look_at_slots(struct slots *slots, bool second)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < slots->count && err == TALLY_OK; i++) {
-        struct result result;
-
-        err = result_get(slots->entries, slots->about, i, &result);
-        if (err != TALLY_OK) return err;
-        const bool failed = result.verdict == POLICY_VERDICT_FAILED;
-        const bool own = result.by.count > 0 && slots->newer->by.count > 0 &&
-                         bytes_equal(result.by.items[0], slots->newer->by.items[0]);
-        const bool same = own && is_same_test(&result, slots->newer);
-
-        if (!second) {
-            if (own) slots->own++;
-            if (same && failed && result.index > slots->failed_index)
-                slots->failed_index = result.index;
-            continue;
-        }
-        if (same && (!failed || slots->newer->verdict == POLICY_VERDICT_FAILED ||
-                     result.index < slots->failed_index)) {
-            take_older(&slots->same, i, &result);
-            if (slots->newer->standing != RESULT_UNKNOWN) err = note_run(slots, i, &result);
-        }
-        if (own && !failed) take_older(&slots->own_passed, i, &result);
-        if (!failed) take_older(&slots->passed, i, &result);
-    }
-    return err;
-}
-
-static enum tally_err find_slot(const struct entries *entries, const struct tally_hash *about,
-                                const struct result *newer, bool replaces, uint32_t *ret_number,
-                                bool *ret_full)
-{
-    enum tally_err err = results_count(entries, about, ret_number);
-
-    *ret_full = false;
-    if (err != TALLY_OK || *ret_number < RESULTS_OF_ONE_MAX) return err;
-    const struct slot none = {.index = UINT64_MAX};
-    struct slots slots = {.entries = entries,
-                          .about = about,
-                          .newer = newer,
-                          .count = *ret_number,
-                          .repeated = none,
-                          .same = none,
-                          .own_passed = none,
-                          .passed = none};
-    const struct slot *found = &slots.same;
-
-    err = look_at_slots(&slots, false);
-    if (err != TALLY_OK || (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX))
-        return err;
-    if (replaces) err = look_at_slots(&slots, true);
-    if (slots.repeated.index != UINT64_MAX) found = &slots.repeated;
-    if (found->index == UINT64_MAX && newer->verdict == POLICY_VERDICT_FAILED)
-        found = slots.own < RESULTS_OF_ONE_MAX ? &slots.passed : &slots.own_passed;
-    *ret_full = found->index == UINT64_MAX;
-    *ret_number = found->number;
-    return err;
 }
 
 /* ---- a result -------------------------------------------------------------------------- */
@@ -318,11 +193,12 @@ enum tally_err evidence_gather(const struct event *event, struct facts *facts)
     enum tally_err err = make_result(event, facts);
 
     if (err == TALLY_OK)
-        err = find_slot(entries, &result->list, result, replaces, &facts->result_slot,
-                        &facts->facts.results_full);
+        err = legacy_result_slot(entries, &result->list, result, replaces, &facts->result_slot,
+                                 &facts->facts.results_full);
     if (err != TALLY_OK || facts->governance.level != LEVEL_STATUS_PROOFS) return err;
     err = weights_in(entries, &result->root, &weights);
-    if (err == TALLY_OK) err = find_slot(entries, &weights, result, true, &number, &full);
+    if (err == TALLY_OK)
+        err = legacy_result_slot(entries, &weights, result, true, &number, &full);
     if (full) facts->facts.results_full = true;
     return err;
 }
@@ -361,7 +237,7 @@ enum tally_err evidence_change(const struct event *event, const struct facts *fa
     if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
     err = weights_in(entries, &result.root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, &result.root)) return err;
-    err = find_slot(entries, &weights, &result, true, &number, &full);
+    err = legacy_result_slot(entries, &weights, &result, true, &number, &full);
     return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
 }
 

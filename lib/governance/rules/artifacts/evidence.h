@@ -6,9 +6,6 @@
 #include "governance/rules/module.h"
 #include "governance/state/content.h"
 
-/* The share of one principal. While an artifact has fewer results, none has been replaced. */
-enum { RESULTS_OF_ONE_MAX = 64 };
-
 /* Return the event's enum policy_evidence_kind, or 0 if it is not evidence. */
 uint8_t evidence_kind(const struct event *event);
 /* Return the test of an event that has a kind. It borrows from the event. */

@@ -25,6 +25,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/legacy/result_slots.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
 #include "governance/state/data_files.h"

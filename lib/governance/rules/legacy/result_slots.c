@@ -1,0 +1,121 @@
+#include "governance/rules/legacy/result_slots.h"
+
+#include "crypto/hash.h"
+#include "governance/policy/policy_words.h"
+
+struct slots {
+    const struct entries *entries;
+    const struct tally_hash *about;
+    const struct result *newer; /* the new one, without its event */
+    uint32_t count, own;
+    uint64_t failed_index; /* the newest failure of the same test by the same actor */
+    struct slot {
+        uint32_t number;
+        uint64_t index;                   /* UINT64_MAX: there is none */
+    } repeated, same, own_passed, passed; /* the oldest of each kind */
+    uint32_t runs_count;
+    struct test_run {
+        struct slot slot;
+        struct tally_hash tests;
+        uint8_t verdict, standing;
+    } runs[RESULTS_MAX]; /* the results that the new one may replace */
+};
+
+static void take_older(struct slot *slot, uint32_t number, const struct result *result)
+{
+    if (result->index >= slot->index) return;
+    *slot = (struct slot){.number = number, .index = result->index};
+}
+
+static bool is_same_test(const struct result *a, const struct result *b)
+{
+    return a->kind == b->kind && a->owning_subject == b->owning_subject &&
+           bytes_equal(a->suite, b->suite);
+}
+
+/* A miss of a relative limit is not stored as a failure. From feature level 6 on, results that
+ * a newer one repeats are therefore replaced first, so that another test does not evict it. */
+static enum tally_err note_run(struct slots *slots, uint32_t number,
+                               const struct result *result)
+{
+    struct measurement measurement;
+    const enum tally_err err = measurement_get(slots->entries, result, number, &measurement);
+    const struct test_run run = {{number, result->index},
+                                 measurement.test_digest,
+                                 result->verdict,
+                                 (uint8_t)result->standing};
+
+    for (uint32_t i = 0; i < slots->runs_count; i++) {
+        const struct test_run *other = &slots->runs[i];
+        const struct slot older = other->slot.index < run.slot.index ? other->slot : run.slot;
+
+        if (older.index < slots->repeated.index && other->verdict == run.verdict &&
+            other->standing == run.standing && hash_equal(&other->tests, &run.tests))
+            slots->repeated = older;
+    }
+    if (slots->runs_count < RESULTS_MAX) slots->runs[slots->runs_count++] = run;
+    return err;
+}
+
+/* Called twice: the first pass finds the values that the second one needs. */
+static enum tally_err look_at_slots(struct slots *slots, bool second)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < slots->count && err == TALLY_OK; i++) {
+        struct result result;
+
+        err = result_get(slots->entries, slots->about, i, &result);
+        if (err != TALLY_OK) return err;
+        const bool failed = result.verdict == POLICY_VERDICT_FAILED;
+        const bool own = result.by.count > 0 && slots->newer->by.count > 0 &&
+                         bytes_equal(result.by.items[0], slots->newer->by.items[0]);
+        const bool same = own && is_same_test(&result, slots->newer);
+
+        if (!second) {
+            if (own) slots->own++;
+            if (same && failed && result.index > slots->failed_index)
+                slots->failed_index = result.index;
+            continue;
+        }
+        if (same && (!failed || slots->newer->verdict == POLICY_VERDICT_FAILED ||
+                     result.index < slots->failed_index)) {
+            take_older(&slots->same, i, &result);
+            if (slots->newer->standing != RESULT_UNKNOWN) err = note_run(slots, i, &result);
+        }
+        if (own && !failed) take_older(&slots->own_passed, i, &result);
+        if (!failed) take_older(&slots->passed, i, &result);
+    }
+    return err;
+}
+
+enum tally_err legacy_result_slot(const struct entries *entries, const struct tally_hash *about,
+                                  const struct result *newer, bool replaces,
+                                  uint32_t *ret_number, bool *ret_full)
+{
+    enum tally_err err = results_count(entries, about, ret_number);
+
+    *ret_full = false;
+    if (err != TALLY_OK || *ret_number < RESULTS_OF_ONE_MAX) return err;
+    const struct slot none = {.index = UINT64_MAX};
+    struct slots slots = {.entries = entries,
+                          .about = about,
+                          .newer = newer,
+                          .count = *ret_number,
+                          .repeated = none,
+                          .same = none,
+                          .own_passed = none,
+                          .passed = none};
+    const struct slot *found = &slots.same;
+
+    err = look_at_slots(&slots, false);
+    if (err != TALLY_OK || (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX))
+        return err;
+    if (replaces) err = look_at_slots(&slots, true);
+    if (slots.repeated.index != UINT64_MAX) found = &slots.repeated;
+    if (found->index == UINT64_MAX && newer->verdict == POLICY_VERDICT_FAILED)
+        found = slots.own < RESULTS_OF_ONE_MAX ? &slots.passed : &slots.own_passed;
+    *ret_full = found->index == UINT64_MAX;
+    *ret_number = found->number;
+    return err;
+}
