@@ -148,6 +148,10 @@ struct concern {
     struct remedy remedy; /* of a failure */
 };
 
+/* Set the remedy of a failure. concern->binding must reflect the failure's authority alone. */
+TALLY_NODISCARD enum tally_err evidence_clears_failure(const struct evidence *evidence,
+                                                       struct concern *concern);
+
 struct concerns {
     struct provenance provenance;
     uint32_t count;

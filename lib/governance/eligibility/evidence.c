@@ -1,0 +1,690 @@
+/* Judges results by the clauses that an approval keeps, and finds the passes that clear a
+ * failure or replace a lost result (concerns.h).
+ *
+ * Results are read with policy_evidence_read(), the function with which the policy reads
+ * them. */
+#include <inttypes.h>
+
+#include "crypto/hash.h"
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/concerns.h"
+#include "governance/eligibility/requirements.h"
+#include "governance/eligibility/stopped_data.h"
+#include "governance/eligibility/training_data.h"
+#include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_thresholds.h"
+#include "governance/policy/policy_words.h"
+
+/* ---- results and the terms of an approval ---------------------------------------------- */
+
+enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *provenance,
+                             const struct terms *terms, struct evidence *ret_evidence)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct tally_hash *list = registration_results(&provenance->items[0].registration);
+    struct evidence_results *results = &ret_evidence->results;
+
+    *ret_evidence =
+        (struct evidence){inquiry, provenance, terms, {.count = 0}, 0, {.count = 0}};
+    enum tally_err err = results_count(entries, list, &results->count);
+
+    if (err == TALLY_OK) err = ancestry_authors(inquiry, provenance, &ret_evidence->authors);
+    if (err != TALLY_OK || results->count == 0) return err;
+    results->items = arena_zalloc(entries->arena, results->count, sizeof *results->items);
+    if (results->items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < results->count && err == TALLY_OK; i++)
+        err = result_get(entries, list, i, &results->items[i]);
+    if (err != TALLY_OK) return err;
+    return owning_subject_of(entries, provenance->items[0].subject, &ret_evidence->model);
+}
+
+/* ---- people ---------------------------------------------------------------------------- */
+
+/* The id in principal/<id> or giver/<id>. */
+static struct bytes id_of(struct bytes party)
+{
+    const uint8_t *slash = party.size == 0 ? NULL : memchr(party.data, '/', party.size);
+
+    return slash == NULL ? party : bytes_of(slash, party.size - (size_t)(slash - party.data));
+}
+
+bool evidence_is_author(const struct evidence *evidence, struct bytes party)
+{
+    for (uint32_t i = 0; i < evidence->authors.count; i++)
+        if (bytes_equal(id_of(text_bytes(evidence->authors.items[i])), id_of(party)))
+            return true;
+    return false;
+}
+
+static bool has_author(const struct evidence *evidence, const struct parties *parties)
+{
+    for (uint32_t i = 0; i < parties->count; i++)
+        if (evidence_is_author(evidence, parties->items[i])) return true;
+    return false;
+}
+
+static bool had_role(const struct result *result, const struct names *roles)
+{
+    for (uint32_t i = 0; i < roles->count; i++)
+        if (names_have(&result->roles, roles->items[i])) return true;
+    return !result->has_roles;
+}
+
+/* ---- one result and one clause --------------------------------------------------------- */
+
+/* A view has two persons: whoever recorded the baselines, and the recorder of the result. The
+ * role bit stands for all roles of the clause's `by`. */
+enum { BASELINE_RECORDER, RECORDER, PERSONS, ROLE_BIT = 1 };
+
+static struct policy_evidence_need need_of(const struct requirement *clause)
+{
+    return (struct policy_evidence_need){.kind =
+                                             (enum policy_evidence_kind)clause->evidence_kind,
+                                         .suite = clause->suite,
+                                         .at_least = (enum policy_verdict)clause->at_least,
+                                         .by_roles = clause->by.count > 0 ? ROLE_BIT : 0,
+                                         .exclude_author = clause->exclude_author,
+                                         .thresholds = clause->thresholds,
+                                         .test_data = (enum policy_test_data)clause->test_data};
+}
+
+/* What a result must be if no clause is about it. */
+static struct requirement any_pass(uint8_t kind, const char *suite)
+{
+    return (struct requirement){
+        .evidence_kind = kind, .suite = suite, .at_least = POLICY_VERDICT_PASSED};
+}
+
+static bool was_for(const struct terms *terms, const struct approval_pass *pass,
+                    const struct requirement *clause)
+{
+    return pass->requirement != 0 &&
+           terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
+}
+
+/* Similar clauses can have different baselines, because `min_samples` selects among results. */
+static bool has_own_baseline(const struct terms *terms, const struct requirement *clause,
+                             const struct approval_pass *other)
+{
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        if (pass->compared && pass->requirement != 0 &&
+            pass->requirement != other->requirement &&
+            clause == &terms->requirements.items[pass->requirement - 1] &&
+            strcmp(pass->suite, other->suite) == 0 && hash_equal(&pass->tests, &other->tests))
+            return true;
+    }
+    return false;
+}
+
+enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
+                                  const struct requirement *clause, struct policy_view *view)
+{
+    struct policy_result *baselines = NULL;
+
+    view->version_in_use = NULL;
+    view->baselines_count = 0;
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        if (!pass->compared || !was_for(terms, pass, clause)) continue;
+        if (!view->below_level_6 && has_own_baseline(terms, clause, pass)) continue;
+        baselines = arena_grow(arena, baselines, view->baselines_count, sizeof *baselines);
+        if (baselines == NULL) return TALLY_E_NO_MEMORY;
+        baselines[view->baselines_count++] =
+            (struct policy_result){.kind = (enum policy_evidence_kind)pass->kind,
+                                   .suite = pass->suite,
+                                   .test_digest = pass->tests,
+                                   .metrics = pass->baseline,
+                                   .by = BASELINE_RECORDER};
+        view->version_in_use = "the version that was in use";
+    }
+    view->baselines = baselines;
+    return TALLY_OK;
+}
+
+enum tally_err evidence_compare(const struct inquiry *inquiry, const struct terms *terms,
+                                const struct requirement *clause, struct policy_result result,
+                                struct threshold_miss *ret_miss)
+{
+    const struct policy_evidence_need need = {.thresholds = clause->thresholds};
+    struct policy_view view = {.below_level_6 = !inquiry_at_level_6(inquiry)};
+    const enum tally_err err =
+        evidence_baselines(inquiry->entries->arena, terms, clause, &view);
+
+    result.metrics.exact_names = !inquiry_at_level_5(inquiry);
+    (void)policy_thresholds_judge(&need, &view, &result, ret_miss);
+    return err;
+}
+
+/* Judge a result by all thresholds of the approval. */
+static enum tally_err put_limits(const struct evidence *evidence, struct policy_view *view,
+                                 struct policy_result *facts)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < kept->count && err == TALLY_OK; i++) {
+        const struct policy_evidence_need need = need_of(&kept->items[i]);
+
+        if (!requirement_accepts_tests(&kept->items[i], &facts->test_digest)) continue;
+        err = evidence_baselines(evidence->inquiry->entries->arena, evidence->terms,
+                                 &kept->items[i], view);
+        if (err == TALLY_OK) policy_evidence_limit(&need, view, facts);
+    }
+    return err;
+}
+
+/* `facts` has what `result` does not tell: the metrics, the data, the model and the
+ * artifact. */
+static enum tally_err clause_counts(const struct evidence *evidence,
+                                    const struct requirement *clause,
+                                    const struct result *result, struct policy_result facts,
+                                    bool *ret_counts)
+{
+    struct arena *arena = evidence->inquiry->entries->arena;
+    const struct policy_evidence_need need = need_of(clause);
+    const struct policy_person persons[PERSONS] = {
+        [BASELINE_RECORDER].roles = ROLE_BIT,
+        [RECORDER].roles = had_role(result, &clause->by) ? ROLE_BIT : 0};
+    struct policy_view view = {.persons = persons,
+                               .persons_count = PERSONS,
+                               .below_level_6 = !inquiry_at_level_6(evidence->inquiry),
+                               .authors =
+                                   has_author(evidence, &result->by) ? 1U << RECORDER : 0};
+    const struct bytes recorder = text_bytes(clause->recorder);
+    bool reuses = false;
+    enum tally_err err = TALLY_OK;
+
+    facts.kind = (enum policy_evidence_kind)result->kind;
+    facts.suite = (const char *)arena_copy(arena, result->suite).data;
+    facts.verdict = (enum policy_verdict)result->verdict;
+    facts.measured = result->measured;
+    facts.by = RECORDER;
+    if (facts.suite == NULL) return TALLY_E_NO_MEMORY;
+    if (facts.limits == POLICY_LIMITS_NONE) err = put_limits(evidence, &view, &facts);
+    if (clause->type == 0 && facts.limits == POLICY_LIMITS_NONE &&
+        result->standing == RESULT_PASS)
+        facts.limits = POLICY_LIMITS_MET; /* any_pass() accepts the limits of any environment */
+    if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
+    if (err == TALLY_OK && recorder.size > 0 && !result->may_coincide) /* a recipe's clause */
+        err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
+    *ret_counts = err == TALLY_OK && !reuses &&
+                  requirement_accepts_tests(clause, &facts.test_digest) &&
+                  (recorder.size == 0 || bytes_equal(recorder, result->by.items[0])) &&
+                  policy_evidence_read(&need, &view, &facts) == READING_PASS;
+    return err;
+}
+
+static void put_data(const struct evidence *evidence, const struct test_data_list *list,
+                     uint32_t number, struct policy_result *facts)
+{
+    facts->training_data = training_data_of(evidence->inquiry->governance.level,
+                                            evidence->provenance, list, number);
+    facts->names_data = number < list->count && list->items[number].named;
+}
+
+/* The approval itself judged the results that it depends on, with the roles and the baselines
+ * of that moment. That also holds for a clause of a later policy that demands no more. */
+static bool was_counted(const struct terms *terms, const struct requirement *clause,
+                        const struct result *result)
+{
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        if (pass->index != result->index || !was_for(terms, pass, clause)) continue;
+        const struct requirement *met = &terms->requirements.items[pass->requirement - 1];
+
+        if (met == clause ||
+            (hash_is_zero(&clause->tests) && met->test_data >= clause->test_data &&
+             thresholds_imply(&met->thresholds, &clause->thresholds)))
+            return true;
+    }
+    return false;
+}
+
+enum tally_err evidence_counts(const struct evidence *evidence,
+                               const struct requirement *clause, uint32_t number,
+                               bool *ret_counts)
+{
+    const struct entries *entries = evidence->inquiry->entries;
+    const struct result *result = &evidence->results.items[number];
+    const struct terms *terms = evidence->terms;
+    struct measurement measurement = {.index = 0};
+    struct test_data_list data = {.count = 0};
+    enum tally_err err;
+
+    *ret_counts = false;
+    if (!requirement_about(clause, result->kind, result->suite)) return TALLY_OK;
+    err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_counts);
+    if (err != TALLY_OK || !*ret_counts || was_counted(terms, clause, result)) return err;
+    if (result->measured || clause->thresholds.count > 0 ||
+        inquiry_at_level_6(evidence->inquiry))
+        err = measurement_get(entries, result, number, &measurement);
+    if (err == TALLY_OK && clause->test_data != 0)
+        err = test_data_get(entries, &result->list, &data);
+    /* An approval below feature level 5 could rely on the results of any model. */
+    struct policy_result facts = {
+        .test_digest = measurement.test_digest,
+        .metrics = measurement.metrics,
+        .of_other_model = result->owning_subject != evidence->model &&
+                          (terms->complete || result->index > terms->changed_index),
+        .of_copy =
+            !hash_equal(&result->root, &evidence->provenance->items[0].registration.root)};
+
+    put_data(evidence, &data, number, &facts);
+    return err == TALLY_OK ? clause_counts(evidence, clause, result, facts, ret_counts) : err;
+}
+
+enum tally_err evidence_misses(const struct evidence *evidence,
+                               const struct requirement *clause, uint32_t number,
+                               struct threshold_miss *ret_miss)
+{
+    const struct result *result = &evidence->results.items[number];
+    struct inquiry *inquiry = evidence->inquiry;
+    struct measurement measurement;
+    bool valid = false;
+
+    *ret_miss = (struct threshold_miss){.outcome = THRESHOLD_MET};
+    if (!result_may_pass(result) || !requirement_limits(clause, result->kind, result->suite))
+        return TALLY_OK;
+    enum tally_err err = measurement_get(inquiry->entries, result, number, &measurement);
+
+    if (err != TALLY_OK || !requirement_accepts_tests(clause, &measurement.test_digest))
+        return err;
+    const struct policy_result facts = {.kind = (enum policy_evidence_kind)result->kind,
+                                        .suite = inquiry_text(inquiry, "%.*s",
+                                                              (int)result->suite.size,
+                                                              (const char *)result->suite.data),
+                                        .test_digest = measurement.test_digest,
+                                        .metrics = measurement.metrics};
+
+    err = evidence_compare(inquiry, evidence->terms, clause, facts, ret_miss);
+    if (err != TALLY_OK || ret_miss->outcome == THRESHOLD_MET) return err;
+    err = inquiry_pass_counts(inquiry, &result->event, result->index, &valid);
+    if (!valid && !measurement.contested) ret_miss->outcome = THRESHOLD_MET;
+    return err;
+}
+
+/* This is policy_miss_persists() and policy_miss_replaced() for stored results. */
+enum tally_err evidence_ends_miss(const struct evidence *evidence,
+                                  const struct requirement *clause, uint32_t pass_number,
+                                  uint32_t miss_number, bool *ret_ends)
+{
+    const struct entries *entries = evidence->inquiry->entries;
+    const struct result *pass = &evidence->results.items[pass_number],
+                        *miss = &evidence->results.items[miss_number];
+    struct measurement passed, missed;
+
+    *ret_ends = pass->index > miss->index && result_same_suite(pass, miss);
+    if (!*ret_ends || (clause->by.count > 0 && !had_role(miss, &clause->by)) ||
+        (clause->exclude_author && has_author(evidence, &miss->by)))
+        return TALLY_OK;
+    enum tally_err err = measurement_get(entries, pass, pass_number, &passed);
+
+    if (err == TALLY_OK) err = measurement_get(entries, miss, miss_number, &missed);
+    *ret_ends =
+        err == TALLY_OK && hash_equal(&passed.test_digest, &missed.test_digest) &&
+        (!has_author(evidence, &pass->by) || evidence_is_author(evidence, miss->by.items[0]) ||
+         bytes_equal(pass->by.items[0], miss->by.items[0]));
+    return err;
+}
+
+/* ---- remedies -------------------------------------------------------------------------- */
+
+const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
+{
+    if (remedy->impossible)
+        return "; a pass cannot clear it for this approval, because the recipe's evaluator is "
+               "an author, so retract or override it, or have people approve the version again "
+               "after an independent pass";
+    if (remedy->refused_index == 0) return "";
+    if (remedy->on_stopped_data)
+        return inquiry_text(inquiry,
+                            "; the pass in record %" PRIu64
+                            " was measured on data that are in quarantine or withdrawn",
+                            remedy->refused_index);
+    return inquiry_text(
+        inquiry, "; the newer result in record %" PRIu64 " %s", remedy->refused_index,
+        remedy->by_author ? "is by an author, so someone else must repeat the test"
+                          : "does not meet the terms of the approval");
+}
+
+static void note_refusal(struct remedy *remedy, uint64_t index, bool by_author)
+{
+    if (index > remedy->refused_index)
+        *remedy = (struct remedy){.refused_index = index, .by_author = by_author};
+}
+
+/* Did the result stop counting only because an author retracted it? Below feature level 5 the
+ * retractor was not stored, and counts as one. */
+static enum tally_err lost_by_author(const struct evidence *evidence,
+                                     const struct approval_pass *lost, bool *ret_by_author)
+{
+    const struct inquiry *inquiry = evidence->inquiry;
+    bool compromised = true;
+    const enum tally_err err = compromise_check_record(inquiry->entries, &inquiry->compromises,
+                                                       lost->index, &compromised);
+
+    *ret_by_author = false;
+    for (uint32_t i = 0; i < evidence->results.count && !compromised; i++) {
+        const struct result *result = &evidence->results.items[i];
+
+        if (result->index != lost->index) continue;
+        *ret_by_author = result->retractor[0] == '\0' ||
+                         evidence_is_author(evidence, text_bytes(result->retractor));
+    }
+    return err;
+}
+
+static bool repeats(const struct result *result, const struct approval_pass *lost)
+{
+    return result->index > lost->index && result->kind == lost->kind &&
+           bytes_equal(result->suite, text_bytes(lost->suite));
+}
+
+/* Return the index of the first replacement that someone other than an author retracted, or
+ * UINT64_MAX. From feature level 6 on, authors cannot undo such a retraction either. */
+static uint64_t first_disputed(const struct evidence *evidence,
+                               const struct approval_pass *lost)
+{
+    uint64_t first = UINT64_MAX;
+
+    if (!inquiry_at_level_6(evidence->inquiry)) return first;
+    for (uint32_t i = 0; i < evidence->results.count; i++) {
+        const struct result *result = &evidence->results.items[i];
+
+        if (repeats(result, lost) && result->index < first &&
+            result->verdict != POLICY_VERDICT_FAILED && result->retractor[0] != '\0' &&
+            !evidence_is_author(evidence, text_bytes(result->retractor)))
+            first = result->index;
+    }
+    return first;
+}
+
+enum tally_err evidence_replaces(const struct evidence *evidence,
+                                 const struct approval_pass *lost, struct remedy *ret_remedy)
+{
+    const struct requirement plain = any_pass(lost->kind, lost->suite);
+    const struct requirement *clause =
+        lost->requirement == 0 ? &plain
+                               : &evidence->terms->requirements.items[lost->requirement - 1];
+    const uint64_t disputed = first_disputed(evidence, lost);
+    bool authors_may = false;
+    enum tally_err err = lost_by_author(evidence, lost, &authors_may);
+
+    *ret_remedy = (struct remedy){.found = false};
+    for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK; i++) {
+        const struct result *result = &evidence->results.items[i];
+        const bool by_author = has_author(evidence, &result->by);
+        bool valid = false, counts = false;
+
+        if (!repeats(result, lost)) continue;
+        err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, &valid);
+        if (err == TALLY_OK) err = evidence_counts(evidence, clause, i, &counts);
+        ret_remedy->found = counts && (!by_author || (authors_may && result->index < disputed));
+        if (ret_remedy->found) break;
+        if (valid)
+            note_refusal(ret_remedy, result->index,
+                         by_author && (counts || clause->exclude_author));
+    }
+    return err;
+}
+
+/* A clause for any suite does not demand its metrics of a suite that never supplied them.
+ * Below feature level 6, clauses that differ only in their thresholds are treated as one. */
+static bool is_exempt(const struct evidence *evidence, const struct requirement *clause,
+                      const struct finding *failure, const struct pass *pass)
+{
+    const struct terms *terms = evidence->terms;
+
+    for (uint32_t i = 0; i < terms->passes_count; i++)
+        if (was_for(terms, &terms->passes[i], clause) &&
+            (!inquiry_at_level_6(evidence->inquiry) ||
+             clause == &terms->requirements.items[terms->passes[i].requirement - 1]) &&
+            strcmp(terms->passes[i].suite, failure->label) == 0)
+            return false;
+    return clause->suite[0] == '\0' && thresholds_judge(&clause->thresholds, &pass->metrics,
+                                                        NULL, NULL) == THRESHOLD_LACKING;
+}
+
+static enum tally_err pass_clears(const struct evidence *evidence,
+                                  const struct requirement *clause,
+                                  const struct finding *failure,
+                                  const struct evidence_pass *found, struct remedy *remedy)
+{
+    const struct pass *pass = found->pass;
+    const bool by_author = evidence_is_author(evidence, text_bytes(pass->actor)) ||
+                           has_author(evidence, &pass->result.by);
+    const bool authors_may = evidence_is_author(evidence, text_bytes(failure->actor)) ||
+                             strcmp(failure->actor, pass->actor) == 0;
+    struct policy_result facts = {.test_digest = failure->test_digest,
+                                  .metrics = pass->metrics,
+                                  .of_copy = !hash_equal(&pass->result.root, &found->root),
+                                  .limits = POLICY_LIMITS_MET};
+    const char *version = evidence->provenance->items[0].subject;
+    struct test_data data = pass->data;
+    struct stopped_data stop = {.set = NULL};
+    enum tally_err err = TALLY_OK;
+
+    put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
+    if (!evidence->terms->approved)
+        err = stopped_data_find(evidence->inquiry, version, &pass->result,
+                                &failure->test_digest, data.sets, &stop);
+    else /* data that were stopped after the pass give an existing approval only a warning */
+        err = stopped_data_before(evidence->inquiry, version, pass, &stop);
+    if (err != TALLY_OK) return err;
+    if (stop.set != NULL || (by_author && !authors_may))
+        remedy->found = false;
+    else if (!pass->result.has_roles) /* only its recorder is known */
+        remedy->found = !by_author || !clause->exclude_author;
+    else if (is_exempt(evidence, clause, failure, pass))
+        remedy->found = true;
+    else
+        err = clause_counts(evidence, clause, &pass->result, facts, &remedy->found);
+    if (!remedy->found)
+        note_refusal(remedy, pass->index,
+                     by_author && (!authors_may || clause->exclude_author));
+    if (remedy->refused_index == pass->index) remedy->on_stopped_data = stop.set != NULL;
+    return err;
+}
+
+static bool is_about_failure(const struct requirement *clause, const struct finding *failure)
+{
+    return requirement_about(clause, failure->detail, text_bytes(failure->label)) &&
+           requirement_accepts_tests(clause, &failure->test_digest);
+}
+
+static bool needs_an_author(const struct evidence *evidence, const struct finding *failure)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+
+    for (uint32_t i = 0; i < kept->count; i++) {
+        const struct requirement *clause = &kept->items[i];
+        const struct bytes recorder = text_bytes(clause->recorder);
+
+        if (recorder.size > 0 && is_about_failure(clause, failure) &&
+            evidence_is_author(evidence, recorder))
+            return true;
+    }
+    return false;
+}
+
+/* Do these passes, which are newer and valid, clear the failure? */
+static enum tally_err passes_clear(const struct evidence *evidence,
+                                   const struct finding *failure,
+                                   const struct evidence_pass *passes, uint32_t count,
+                                   struct remedy *ret_remedy)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+    const struct requirement plain = any_pass(failure->detail, failure->label);
+    enum tally_err err = TALLY_OK;
+
+    *ret_remedy = (struct remedy){.found = true};
+    for (uint32_t i = 0; i <= kept->count && ret_remedy->found && err == TALLY_OK; i++) {
+        const struct requirement *clause = i == 0 ? &plain : &kept->items[i - 1];
+
+        if (!is_about_failure(clause, failure)) continue;
+        *ret_remedy = (struct remedy){.found = false};
+        for (uint32_t k = 0; k < count && !ret_remedy->found && err == TALLY_OK; k++)
+            err = pass_clears(evidence, clause, failure, &passes[k], ret_remedy);
+    }
+    ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
+                             !evidence_is_author(evidence, text_bytes(failure->actor));
+    return err;
+}
+
+/* ---- passes that clear a failure, from feature level 5 on ------------------------------ */
+
+struct failures_search {
+    struct inquiry *inquiry;
+    const struct finding *failure;
+    uint32_t count;
+    struct evidence_pass *passes;
+};
+
+static enum tally_err add_pass(struct failures_search *search, const struct pass *pass,
+                               const struct registration *artifact)
+{
+    bool valid = false;
+    const enum tally_err err =
+        inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
+
+    if (err != TALLY_OK || !valid) return err;
+    return ARENA_APPEND(search->inquiry->entries->arena, search->passes, search->count,
+                        (struct evidence_pass){pass, artifact->root});
+}
+
+/* Add the newer valid passes of this artifact whose authority covers `subject` (NULL: all). */
+static enum tally_err add_passes(struct failures_search *search,
+                                 const struct registration *artifact, const char *subject)
+{
+    const struct entries *entries = search->inquiry->entries;
+    const struct finding *failure = search->failure;
+    const struct test test = {failure->detail, failure->label, failure->test_digest};
+    struct passes passes;
+    enum tally_err err = passes_get(entries, registration_results(artifact), &test, &passes);
+
+    for (uint32_t i = 0; i < passes.count && err == TALLY_OK; i++) {
+        const struct pass *pass = &passes.items[i];
+
+        if (pass->index > failure->index &&
+            (subject == NULL || authority_covers(&pass->authority, subject)))
+            err = add_pass(search, pass, artifact);
+    }
+    return err;
+}
+
+/* Without metrics, only the test data tell the test digest. An attestation has neither. */
+static bool is_of_tests(const struct measurement *measurement, const struct test_data *data,
+                        const struct tally_hash *tests)
+{
+    if (measurement->index != 0 || data->count == 0)
+        return hash_equal(&measurement->test_digest, tests);
+    return test_data_has(&(struct test_data){.count = 1, .prefixes = data->prefixes}, tests);
+}
+
+/* Add the passes of any age that were recorded for the item under its own model. They are read
+ * from its results, because passes are stored apart only once their test has failed. Whether
+ * a measured result of level 5 is a pass is left to the terms of an approval. */
+static enum tally_err add_own_passes(struct failures_search *search,
+                                     const struct evidence *evidence,
+                                     const struct provenance_item *item)
+{
+    const struct entries *entries = search->inquiry->entries;
+    const struct finding *failure = search->failure;
+    const struct requirement plain = any_pass(failure->detail, failure->label);
+    const struct tally_hash *list = registration_results(&item->registration);
+    struct test_data_list data;
+    uint32_t count = 0;
+    uint64_t model = 0;
+    enum tally_err err = test_data_get(entries, list, &data);
+
+    if (err == TALLY_OK) err = results_count(entries, list, &count);
+    if (err == TALLY_OK) err = owning_subject_of(entries, item->subject, &model);
+    struct pass *passes = arena_zalloc(entries->arena, count, sizeof *passes);
+
+    if (passes == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct test_data tested = i < data.count ? data.items[i] : (struct test_data){0};
+        struct measurement measurement;
+        struct result result;
+
+        err = result_get(entries, list, i, &result);
+        if (err != TALLY_OK || result.kind != failure->detail ||
+            !bytes_equal(result.suite, text_bytes(failure->label)) || !result.has_roles ||
+            result.owning_subject != model || result.standing == RESULT_NO_PASS ||
+            (has_author(evidence, &result.by) &&
+             !bytes_equal(result.by.items[0], text_bytes(failure->actor))))
+            continue;
+        err = measurement_get(entries, &result, i, &measurement);
+        if (err != TALLY_OK || !is_of_tests(&measurement, &tested, &failure->test_digest))
+            continue;
+        const char *actor = (const char *)arena_copy(entries->arena, result.by.items[0]).data;
+
+        if (actor == NULL) return TALLY_E_NO_MEMORY;
+        err = test_data_get_sets(entries, &result, i, &data, &tested.sets);
+        if (err != TALLY_OK) return err;
+        passes[i] = (struct pass){.event = result.event,
+                                  .index = result.index,
+                                  .actor = actor,
+                                  .result = result,
+                                  .metrics = measurement.metrics,
+                                  .data = tested};
+        bool is_pass = result.standing == RESULT_PASS ||
+                       (result.measured && evidence->terms->changed_index == 0);
+
+        if (!is_pass)
+            err = clause_counts(evidence, &plain, &result,
+                                (struct policy_result){.test_digest = failure->test_digest,
+                                                       .metrics = measurement.metrics},
+                                &is_pass);
+        if (is_pass) err = add_pass(search, &passes[i], &item->registration);
+    }
+    return err;
+}
+
+/* Does the target, or the application that runs on it, behave differently from the version that
+ * failed, and have a pass of its own that could clear the failure if it were newer? */
+static enum tally_err find_own_pass(const struct evidence *evidence, struct concern *concern,
+                                    const struct registration *failed)
+{
+    const struct provenance_item *target = concern->item,
+                                 *version = evidence->provenance->items;
+    struct failures_search search = {.inquiry = evidence->inquiry, .failure = concern->finding};
+    struct remedy remedy = {.found = false};
+    enum tally_err err = TALLY_OK;
+
+    if (registration_behaves_differently(failed, &target->registration))
+        err = add_own_passes(&search, evidence, target);
+    if (err == TALLY_OK && provenance_runs_on(evidence->provenance, target) &&
+        !hash_equal(&failed->root, &version->registration.root))
+        err = add_own_passes(&search, evidence, version);
+    if (err == TALLY_OK)
+        err = passes_clear(evidence, concern->finding, search.passes, search.count, &remedy);
+    if (remedy.found) concern->remedy = remedy;
+    return err;
+}
+
+enum tally_err evidence_clears_failure(const struct evidence *evidence, struct concern *concern)
+{
+    const struct finding *failure = concern->finding;
+    const struct provenance_item *target = concern->item,
+                                 *version = evidence->provenance->items;
+    const char *covered = concern->binding ? target->subject : NULL;
+    struct failures_search search = {.inquiry = evidence->inquiry, .failure = failure};
+    struct registration failed;
+    enum tally_err err = content_registration(search.inquiry->entries, failure->subject,
+                                              &failure->root, &failed);
+
+    if (err == TALLY_OK) err = add_passes(&search, &failed, covered);
+    if (err == TALLY_OK && failed.index != target->registration.index)
+        err = add_passes(&search, &target->registration, covered);
+    if (err == TALLY_OK && target != version)
+        err = add_passes(&search, &version->registration, version->subject);
+    if (err == TALLY_OK)
+        err = passes_clear(evidence, failure, search.passes, search.count, &concern->remedy);
+    if (err != TALLY_OK || concern->remedy.found || !failure->yields) return err;
+    return find_own_pass(evidence, concern, &failed);
+}
