@@ -79,6 +79,23 @@ static enum tally_err node_too_old(struct tally_diag *diag)
                 "tallyd on every node");
 }
 
+/* Performs a check. Only a check whose proof was too large is repeated with `large_proof`,
+ * because an older node refuses that field, and a newer one serves it in a slower queue. */
+static enum tally_err perform_check(struct tally_client *client, struct rpc_request request,
+                                    struct result **ret_result, struct tally_diag *diag)
+{
+    enum tally_err err = client_perform(client, &request, 0, ret_result, diag);
+
+    if (err != TALLY_E_TOO_LARGE || !request.question.check.proof) return err;
+    request.large_proof = true;
+    err = client_perform(client, &request, 0, ret_result, diag);
+    /* To a client with limited access, an older node reports an unknown field as a refusal. */
+    if (err != TALLY_E_MALFORMED && err != TALLY_E_ACCESS) return err;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "the status proof is larger than 72 KiB, which is the limit of this node's "
+                "version of tallyd; upgrade tallyd on every node");
+}
+
 enum tally_err client_answer_proven(struct tally_client *client,
                                     const struct tally_question *question,
                                     struct proof_terms terms,
@@ -93,17 +110,17 @@ enum tally_err client_answer_proven(struct tally_client *client,
         .earlier_size_min = client_next_check_shares(client) ? terms.earlier_size_min : 0,
         .question = *question};
     struct result *result = NULL;
-    enum tally_err err = client_perform(client, &request, 0, &result, diag);
+    enum tally_err err = perform_check(client, request, &result, diag);
 
     if (err == TALLY_E_MALFORMED &&
         (request.cosignatures_min > 0 || request.earlier_size_min > 0)) {
         client_pause_sharing(client); /* or each check would take two requests */
         request.earlier_size_min = request.cosignatures_min = 0;
-        err = client_perform(client, &request, 0, &result, diag);
+        err = perform_check(client, request, &result, diag);
     }
     if (err == TALLY_E_MALFORMED && !needs_new_node && question->weights_count > 0) {
         request.question.weights_count = 0;
-        err = client_perform(client, &request, 0, &result, diag);
+        err = perform_check(client, request, &result, diag);
     }
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? node_too_old(diag) : err;
     if (needs_new_node && result->response.answer.as_of_ms == 0) {
@@ -280,8 +297,11 @@ enum tally_err tally_client_check(struct tally_client *client,
 {
     const struct rpc_request request = {
         .kind = RPC_CHECK, .fresh = query->proof, .question.check = *query};
+    struct result *result = NULL;
+    const enum tally_err err = perform_check(client, request, &result, diag);
 
-    return call(client, &request, 0, ret_result, diag);
+    if (err == TALLY_OK) *ret_result = &result->response.answer.check;
+    return err;
 }
 
 enum tally_err tally_client_live(struct tally_client *client,

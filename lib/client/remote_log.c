@@ -5,10 +5,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/note/tlogproof.h"
 #include "wire/http/token_file.h"
 #include "wire/http/url.h"
 
@@ -23,7 +25,7 @@ struct remote_log {
     char base[BASE_SIZE]; /* ends with a slash */
     char ca_file[DISK_PATH_MAX];
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
-    struct http_field header;                           /* a further one, if it has a name */
+    struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
     struct http_reply reply; /* to the latest request, or zeros */
     struct http_client_connection *connection;
@@ -157,12 +159,13 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
                                struct tally_diag *diag)
 {
     char url[BASE_SIZE + HTTP_URL_SIZE];
-    struct http_field headers[2];
+    struct http_field headers[1 + COUNT(log->headers)];
     size_t count = 0;
 
     if (log->authorization[0] != '\0')
         headers[count++] = (struct http_field){"Authorization", log->authorization};
-    if (log->header.name != NULL) headers[count++] = log->header;
+    for (size_t i = 0; i < COUNT(log->headers); i++)
+        if (log->headers[i].name != NULL) headers[count++] = log->headers[i];
     const struct http_call call = {
         .method = "GET",
         .url = url,
@@ -353,9 +356,10 @@ enum tally_err remote_log_status(const char *url, const struct tally_question *q
         text_put(&list, "%s%s", i == 0 ? "" : ",", OUT_HEX(question->weights[i].bytes));
     enum tally_err err = remote_log_open(url, timeout_ms, &log, &why);
 
+    if (err == TALLY_OK) log->headers[0] = (struct http_field){STATUS_LARGE_HEADER, "1"};
     if (err == TALLY_OK && weights[0] != '\0')
-        log->header = (struct http_field){STATUS_WEIGHTS_HEADER, weights};
-    if (err == TALLY_OK) err = get_path(log, path, LIMIT_PROOF_FILE_SIZE, &why);
+        log->headers[1] = (struct http_field){STATUS_WEIGHTS_HEADER, weights};
+    if (err == TALLY_OK) err = get_path(log, path, TLOGPROOF_SIZE_MAX, &why);
     if (err == TALLY_OK) {
         *ret_proof = log->reply;
         log->reply.body = NULL;

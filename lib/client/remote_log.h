@@ -81,6 +81,8 @@ TALLY_NODISCARD enum tally_err remote_log_links(struct remote_log *log, struct a
  * ignores it, and the verifier then finds that the proof does not cover them. */
 #define STATUS_WEIGHTS_HEADER "Tally-Weights"
 enum { STATUS_WEIGHTS_MAX = 160 };
+/* The header by which Tally's own client says that it accepts proofs up to PROOF_LIMIT_FULL. */
+#define STATUS_LARGE_HEADER "Tally-Large-Proof"
 
 /* Fetches the unverified status proof for a question that has a root, and either an environment
  * or an endpoint. `url` is that of the trust file's `log` line, or "". The caller must free()

@@ -27,13 +27,13 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "formats/record/proof_extra.h"
 #include "governance/state/people.h"
 #include "store/store.h"
 
 struct ledger;
 struct batch_cache;           /* ledger/apply/batch_cache.h */
 struct state_tree;            /* ledger/state_tree/state_tree.h */
-struct proof_extra;           /* formats/record/proof_extra.h */
 struct batch;                 /* formats/record/batch.h */
 struct tally_approvals_query; /* these four: tally/client.h */
 struct tally_approvals_result;
@@ -331,14 +331,12 @@ ledger_state_tree(const struct ledger *ledger); /* thread-safe while the ledger 
  *                      `now_ms` or by the newest record
  *   TALLY_E_LEVEL      the feature level is below 3, or below 4 for a question with a base or
  *                      `strict`
- *   TALLY_E_TOO_LARGE  the entries do not fit in one proof file */
+ *   TALLY_E_TOO_LARGE  the proof would exceed `limit` */
 struct status_notes;
-TALLY_NODISCARD enum tally_err ledger_note_check(struct store *store, struct arena *arena,
-                                                 const struct tally_question *question,
-                                                 uint64_t size, uint64_t now_ms,
-                                                 struct tally_answer *ret_answer,
-                                                 const struct status_notes **ret_notes,
-                                                 struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err ledger_note_check(
+    struct store *store, struct arena *arena, const struct tally_question *question,
+    uint64_t size, uint64_t now_ms, enum proof_limit limit, struct tally_answer *ret_answer,
+    const struct status_notes **ret_notes, struct tally_diag *diag);
 /* Prove that the state tree at `size` records contained these entries. Errors: as above, where
  * TALLY_E_BUSY means that an entry has changed, or that this tree is not retained. */
 TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,

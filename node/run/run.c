@@ -359,9 +359,11 @@ static bool enqueue(struct run *run, struct work *work)
     const struct bytes bytes = client_request_bytes(client);
     const enum rpc_kind kind =
         request != NULL ? request->rpc.kind : rpc_request_kind_claimed(bytes);
+    const bool large_proof = request != NULL && request->rpc.large_proof;
+    const enum schedule_class class =
+        large_proof ? SCHEDULE_LARGE_PROOFS : schedule_class_of(kind, bytes.size);
 
-    return fair_queue_push(run->requests[schedule_class_of(kind, bytes.size)],
-                           client_request_source(client), &work->item);
+    return fair_queue_push(run->requests[class], client_request_source(client), &work->item);
 }
 
 void run_work(struct run *run, struct work work)
@@ -556,6 +558,8 @@ static enum tally_err start_threads(struct run *run)
         start(servers, workers, serve_clients_niced, run->requests[SCHEDULE_ASKS], "asker") &&
         start(servers, workers, serve_clients, run->requests[SCHEDULE_QUERIES], "query") &&
         start(servers, 1, serve_clients_niced, run->requests[SCHEDULE_READS], "reader") &&
+        /* Not niced, because it takes the lock of the state tree, which queries need too. */
+        start(servers, 1, serve_clients, run->requests[SCHEDULE_LARGE_PROOFS], "prover") &&
         start(servers, 1, run_loop_main, run, "loop") &&
         start(&run->sleepers, 1, run_space_main, run, "space") &&
         start(&run->sleepers, scrubs, run_scrub_main, run, "scrub");
@@ -604,6 +608,7 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     (void)pthread_mutex_init(&run->chain.lock, NULL);
     (void)pthread_mutex_init(&run->readers_in_use.lock, NULL);
     run->proofs = proof_cache_open();
+    run->large_proofs = proof_cache_open();
     (void)pthread_mutex_init(&run->turn, NULL);
     (void)pthread_mutex_init(&run->rest.lock, NULL);
     clock_condition_init(&run->rest.wake);
@@ -782,6 +787,7 @@ void run_close(struct run *run)
     (void)pthread_mutex_destroy(&run->readers_in_use.lock);
     arena_close(run->chain.arena);
     proof_cache_close(run->proofs);
+    proof_cache_close(run->large_proofs);
     (void)pthread_mutex_destroy(&run->directory.lock);
     (void)pthread_mutex_destroy(&run->turn);
     free(run);

@@ -155,6 +155,7 @@ struct run {
     } follow; /* peers/follow.c */
     struct run_chain chain;
     struct proof_cache *proofs;
+    struct proof_cache *large_proofs; /* kept apart, so that they evict no others */
     struct {
         struct sign_key keys[RUN_LOG_KEYS_MAX]; /* the keys that we hold, also on disk */
         uint32_t count;
@@ -236,7 +237,7 @@ struct run {
 
     /* The threads that sleep on `rest`, and those that serve queues. */
     struct run_threads {
-        pthread_t items[3 * RUN_WORKERS_MAX + 4];
+        pthread_t items[3 * RUN_WORKERS_MAX + 5];
         size_t count;
     } sleepers, servers;
     sem_t stopped;             /* posted when all threads have ended */

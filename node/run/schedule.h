@@ -10,9 +10,10 @@
 #include "client/rpc/rpc.h"
 
 enum schedule_class {
-    SCHEDULE_QUERIES, /* checks and other small lookups */
-    SCHEDULE_ASKS,    /* requests that need signatures verified or rules evaluated */
-    SCHEDULE_READS,   /* requests whose response may have megabytes */
+    SCHEDULE_QUERIES,      /* checks and other small lookups */
+    SCHEDULE_ASKS,         /* requests that need signatures verified or rules evaluated */
+    SCHEDULE_READS,        /* requests whose response may have megabytes */
+    SCHEDULE_LARGE_PROOFS, /* checks with `large_proof`, once they have been decoded */
     SCHEDULE_CLASSES,
 };
 

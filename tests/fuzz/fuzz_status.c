@@ -47,16 +47,16 @@ static void answer(struct status_notes *notes, struct arena *arena)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static struct status_notes notes; /* large */
+    struct status_notes notes = {.from = NULL};
     struct arena *arena = NULL;
     struct proof_extra extra;
     struct record record;
 
-    notes.count = 0;
     ASSERT(arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK);
     if (proof_extra_decode(bytes_of(data, size), arena, &extra, NULL) == TALLY_OK) {
         for (uint32_t i = 0; i < extra.shown_count; i++)
-            if (shown(extra.shown[i].key)) notes.items[notes.count++] = extra.shown[i];
+            if (shown(extra.shown[i].key))
+                ASSERT(status_notes_add(&notes, extra.shown[i], arena) == TALLY_OK);
         if (notes.count > 0 && record_decode(extra.record, arena, &record, NULL) == TALLY_OK)
             (void)state_tree_verify(&record.state.map_root, status_leaves(&notes, arena),
                                     notes.count, extra.map_proof);

@@ -16,6 +16,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "governance/eligibility/mismatch.h"
 
@@ -47,7 +48,7 @@ static enum tally_err verify_file(const struct slot *slot, const char *path,
     struct gate_result *result = NULL;
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, diag);
+    enum tally_err err = file_read(path, TLOGPROOF_SIZE_MAX, &data, &size, diag);
 
     if (err == TALLY_OK)
         err = gate_result_of_proof(slot->question, NULL, trust_of(slot), NULL,
@@ -83,7 +84,7 @@ static enum order order_of(const struct slot *slot, const char *path,
     uint8_t *data = NULL;
     size_t size = 0;
 
-    if (file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL) == TALLY_OK &&
+    if (file_read(path, TLOGPROOF_SIZE_MAX, &data, &size, NULL) == TALLY_OK &&
         receipt_judge_open(trust_of(slot), &judge, NULL) == TALLY_OK) {
         receipt_judge_assume_outsiders(judge, true);
         if (receipt_judge(judge, bytes_of(data, size), NULL, &verdict, &theirs, NULL) ==

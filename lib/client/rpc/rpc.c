@@ -275,6 +275,7 @@ static const struct binding_row check_request_rows[] = {
     U32(CHECK, wait_ms, hold_ms),
     U32(CHECK, cosignatures_min, cosignatures_min),
     U64(CHECK, earlier_size_min, earlier_size_min),
+    FLAG(CHECK, large_proof, large_proof),
 };
 
 #define LIVE Tally__LiveRequest, struct rpc_request

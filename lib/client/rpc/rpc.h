@@ -75,6 +75,7 @@ struct rpc_request {
     uint32_t hold_ms;          /* RPC_CHECK: `wait_ms`, for which the node may hold a yes */
     uint32_t cosignatures_min; /* RPC_CHECK: of the proof */
     uint64_t earlier_size_min; /* RPC_CHECK: see struct proof_terms */
+    bool large_proof;          /* RPC_CHECK: the client accepts PROOF_LIMIT_FULL */
     union {
         struct rpc_append append;
         struct rpc_get get;

@@ -83,9 +83,9 @@ enum tally_err tlogproof_parse(const void *data, size_t size, struct tlogproof *
     struct lines lines = {.rest = bytes_of(data, size)};
     struct tlogproof proof = {.index = 0};
 
-    if (size > LIMIT_PROOF_FILE_SIZE)
+    if (size > TLOGPROOF_SIZE_MAX)
         return fail(diag, TALLY_E_TOO_LARGE, "proof file: the file is larger than %d bytes",
-                    LIMIT_PROOF_FILE_SIZE);
+                    TLOGPROOF_SIZE_MAX);
     enum tally_err err = parse_head(&lines, &proof, diag);
     if (err == TALLY_OK) err = parse_hashes(&lines, &proof, diag);
     if (err != TALLY_OK) return err;

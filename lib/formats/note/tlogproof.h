@@ -12,6 +12,10 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
+/* The limit of a file that may be a status proof, in bytes. Receipts and the proofs of Configs
+ * stay within LIMIT_PROOF_FILE_SIZE. */
+enum { TLOGPROOF_SIZE_MAX = 5 * 1024 * 1024 };
+
 struct tlogproof {
     struct bytes extra_base64; /* checked base64; size 0: the file has no extra line */
     uint64_t index;            /* below 2^63 */
@@ -23,7 +27,7 @@ struct tlogproof {
 /* Parse a file. Only its own form is checked: the checkpoint is for
  * trust_check_checkpoint(), the path for tally_verify_inclusion().
  *
- *   TALLY_E_TOO_LARGE  over LIMIT_PROOF_FILE_SIZE bytes or TALLY_PROOF_HASHES_MAX hashes
+ *   TALLY_E_TOO_LARGE  over TLOGPROOF_SIZE_MAX bytes or TALLY_PROOF_HASHES_MAX hashes
  *   TALLY_E_MALFORMED  not a proof file; the diag names the line */
 TALLY_NODISCARD enum tally_err tlogproof_parse(const void *data, size_t size,
                                                struct tlogproof *ret_proof,

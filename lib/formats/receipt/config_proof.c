@@ -16,6 +16,11 @@ enum tally_err config_proof_read(struct bytes proof, struct arena *arena,
     struct tally_hash leaf;
     struct record record;
     struct note note;
+
+    if (proof.size > LIMIT_PROOF_FILE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the proof of a configuration is larger than %d bytes",
+                    LIMIT_PROOF_FILE_SIZE);
     enum tally_err err = tlogproof_parse(proof.data, proof.size, &parsed, diag);
 
     if (err == TALLY_OK)

@@ -50,7 +50,7 @@ enum tally_err receipt_read_extra(const struct tlogproof *proof, struct arena *a
 {
     const size_t size = tlogproof_extra_size(proof);
 
-    if (size == 0 || size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX)
+    if (size == 0 || size > PROOF_EXTRA_STATUS_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX)
         return fail(diag, TALLY_E_MALFORMED,
                     size == 0 ? "proof file: the record (`extra`) is missing"
                               : "proof file: its extra data is too large");
@@ -82,7 +82,11 @@ enum tally_err receipt_add_chain(struct bytes file, const struct bytes *links,
 /* ---- the judge ------------------------------------------------------------------------- */
 
 /* Decoding the extra data and the record, each with its canonical form, stays far below. */
-enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
+enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
+_Static_assert((PROOF_EXTRA_STATUS_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) / 3 * 4 +
+                       2 * LIMIT_NOTE_SIZE <=
+                   TLOGPROOF_SIZE_MAX,
+               "the largest extra data fits a file");
 
 struct receipt_judge {
     struct trust_chain *chain;
@@ -124,7 +128,7 @@ static enum tally_err read_proof(struct checked *checked, struct bytes proof,
     struct tally_diag detail = {""};
 
     /* Its lines have a known length or are signed, so truncation is always detected. */
-    if (proof.size <= LIMIT_PROOF_FILE_SIZE) {
+    if (proof.size <= TLOGPROOF_SIZE_MAX) {
         proof = arena_copy(checked->arena, proof);
         if (proof.data == NULL) return TALLY_E_NO_MEMORY;
         if (lines_tidy((uint8_t *)proof.data, &proof.size, true, &detail) != TALLY_OK)

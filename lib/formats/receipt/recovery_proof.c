@@ -141,6 +141,10 @@ static enum tally_err parse(struct bytes proof, struct arena *arena,
                             struct signed_event *ret_signed, struct tally_diag *diag)
 {
     struct tlogproof parsed;
+
+    if (proof.size > LIMIT_PROOF_FILE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the proof of a recovery is larger than %d bytes",
+                    LIMIT_PROOF_FILE_SIZE);
     const enum tally_err err = tlogproof_parse(proof.data, proof.size, &parsed, diag);
 
     if (err != TALLY_OK) return err;

@@ -11,12 +11,42 @@
 static enum tally_err too_large(struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_TOO_LARGE,
-                "the proof's extra data exceeds its limit of %d bytes, or of %d bytes and %d "
-                "links for its chain",
-                PROOF_EXTRA_SIZE_MAX, PROOF_EXTRA_CHAIN_SIZE_MAX, PROOF_EXTRA_CHAIN_MAX);
+                "the proof's extra data exceeds its limit of %d bytes (%d with state entries), "
+                "or of %d bytes and %d links for its chain",
+                PROOF_EXTRA_SIZE_MAX, PROOF_EXTRA_STATUS_SIZE_MAX, PROOF_EXTRA_CHAIN_SIZE_MAX,
+                PROOF_EXTRA_CHAIN_MAX);
 }
 
 /* ---- entries ---- */
+
+enum {
+    SMALL_SHOWN_MAX = 2048,
+    STATE_RECORD_SIZE_MAX = 1024, /* of the record that a status proof is for */
+};
+
+size_t proof_extra_entry_size(const struct shown_entry *entry)
+{
+    const size_t size = entry->key.size + entry->part.size;
+    const bool has_short_lengths = entry->key.size < 128 && size < 128 * 127;
+
+    return size + (has_short_lengths ? 8 : 16);
+}
+
+enum tally_err proof_extra_check_limit(enum proof_limit limit, uint32_t count, size_t size,
+                                       struct tally_diag *diag)
+{
+    size += STATE_RECORD_SIZE_MAX;
+    if (limit == PROOF_LIMIT_SMALL && (count > SMALL_SHOWN_MAX || size > PROOF_EXTRA_SIZE_MAX))
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the status proof is larger than 72 KiB, which is the limit of this "
+                    "client; upgrade the client");
+    if (count > PROOF_EXTRA_SHOWN_MAX || size > PROOF_EXTRA_STATUS_SIZE_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the answer depends on too many state entries for a status proof, whose "
+                    "limits are %d entries and %d KiB; approve a version with fewer inputs",
+                    PROOF_EXTRA_SHOWN_MAX, PROOF_EXTRA_STATUS_SIZE_MAX / 1024);
+    return TALLY_OK;
+}
 
 /* Most keys are one type byte and a hash or a path, and many share the same hash. */
 enum { NAME_SIZE = 32 };
@@ -123,12 +153,14 @@ static enum tally_err take_chain(const Tally__ProofExtra *message, size_t size,
                                  struct tally_diag *diag)
 {
     const struct bytes *chain = take_strings(message->chain, message->n_chain, arena);
+    const size_t size_max =
+        message->n_shown > 0 ? PROOF_EXTRA_STATUS_SIZE_MAX : PROOF_EXTRA_SIZE_MAX;
 
     if (chain == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < message->n_chain; i++) size -= framed_size(chain[i]);
     extra->chain = chain;
     extra->chain_count = proof_extra_chain_fits(chain, message->n_chain);
-    if (size <= PROOF_EXTRA_SIZE_MAX && extra->chain_count == message->n_chain) return TALLY_OK;
+    if (size <= size_max && extra->chain_count == message->n_chain) return TALLY_OK;
     return too_large(diag);
 }
 
@@ -204,7 +236,8 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
 {
     ProtobufCMessage *unpacked = NULL;
 
-    if (bytes.size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) return too_large(diag);
+    if (bytes.size > PROOF_EXTRA_STATUS_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX)
+        return too_large(diag);
     enum tally_err err =
         canon_unpack(&tally__proof_extra__descriptor, bytes, arena, &unpacked, diag);
     if (err != TALLY_OK) return err;

@@ -18,8 +18,10 @@ enum {
     /* Enough for the largest record, all keys, the longest path, and their framing. */
     PROOF_EXTRA_SIZE_MAX = LIMIT_RECORD_SIZE + 8 * 1024,
     PROOF_EXTRA_PATH_MAX = 12, /* a batch has at most 4096 events */
-    PROOF_EXTRA_SHOWN_MAX = 2048,
-    /* The chain may add this much, with its framing, to PROOF_EXTRA_SIZE_MAX. */
+    /* With state entries. In base64, and with an answer and a chain, this fills a response. */
+    PROOF_EXTRA_STATUS_SIZE_MAX = 2816 * 1024,
+    PROOF_EXTRA_SHOWN_MAX = 32768,
+    /* The chain may add this much, with its framing, to either size. */
     PROOF_EXTRA_CHAIN_SIZE_MAX = 256 * 1024,
     PROOF_EXTRA_CHAIN_MAX = 128, /* links */
 };
@@ -47,6 +49,18 @@ struct proof_extra {
     const struct bytes *chain;
     uint32_t chain_count;
 };
+
+/* The status proofs that a verifier accepts. */
+enum proof_limit {
+    PROOF_LIMIT_FULL,  /* PROOF_EXTRA_STATUS_SIZE_MAX and PROOF_EXTRA_SHOWN_MAX */
+    PROOF_LIMIT_SMALL, /* PROOF_EXTRA_SIZE_MAX and 2,048 entries, in earlier releases */
+};
+/* Return the most bytes that an entry takes in the extra data, with its framing. */
+size_t proof_extra_entry_size(const struct shown_entry *entry);
+/* Check a status proof with `count` entries, which take `size` bytes together with their state
+ * tree proof. Errors: TALLY_E_TOO_LARGE, with a message for the user of that verifier. */
+TALLY_NODISCARD enum tally_err proof_extra_check_limit(enum proof_limit limit, uint32_t count,
+                                                       size_t size, struct tally_diag *diag);
 
 /* Return how many links at the end of a list fit into a chain. */
 uint32_t proof_extra_chain_fits(const struct bytes *links, size_t count);

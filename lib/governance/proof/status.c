@@ -85,43 +85,86 @@ enum tally_err status_find(const struct entries *entries,
     return eligibility_answer(entries, &provable, &ret_answer->eligibility);
 }
 
+/* Return the key's slot, or the free one that it would take. The table's address seeds the
+ * hash, so that no fixed set of keys makes the searches long. */
+static uint32_t *find_slot(const struct status_notes *notes, struct bytes key)
+{
+    const uint32_t mask = notes->slots_count - 1;
+    uint8_t hash[8];
+    uint32_t at;
+
+    hash_short((uintptr_t)notes->slots, key.data, key.size, hash);
+    memcpy(&at, hash, sizeof at);
+    for (;; at++) {
+        uint32_t *slot = &notes->slots[at & mask];
+
+        if (*slot == 0 || bytes_equal(notes->items[*slot - 1].key, key)) return slot;
+    }
+}
+
 static const struct shown_entry *find(const struct status_notes *notes, struct bytes key)
 {
-    for (uint32_t i = 0; i < notes->count; i++) {
-        if (bytes_equal(notes->items[i].key, key)) return &notes->items[i];
-    }
-    return NULL;
+    const uint32_t number = notes->count == 0 ? 0 : *find_slot(notes, key);
+
+    return number == 0 ? NULL : &notes->items[number - 1];
+}
+
+/* There are two slots for each possible item, so a search always meets a free one. */
+static enum tally_err grow(struct status_notes *notes, struct arena *arena)
+{
+    enum { SLOTS_MIN = 256 };
+    const uint32_t slots_count = notes->slots_count == 0 ? SLOTS_MIN : 2 * notes->slots_count;
+    struct shown_entry *items = arena_alloc(arena, slots_count / 2 * sizeof *items);
+    uint32_t *slots = arena_zalloc(arena, slots_count, sizeof *slots);
+
+    if (items == NULL || slots == NULL) return TALLY_E_NO_MEMORY;
+    if (notes->count > 0) memcpy(items, notes->items, notes->count * sizeof *items);
+    notes->items = items;
+    notes->slots = slots;
+    notes->slots_count = slots_count;
+    for (uint32_t i = 0; i < notes->count; i++) *find_slot(notes, items[i].key) = i + 1;
+    return TALLY_OK;
+}
+
+enum tally_err status_notes_add(struct status_notes *notes, struct shown_entry entry,
+                                struct arena *arena)
+{
+    const enum tally_err err =
+        notes->count < notes->slots_count / 2 ? TALLY_OK : grow(notes, arena);
+
+    if (err != TALLY_OK) return err;
+    notes->items[notes->count++] = entry;
+    notes->size += proof_extra_entry_size(&entry);
+    *find_slot(notes, entry.key) = notes->count;
+    return TALLY_OK;
 }
 
 static enum tally_err note(struct status_notes *notes, const struct entry_key *key,
                            struct arena *arena, const struct shown_entry **ret_entry,
                            struct tally_diag *diag)
 {
-    struct shown_entry *entry = &notes->items[notes->count];
+    struct shown_entry entry;
     struct bytes value = {0};
     enum tally_err err;
 
     if (notes->from == NULL)
         return fail(diag, TALLY_E_PROOF,
                     "the status proof lacks a state entry that the answer depends on");
-    if (notes->count == PROOF_EXTRA_SHOWN_MAX)
-        return fail(diag, TALLY_E_TOO_LARGE,
-                    "the answer depends on more than %d state entries, which is the limit "
-                    "for a status proof",
-                    PROOF_EXTRA_SHOWN_MAX);
-    entry->key = arena_copy(arena, bytes_of(key->data, key->size));
-    if (entry->key.data == NULL) return TALLY_E_NO_MEMORY;
-    if (key->family != ENTRY_STATE || !shown(entry->key))
+    entry.key = arena_copy(arena, bytes_of(key->data, key->size));
+    if (entry.key.data == NULL) return TALLY_E_NO_MEMORY;
+    if (key->family != ENTRY_STATE || !shown(entry.key))
         return fail(diag, TALLY_E_INVALID,
                     "the answer depends on a state entry of type '%c', which a status proof "
                     "cannot contain",
                     key->data[0]);
     err = notes->from->get(notes->from->context, key, arena, &value, diag);
     if (err != TALLY_OK) return err;
-    entry->part = shown_part(entry->key, value);
-    notes->count++;
-    *ret_entry = entry;
-    return TALLY_OK;
+    entry.part = shown_part(entry.key, value);
+    err = proof_extra_check_limit(notes->limit, notes->count + 1,
+                                  notes->size + proof_extra_entry_size(&entry), diag);
+    if (err == TALLY_OK) err = status_notes_add(notes, entry, arena);
+    if (err == TALLY_OK) *ret_entry = &notes->items[notes->count - 1];
+    return err;
 }
 
 static enum tally_err get(void *context, const struct entry_key *key, struct arena *arena,

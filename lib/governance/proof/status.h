@@ -39,15 +39,25 @@ TALLY_NODISCARD enum tally_err status_find(const struct entries *entries,
 /* Can the verdict or the warnings have changed by `now_ms`, even without a new record? */
 bool status_outdated(const struct status_answer *answer, uint64_t now_ms);
 
-/* The entries that were read, in the form in which a status proof contains them. */
+/* The entries that were read, in the form in which a status proof contains them. Set the first
+ * two members, and zero the others. */
 struct status_notes {
     const struct entries *from; /* NULL: only the entries in `items` are available */
-    struct shown_entry items[PROOF_EXTRA_SHOWN_MAX];
+    enum proof_limit limit;     /* for the entries that are read from `from` */
+    struct shown_entry *items;
     uint32_t count;
+    size_t size; /* the sum of proof_extra_entry_size() over the items */
+    /* A hash table with `slots_count` slots, a power of two. Each is 0, or 1 plus an index. */
+    uint32_t *slots;
+    uint32_t slots_count;
 };
+/* Add an entry whose data outlives the notes. All calls must use the same arena. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err status_notes_add(struct status_notes *notes,
+                                                struct shown_entry entry, struct arena *arena);
 /* Return entries that record every read in `notes`; the recorded data lives in the arena.
  * Besides the errors of `from`, their get() returns TALLY_E_PROOF (`from` is NULL and the entry
- * is not in `items`) and TALLY_E_TOO_LARGE (too many entries were read). */
+ * is not in `items`) and TALLY_E_TOO_LARGE (the entries alone exceed the limit). */
 struct entries status_entries(struct status_notes *notes, struct arena *arena,
                               struct tally_diag *diag);
 /* Return the notes->count leaves of these entries in the state tree, in ascending order; NULL

@@ -24,7 +24,8 @@
 
 /* ---- status proofs --------------------------------------------------------------------- */
 
-enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
+/* An answer decodes some entries several times. */
+enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
 /* The public struct comes first, so a pointer to it can be cast to this struct. */
 struct checked {
@@ -32,7 +33,7 @@ struct checked {
     struct arena *arena;
     struct tally_receipt *receipt;
     struct status_answer found;
-    struct status_notes notes; /* must be last; see open_proof() */
+    struct status_notes notes;
 };
 
 void tally_status_free(struct tally_status *status)
@@ -119,7 +120,8 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
                 diag, TALLY_E_MALFORMED,
                 "entry %u of the status proof has a key that the state tree cannot contain",
                 (unsigned)i);
-        notes->items[notes->count++] = *entry;
+        if (status_notes_add(notes, *entry, checked->arena) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
     const struct tally_hash key =
         status_cache_key(notes, bytes_of(root, sizeof *root), extra->map_proof);
@@ -259,17 +261,13 @@ static enum tally_err compute_answer(struct checked *checked,
 static enum tally_err open_proof(struct receipt_verifier by, struct bytes proof,
                                  struct checked **ret_checked, struct tally_diag *diag)
 {
-    struct checked *checked = malloc(sizeof *checked);
+    struct checked *checked = calloc(1, sizeof *checked);
     enum tally_verdict verdict;
     struct tally_hash root;
     enum tally_err err;
 
     *ret_checked = checked;
     if (checked == NULL) return TALLY_E_NO_MEMORY;
-    /* The array of entries is large and mostly unused, so it is not zeroed. */
-    memset(checked, 0, offsetof(struct checked, notes));
-    checked->notes.from = NULL;
-    checked->notes.count = 0;
     err = arena_open(ARENA_SIZE_MAX, &checked->arena);
     if (err == TALLY_OK)
         err = receipt_verify(by, proof, NULL, &verdict, &checked->receipt, diag);

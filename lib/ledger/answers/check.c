@@ -26,26 +26,27 @@ enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
                                   const struct status_notes *notes, struct arena *arena,
                                   struct proof_extra *extra, struct tally_diag *diag)
 {
+    /* An entry needs at most a step and a hash for each level, and another entry's leaf. */
+    enum { PATH_SIZE_MAX = (STATE_TREE_DEPTH + 2) * (1 + TALLY_HASH_BYTES) };
+    const size_t size_max = (size_t)min_u64(
+        (uint64_t)notes->count * PATH_SIZE_MAX,
+        notes->limit == PROOF_LIMIT_SMALL ? PROOF_EXTRA_SIZE_MAX : PROOF_EXTRA_STATUS_SIZE_MAX);
     const struct state_tree_leaf *leaves = status_leaves(notes, arena);
-    uint8_t *buffer = arena_alloc(arena, PROOF_EXTRA_SIZE_MAX);
-    struct bytes_writer writer = bytes_writer(buffer, PROOF_EXTRA_SIZE_MAX);
-    size_t entries_size = 0;
+    uint8_t *buffer = arena_alloc(arena, size_max);
+    struct bytes_writer writer = bytes_writer(buffer, size_max);
     enum tally_err err;
 
     if (leaves == NULL || buffer == NULL) return TALLY_E_NO_MEMORY;
     err = state_tree_prove(state_tree, size, leaves, notes->count, &writer);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH) return TALLY_E_BUSY;
-    for (uint32_t i = 0; i < notes->count; i++)
-        entries_size += notes->items[i].key.size + notes->items[i].part.size + 8;
-    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > PROOF_EXTRA_SIZE_MAX - 1024)
-        return fail(
-            diag, TALLY_E_TOO_LARGE,
-            "the answer depends on %u state entries, which is too many for one status proof",
-            (unsigned)notes->count);
+    const size_t paths_size = err == TALLY_OK ? writer.at : PROOF_EXTRA_STATUS_SIZE_MAX;
+
+    err = proof_extra_check_limit(notes->limit, notes->count, notes->size + paths_size, diag);
+    if (err != TALLY_OK) return err;
     extra->shown = notes->items;
     extra->shown_count = notes->count;
     extra->map_proof = bytes_of(buffer, writer.at);
-    return err;
+    return TALLY_OK;
 }
 
 enum tally_err check_note_subjects(const struct entries *stored, const char *const *subjects,
@@ -347,8 +348,7 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     struct status_answer unlimited;
 
     proving->applied_ms = applied->time_ms;
-    proving->notes.from = stored;
-    proving->notes.count = 0;
+    proving->notes = (struct status_notes){.from = stored, .limit = proving->notes.limit};
     enum tally_err err = resolve(stored, &noted, proving->asked, &question);
     question.time_ms = proving->checkpoint_ms;
     if (err == TALLY_OK) err = status_find(&noted, &question, &proving->found);
@@ -368,11 +368,12 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
 
 enum tally_err ledger_note_check(struct store *store, struct arena *arena,
                                  const struct tally_question *question, uint64_t size,
-                                 uint64_t now_ms, struct tally_answer *ret_answer,
+                                 uint64_t now_ms, enum proof_limit limit,
+                                 struct tally_answer *ret_answer,
                                  const struct status_notes **ret_notes, struct tally_diag *diag)
 {
     const struct entries stored = entries_stored(store, arena, diag);
-    struct proving *proving = arena_alloc(arena, sizeof *proving); /* too large to zero */
+    struct proving *proving = arena_zalloc(arena, 1, sizeof *proving);
     struct locator locator;
     enum tally_err err = TALLY_E_NO_MEMORY;
 
@@ -380,6 +381,7 @@ enum tally_err ledger_note_check(struct store *store, struct arena *arena,
     if (err != TALLY_OK) return err;
     proving->store = store;
     proving->asked = question;
+    proving->notes.limit = limit;
     proving->checkpoint_ms = locator.time_ms;
     err = consistent_read(store, arena, read_proven, proving, diag);
     if (err != TALLY_OK) return err;

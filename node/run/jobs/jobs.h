@@ -128,8 +128,8 @@ TALLY_NODISCARD enum tally_err job_receipt(struct store *store, uint64_t index,
 TALLY_NODISCARD enum tally_err
 job_prove_check(struct store *store, struct state_tree *state_tree, struct proof_cache *cache,
                 const struct tally_question *question, struct bytes checkpoint,
-                uint64_t yes_size_min, uint64_t now_ms, struct arena *arena,
-                struct tally_answer *ret_answer, struct tally_diag *diag);
+                uint64_t yes_size_min, uint64_t now_ms, enum proof_limit limit,
+                struct arena *arena, struct tally_answer *ret_answer, struct tally_diag *diag);
 /* How many records are about a subject, as of a published checkpoint: the proof file. Errors:
  * as ledger_prove_subject(). */
 TALLY_NODISCARD enum tally_err job_prove_subject(struct store *store,

@@ -114,8 +114,8 @@ enum tally_err job_receipt(struct store *store, uint64_t index, struct bytes che
 enum tally_err job_prove_check(struct store *store, struct state_tree *state_tree,
                                struct proof_cache *cache, const struct tally_question *question,
                                struct bytes checkpoint, uint64_t yes_size_min, uint64_t now_ms,
-                               struct arena *arena, struct tally_answer *ret_answer,
-                               struct tally_diag *diag)
+                               enum proof_limit limit, struct arena *arena,
+                               struct tally_answer *ret_answer, struct tally_diag *diag)
 {
     struct proof_extra shown = {.shown_count = 0};
     struct ledger_leaf leaf = {.block = 0};
@@ -126,7 +126,8 @@ enum tally_err job_prove_check(struct store *store, struct state_tree *state_tre
 
     if (err == TALLY_OK && size < yes_size_min) return TALLY_E_STALE;
     if (err == TALLY_OK)
-        err = ledger_note_check(store, arena, question, size, now_ms, ret_answer, &notes, diag);
+        err = ledger_note_check(store, arena, question, size, now_ms, limit, ret_answer, &notes,
+                                diag);
     if (err != TALLY_OK) return err;
     if (yes_size_min > 0 && ret_answer->check.answer != TALLY_OK) return TALLY_E_STALE;
     const struct tally_hash key = status_cache_key(notes, checkpoint, (struct bytes){0});

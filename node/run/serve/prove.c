@@ -134,9 +134,16 @@ static enum tally_err prove_check(struct run *run, struct served_request *reques
                                   struct bytes checkpoint, uint64_t yes_size_min,
                                   struct rpc_response *response, struct tally_diag *diag)
 {
-    return job_prove_check(run->store, ledger_state_tree(run->ledger), run->proofs,
-                           &request->rpc.question, checkpoint, yes_size_min, clock_wall_ms(),
-                           request->arena, &response->answer, diag);
+    const bool large = request->rpc.large_proof;
+
+    /* The client has probably given up, and others are waiting for this thread. */
+    if (large && clock_monotonic_ms() > request->arrived_ms + PROVE_STATUS_PROOF_MS)
+        return fail(diag, TALLY_E_TIMEOUT,
+                    "too many checks are waiting for a large status proof");
+    return job_prove_check(
+        run->store, ledger_state_tree(run->ledger), large ? run->large_proofs : run->proofs,
+        &request->rpc.question, checkpoint, yes_size_min, clock_wall_ms(),
+        large ? PROOF_LIMIT_FULL : PROOF_LIMIT_SMALL, request->arena, &response->answer, diag);
 }
 
 /* Returns false unless the shared checkpoint proves a yes. A no always gets the newest one,

@@ -23,7 +23,7 @@ class Question:
     """The fields of CheckRequest."""
 
     ROOT, ENVIRONMENT, ENDPOINT, MODEL, VERSION, PROOF, BASE, STRICT, WEIGHTS, WAIT_MS = range(1, 11)
-    EARLIER_SIZE_MIN = 12
+    EARLIER_SIZE_MIN, LARGE_PROOF = 12, 13
 
 
 class Answer:

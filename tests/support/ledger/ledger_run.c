@@ -208,8 +208,8 @@ enum tally_err ledger_run_prove(struct ledger_run *run, struct arena *arena,
                                 struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct status_notes *notes = NULL;
-    const enum tally_err err =
-        ledger_note_check(run->store, arena, question, size, now_ms, ret_answer, &notes, diag);
+    const enum tally_err err = ledger_note_check(run->store, arena, question, size, now_ms,
+                                                 PROOF_LIMIT_FULL, ret_answer, &notes, diag);
 
     if (err != TALLY_OK) return err;
     return ledger_prove_notes(ledger_state_tree(run->ledger), size, notes, arena, ret_extra,

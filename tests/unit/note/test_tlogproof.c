@@ -124,14 +124,14 @@ END_TEST
 
 START_TEST(size_limit)
 {
-    char *file = malloc(LIMIT_PROOF_FILE_SIZE + 1);
+    char *file = malloc(TLOGPROOF_SIZE_MAX + 1);
     struct tlogproof proof;
 
     ck_assert_ptr_nonnull(file);
-    memset(file, 'x', LIMIT_PROOF_FILE_SIZE + 1);
+    memset(file, 'x', TLOGPROOF_SIZE_MAX + 1);
     memcpy(file, MAGIC "index 5\n\n", strlen(MAGIC "index 5\n\n"));
-    ck_assert_int_eq(tlogproof_parse(file, LIMIT_PROOF_FILE_SIZE, &proof, NULL), TALLY_OK);
-    ck_assert_int_eq(tlogproof_parse(file, LIMIT_PROOF_FILE_SIZE + 1, &proof, NULL),
+    ck_assert_int_eq(tlogproof_parse(file, TLOGPROOF_SIZE_MAX, &proof, NULL), TALLY_OK);
+    ck_assert_int_eq(tlogproof_parse(file, TLOGPROOF_SIZE_MAX + 1, &proof, NULL),
                      TALLY_E_TOO_LARGE);
     free(file);
 }

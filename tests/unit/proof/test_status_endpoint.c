@@ -277,7 +277,8 @@ START_TEST(a_node_cannot_change_the_entries)
                                       run.run.result.size, 0, &answer, &extra, NULL),
                      TALLY_OK);
     for (uint32_t i = 0; i < extra.shown_count; i++) {
-        struct shown_entry items[PROOF_EXTRA_SHOWN_MAX];
+        struct shown_entry *items =
+            arena_zalloc(run.run.fixture.arena, extra.shown_count, sizeof *items);
         struct proof_extra forged = extra;
 
         if (extra.shown[i].key.data[0] != 'E') continue;

@@ -73,7 +73,7 @@ END_TEST
 START_TEST(extra_limits)
 {
     struct proof_extra extra;
-    static uint8_t large[PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX + 1];
+    static uint8_t large[PROOF_EXTRA_STATUS_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX + 1];
     struct arena *arena = NULL;
 
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);

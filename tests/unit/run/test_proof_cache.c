@@ -88,7 +88,7 @@ static bool proves(struct bytes checkpoint, bool at_endpoint)
     struct tally_answer proven, current;
     const enum tally_err err =
         job_prove_check(run->store, ledger_state_tree(run->ledger), cache, &question,
-                        checkpoint, 0, 0, run->fixture.arena, &proven, NULL);
+                        checkpoint, 0, 0, PROOF_LIMIT_SMALL, run->fixture.arena, &proven, NULL);
 
     if (err == TALLY_E_BUSY) return false;
     ck_assert_int_eq(err, TALLY_OK);
@@ -111,7 +111,7 @@ static bool proves(struct bytes checkpoint, bool at_endpoint)
 
         ck_assert_int_eq(job_prove_check(run->store, ledger_state_tree(run->ledger), cache,
                                          &question, checkpoint, proven.check.size + more, 0,
-                                         run->fixture.arena, &shared, NULL),
+                                         PROOF_LIMIT_SMALL, run->fixture.arena, &shared, NULL),
                          serves ? TALLY_OK : TALLY_E_STALE);
         ck_assert((shared.check.proof.size > 0) == serves);
     }

@@ -27,6 +27,7 @@
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_archive.h"
 #include "formats/event/event.h"
+#include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/proof_extra.h"
@@ -282,7 +283,7 @@ static void note_differences(struct output *output, const char *receipt,
 
 /* ---- receipts -------------------------------------------------------------------------- */
 
-enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };
+enum { ARENA_SIZE_MAX = 32 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };
 
 /* The directory that is compared; NULL: none. */
 static const char *directory_of(const struct cli *cli)
@@ -578,7 +579,7 @@ static enum tally_err run(struct cli *cli)
     cli->output->trust = trust_fingerprint(trust, fingerprint);
     if (!present && (pack_is(file) || pack_archive_is(file)))
         return check_pack(cli, trust, file);
-    err = read_input(cli, file, LIMIT_PROOF_FILE_SIZE, &proof);
+    err = read_input(cli, file, TLOGPROOF_SIZE_MAX, &proof);
     if (err != TALLY_OK) return err;
     if (present) return check_status_proof(cli, trust, proof);
     if (directory == NULL && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);

@@ -178,7 +178,7 @@ static enum tally_err read_verdict(const struct pack *pack, const uint8_t *root,
     struct bytes file;
 
     arena_reset(pack->scratch, 0);
-    enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, pack->scratch, &file, &diag);
+    enum tally_err err = disk_read(path, TLOGPROOF_SIZE_MAX, pack->scratch, &file, &diag);
     if (err == TALLY_OK) err = tlogproof_parse(file.data, file.size, &proof, &diag);
     /* A proof under another checkpoint could be a yes from before a revocation. */
     if (err == TALLY_OK && !bytes_equal(proof.checkpoint, pack->checkpoint))

@@ -17,6 +17,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/receipt/receipt.h"
@@ -51,6 +52,17 @@ static const char *parse_request(const struct http_request *request,
         text = text[digits] == ',' ? text + digits + 1 : NULL;
     }
     return NULL;
+}
+
+/* An earlier release would report a proof above its limit as forged. Other programs only store
+ * the file, or state no limit. */
+static enum proof_limit limit_of(const struct http_request *request)
+{
+    const char *agent = http_header(request, "User-Agent");
+    const bool is_earlier_release = agent != NULL && text_begins(agent, "tally/") &&
+                                    http_header(request, STATUS_LARGE_HEADER) == NULL;
+
+    return is_earlier_release ? PROOF_LIMIT_SMALL : PROOF_LIMIT_FULL;
 }
 
 const char *status_query_parse(const struct http_request *request,
@@ -287,12 +299,23 @@ static enum tally_err reach_past(struct status_replay *replay, struct tally_diag
     return mirror_replay_at(replay->reader, size, NULL, &replay->past, diag);
 }
 
+static enum tally_err check_limit(const struct proof_extra *extra, enum proof_limit limit,
+                                  struct tally_diag *diag)
+{
+    size_t size = extra->map_proof.size;
+
+    for (uint32_t i = 0; i < extra->shown_count; i++)
+        size += proof_extra_entry_size(&extra->shown[i]);
+    return proof_extra_check_limit(limit, extra->shown_count, size, diag);
+}
+
 /* Writes a status proof, which is valid until the next call. Errors: TALLY_E_LEVEL,
  * TALLY_E_TOO_LARGE, TALLY_E_INVALID, TALLY_E_NOT_FOUND, TALLY_E_BUSY (the mirror has moved
  * on), and TALLY_E_CORRUPT for any failure of the replay. */
 static enum tally_err prove_answer(struct status_replay *replay,
                                    const struct eligibility_question *question,
-                                   struct bytes *ret_proof, struct tally_diag *diag)
+                                   enum proof_limit limit, struct bytes *ret_proof,
+                                   struct tally_diag *diag)
 {
     struct receipt_parts parts = replay->parts;
 
@@ -312,6 +335,7 @@ static enum tally_err prove_answer(struct status_replay *replay,
     parts.extra.chain = replay->parts.extra.chain;
     parts.extra.chain_count = replay->parts.extra.chain_count;
     parts.checkpoint = replay->source.checkpoint.note;
+    if (err == TALLY_OK) err = check_limit(&parts.extra, limit, diag);
     if (err == TALLY_OK) err = receipt_format(&parts, replay->scratch, ret_proof);
     if (err == TALLY_OK || err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE ||
         err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND)
@@ -401,7 +425,8 @@ static struct http_response answer_request(struct tiles_status *status,
     if (clock_wall_ms() > status->replay.time_ms + IDLE_MS)
         (void)queue_push(status->idle, status);
     (void)parse_request(request, weights, &question);
-    const enum tally_err err = prove_answer(&status->replay, &question, &proof, &diag);
+    const enum tally_err err =
+        prove_answer(&status->replay, &question, limit_of(request), &proof, &diag);
 
     if (err == TALLY_OK) {
         status->proofs++;
