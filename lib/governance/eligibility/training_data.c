@@ -101,3 +101,31 @@ const char *training_data_of(uint32_t level, const struct provenance *provenance
     }
     return NULL;
 }
+
+static bool has_training_data(const struct provenance *provenance)
+{
+    for (uint32_t i = 0; i < provenance->count; i++)
+        if (provenance_is_training_data(&provenance->items[i])) return true;
+    return false;
+}
+
+enum tally_err training_data_find(const struct entries *entries, uint32_t level,
+                                  const struct provenance *provenance,
+                                  const struct test_data_list *list, uint32_t number,
+                                  const char **ret_subject)
+{
+    *ret_subject = NULL;
+    if (number >= list->count || !has_training_data(provenance)) return TALLY_OK;
+    struct test_data tested = list->items[number];
+    const enum tally_err err = test_data_load(entries, &tested);
+
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK && *ret_subject == NULL;
+         i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (provenance_is_training_data(item) &&
+            is_measured_on(level, provenance, item, &tested))
+            *ret_subject = item->subject;
+    }
+    return err;
+}

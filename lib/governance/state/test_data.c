@@ -1,8 +1,17 @@
 #include "governance/state/test_data.h"
 
+#include <stdlib.h>
+
+#include "crypto/hash.h"
 #include "governance/state/results.h"
 
-enum { NAMED = 1, HAS_SETS = 2, SETS_APART = 4, MASK_SIZE_SHIFT = 3 };
+enum {
+    NAMED = 1,
+    HAS_SETS = 2,
+    SETS_APART = 4,
+    MASK_SIZE_SHIFT = 3,
+    IS_REFERENCE = 0x80,
+};
 
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
@@ -11,38 +20,49 @@ static uint64_t prefix_of(const struct tally_hash *hash)
     return bytes_get_u64(&reader);
 }
 
-/* Returns the count if the prefix is absent. */
-static uint32_t find(const struct test_data *data, uint64_t prefix)
+static int compare_prefixes(const void *a, const void *b)
 {
-    uint32_t at = 0;
+    const struct test_prefix *left = a, *right = b;
 
-    while (at < data->count && data->prefixes[at] != prefix) at++;
-    return at;
+    return (left->prefix > right->prefix) - (left->prefix < right->prefix);
+}
+
+/* Returns NULL if the prefix is absent. */
+static struct test_prefix *find(const struct test_data *data, uint64_t prefix)
+{
+    if (data->is_sorted && data->count > 0)
+        return bsearch(&(struct test_prefix){.prefix = prefix}, data->prefixes, data->count,
+                       sizeof *data->prefixes, compare_prefixes);
+    for (uint32_t i = 0; i < data->count; i++)
+        if (data->prefixes[i].prefix == prefix) return &data->prefixes[i];
+    return NULL;
 }
 
 static bool has(const struct test_data *data, uint64_t prefix)
 {
-    return data->truncated || find(data, prefix) < data->count;
+    return data->truncated || find(data, prefix) != NULL;
 }
 
 static void mark(struct test_data *data, uint32_t set, uint64_t prefix)
 {
-    const uint32_t at = find(data, prefix);
+    struct test_prefix *found = data->has_masks && set < 64 ? find(data, prefix) : NULL;
 
-    if (data->masks == NULL || at == data->count || set >= 64) return;
-    data->masks[at] |= UINT64_C(1) << set;
+    if (found == NULL) return;
+    found->mask |= UINT64_C(1) << set;
     if (data->mask_size <= set / 8) data->mask_size = (uint8_t)(set / 8 + 1);
 }
 
 static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t prefix,
-                          uint32_t count_max)
+                          uint32_t unshared_max)
 {
+    const struct test_prefix added = {.prefix = prefix};
+
     if (has(data, prefix)) return TALLY_OK;
-    if (data->count >= count_max) {
+    if (data->count >= (data->is_shared ? TEST_DATA_SHARED_MAX : unshared_max)) {
         data->truncated = true;
         return TALLY_OK;
     }
-    return ARENA_APPEND(arena, data->prefixes, data->count, prefix);
+    return ARENA_APPEND(arena, data->prefixes, data->count, added);
 }
 
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash)
@@ -67,10 +87,9 @@ enum tally_err test_data_add_source(struct arena *arena, struct test_data *data,
 {
     const enum tally_err err = add(arena, data, ~prefix_of(key), TEST_DATA_WITH_SOURCES_MAX);
 
-    if (data->masks == NULL)
-        data->masks = arena_zalloc(arena, TEST_DATA_WITH_SOURCES_MAX, sizeof *data->masks);
+    data->has_masks = true;
     mark(data, set, ~prefix_of(key));
-    return data->masks == NULL ? TALLY_E_NO_MEMORY : err;
+    return err;
 }
 
 void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys)
@@ -80,39 +99,175 @@ void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys)
 
 uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key, bool source)
 {
-    const uint32_t at = find(data, source ? ~prefix_of(key) : prefix_of(key));
+    const struct test_prefix *found = find(data, source ? ~prefix_of(key) : prefix_of(key));
 
-    return data->masks != NULL && at < data->count ? data->masks[at] : 0;
+    return found == NULL ? 0 : found->mask;
+}
+
+static bool is_reference(const struct test_data *data)
+{
+    return !hash_is_zero(&data->test);
 }
 
 void value_test_data(struct codec *codec, struct test_data *data)
 {
     uint8_t flags = (data->named ? NAMED : 0) | (data->sets.count > 0 ? HAS_SETS : 0) |
                     (data->sets_apart ? SETS_APART : 0) |
-                    (uint8_t)(data->mask_size << MASK_SIZE_SHIFT);
+                    (uint8_t)(data->mask_size << MASK_SIZE_SHIFT) |
+                    (is_reference(data) ? IS_REFERENCE : 0);
 
     VALUE_NUMBER(codec, flags, 1);
     if (codec->reads)
-        *data = (struct test_data){.mask_size = flags >> MASK_SIZE_SHIFT,
+        *data = (struct test_data){.mask_size =
+                                       (uint8_t)((flags & ~IS_REFERENCE) >> MASK_SIZE_SHIFT),
                                    .named = (flags & NAMED) != 0,
                                    .sets_apart = (flags & SETS_APART) != 0};
-    value_check(codec, data->mask_size <= sizeof *data->masks);
+    value_check(codec, data->mask_size <= sizeof(uint64_t));
     if ((flags & HAS_SETS) != 0) value_names(codec, &data->sets);
+    if ((flags & IS_REFERENCE) != 0) value_hash(codec, &data->test);
     value_flag(codec, &data->truncated);
     VALUE_LIST(codec, data->prefixes, data->count);
-    for (uint32_t i = 0; i < data->count; i++) VALUE_NUMBER(codec, data->prefixes[i], 8);
-    if (data->mask_size == 0 || data->count == 0) return;
-    if (codec->reads) {
-        data->masks = arena_zalloc(codec->arena, data->count, sizeof *data->masks);
-        if (data->masks == NULL) codec->out_of_memory = codec->in.bad = true;
-    }
-    for (uint32_t i = 0; i < data->count && !codec->in.bad; i++) {
-        uint64_t mask = htole64(data->masks[i]);
+    for (uint32_t i = 0; i < data->count; i++) VALUE_NUMBER(codec, data->prefixes[i].prefix, 8);
+    for (uint32_t i = 0; i < data->count && data->mask_size > 0 && !codec->in.bad; i++) {
+        uint64_t mask = htole64(data->prefixes[i].mask);
 
         value_bytes(codec, &mask, data->mask_size);
-        if (codec->reads) data->masks[i] = le64toh(mask);
+        if (codec->reads) data->prefixes[i].mask = le64toh(mask);
     }
 }
+
+/* ---- the entries that results share ---- */
+
+static void code_data(struct codec *codec, void *value)
+{
+    value_test_data(codec, value);
+}
+
+struct entry_key *test_data_key(char kind, const struct tally_hash *hash,
+                                struct entry_key *ret_key)
+{
+    uint8_t name[2 * TALLY_HASH_BYTES + 1] = {[TALLY_HASH_BYTES] = (uint8_t)kind};
+
+    memcpy(&name[TALLY_HASH_BYTES + 1], hash->bytes, TALLY_HASH_BYTES);
+    return entry_key_make('S', name, sizeof name, ret_key);
+}
+
+#define TEST_KEY(hash)    test_data_key('t', hash, NEW_KEY)
+#define SOURCES_KEY(hash) test_data_key('s', hash, NEW_KEY)
+
+void test_data_hash_sets(const struct names *sets, struct tally_hash *ret_hash)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    for (uint32_t i = 0; i < sets->count; i++)
+        hash_update(&state, sets->items[i], strlen(sets->items[i]) + 1);
+    hash_finish(&state, ret_hash);
+}
+
+static void sort(struct test_data *data)
+{
+    if (data->count > 0)
+        qsort(data->prefixes, data->count, sizeof *data->prefixes, compare_prefixes);
+}
+
+enum tally_err test_data_put_sources(const struct entries *entries, const struct names *sets,
+                                     struct test_data *sources)
+{
+    struct tally_hash hash;
+
+    test_data_hash_sets(sets, &hash);
+    sort(sources);
+    return value_put(entries, SOURCES_KEY(&hash), code_data, sources);
+}
+
+/* The result lives in the arena. Its data is NULL if memory runs out. */
+static struct bytes encode(struct arena *arena, struct test_data *data)
+{
+    enum { FIXED_SIZE_MAX = 64 }; /* the flags and the counts */
+    size_t size = FIXED_SIZE_MAX + data->count * sizeof *data->prefixes;
+
+    for (uint32_t i = 0; i < data->sets.count; i++) size += strlen(data->sets.items[i]) + 1;
+    uint8_t *buffer = arena_alloc(arena, size);
+
+    if (buffer == NULL) return (struct bytes){0};
+    struct codec codec = {.out = bytes_writer(buffer, size)};
+
+    value_test_data(&codec, data);
+    ASSERT(!codec.out.bad);
+    return bytes_of(buffer, codec.out.at);
+}
+
+enum tally_err test_data_share(const struct entries *entries, struct test_data *data)
+{
+    const struct test_prefix digest = {.prefix = data->prefixes[0].prefix};
+    struct test_data reference = {
+        .named = data->named, .truncated = data->truncated, .sets = data->sets};
+    struct bytes stored;
+
+    sort(data);
+    const struct bytes value = encode(entries->arena, data);
+
+    if (value.data == NULL) return TALLY_E_NO_MEMORY;
+    hash_sha256(value.data, value.size, &reference.test);
+    enum tally_err err = entry_get(entries, TEST_KEY(&reference.test), &stored);
+
+    if (err == TALLY_OK && stored.data == NULL)
+        err = entry_put(entries, TEST_KEY(&reference.test), value);
+    if (err == TALLY_OK)
+        err = ARENA_APPEND(entries->arena, reference.prefixes, reference.count, digest);
+    *data = reference;
+    return err;
+}
+
+static enum tally_err get_test(const struct entries *entries, const struct test_data *reference,
+                               struct test_data *ret_test)
+{
+    *ret_test = (struct test_data){.count = 0};
+    return value_require(entries, TEST_KEY(&reference->test), "data of a test", code_data,
+                         ret_test);
+}
+
+/* Both lists are sorted, and so is the result. */
+static enum tally_err merge(struct arena *arena, const struct test_data *a,
+                            const struct test_data *b, struct test_data *to)
+{
+    struct test_prefix *merged = arena_zalloc(arena, a->count + b->count, sizeof *merged);
+    uint32_t count = 0;
+
+    if (merged == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0, k = 0; i < a->count || k < b->count;) {
+        const bool takes_a =
+            k == b->count || (i < a->count && a->prefixes[i].prefix <= b->prefixes[k].prefix);
+        const struct test_prefix *next = takes_a ? &a->prefixes[i++] : &b->prefixes[k++];
+
+        if (count == 0 || merged[count - 1].prefix != next->prefix)
+            merged[count++].prefix = next->prefix;
+        merged[count - 1].mask |= next->mask;
+    }
+    to->prefixes = merged;
+    to->count = count;
+    to->is_sorted = true;
+    return TALLY_OK;
+}
+
+enum tally_err test_data_load(const struct entries *entries, struct test_data *data)
+{
+    struct test_data test, sources = {.count = 0};
+    struct tally_hash hash;
+
+    if (!is_reference(data) || data->truncated) return TALLY_OK;
+    enum tally_err err = get_test(entries, data, &test);
+
+    if (err == TALLY_OK && test.sets.count > 0) {
+        test_data_hash_sets(&test.sets, &hash);
+        err = value_require(entries, SOURCES_KEY(&hash), "list of sources of test data",
+                            code_data, &sources);
+    }
+    return err == TALLY_OK ? merge(entries->arena, &test, &sources, data) : err;
+}
+
+/* ---- the list of an artifact ---- */
 
 static void code_list(struct codec *codec, void *value)
 {
@@ -145,10 +300,24 @@ enum tally_err test_data_get_sets(const struct entries *entries, const struct re
 
     *ret_sets = (struct names){.count = 0};
     if (number >= list->count || !list->items[number].sets_apart) return TALLY_OK;
+    if (is_reference(&list->items[number])) {
+        struct test_data test;
+        const enum tally_err err = get_test(entries, &list->items[number], &test);
+
+        *ret_sets = test.sets;
+        return err;
+    }
     const enum tally_err err = get_list(entries, SETS_KEY(result), &own);
 
     if (number < own.count) *ret_sets = own.items[number].sets;
     return err;
+}
+
+/* The entry of a test does not say which of its prefixes is that of the test digest. */
+static bool is_same_reference(const struct test_data *a, const struct test_data *b)
+{
+    return is_reference(a) && hash_equal(&a->test, &b->test) && a->count == 1 &&
+           b->count == 1 && a->prefixes[0].prefix == b->prefixes[0].prefix;
 }
 
 static enum tally_err put_item(const struct entries *entries, const struct entry_key *key,
@@ -159,6 +328,7 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
 
     if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
         return err;
+    if (number < list.count && is_same_reference(&list.items[number], data)) return TALLY_OK;
     while (err == TALLY_OK && list.count <= number)
         err = ARENA_APPEND(entries->arena, list.items, list.count, (struct test_data){0});
     if (err != TALLY_OK) return err;
@@ -176,7 +346,7 @@ enum tally_err test_data_put(const struct entries *entries, const struct result 
     const enum tally_err err =
         put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared);
 
-    if (err != TALLY_OK || !shared.sets_apart) return err;
+    if (err != TALLY_OK || !shared.sets_apart || is_reference(data)) return err;
     return put_item(entries, SETS_KEY(result), number, &(struct test_data){.sets = data->sets});
 }
 

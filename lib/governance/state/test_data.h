@@ -4,10 +4,15 @@
  *   'S' list of results a list of struct test_data; item n belongs to result n (results.h)
  *   'S' the same, model u64  such a list with only the `sets` of that model's results, so that
  *                       no other model can enlarge a status proof with names
+ *   'S' 32 zeros, 't', hash  the struct test_data of a test, under the hash of its content
+ *   'S' 32 zeros, 's', hash  the sources of some data sets, under test_data_hash_sets()
+ *
+ * From feature level 7 on, an item of the list only refers to a test. The last two entries
+ * never change, and all results with the same data share them.
  *
  * Whether these are training data is decided when it is needed, because the inputs of an
- * artifact can be declared after its evaluation. Status proofs contain the entry, so it keeps
- * only the first 8 bytes of each hash. A collision can mark a result as measured on
+ * artifact can be declared after its evaluation. Status proofs contain the entries, so they
+ * keep only the first 8 bytes of each hash. A collision can mark a result as measured on
  * training data, or as of another test if it has no metrics. */
 #ifndef GOVERNANCE_STATE_TEST_DATA_H
 #define GOVERNANCE_STATE_TEST_DATA_H
@@ -16,22 +21,32 @@
 
 struct result;
 
-/* Sources are added last, and can use the space that the others leave. */
-enum { TEST_DATA_PREFIXES_MAX = 80, TEST_DATA_WITH_SOURCES_MAX = 160 };
+enum {
+    /* Below feature level 7. Sources are added last, and can use the space that is left. */
+    TEST_DATA_PREFIXES_MAX = 80,
+    TEST_DATA_WITH_SOURCES_MAX = 160,
+    TEST_DATA_SHARED_MAX = 16384, /* of a test, and again of its sources */
+};
 
 /* Zeros for a result that is not an evaluation. */
 struct test_data {
     bool named;     /* the evaluation names a data set */
     bool truncated; /* it has more prefixes than the limit, so it may include any data */
     uint32_t count;
-    /* Of manifest roots and content keys (content.h), the test digest first. */
-    uint64_t *prefixes;
-    /* For each prefix, bit n: set n has this content or source. Only the first 64 sets have a
-     * bit. Each mask is stored in `mask_size` bytes; 0 and NULL if there is no source. */
-    uint64_t *masks;
-    uint8_t mask_size;
+    /* Of manifest roots and content keys (content.h). A result's first is its test digest. */
+    struct test_prefix {
+        uint64_t prefix;
+        uint64_t mask; /* bit n: set n has this content or source; later sets have no bit */
+    } *prefixes;
+    uint8_t mask_size; /* the stored bytes of each mask */
     struct names sets; /* the data sets that it was measured on; from feature level 6 on */
-    bool sets_apart;   /* they are in the model's entry instead */
+    bool sets_apart;   /* they are in the model's entry, or in that of the test, instead */
+    /* Unless it is zeros, the only prefix is that of the test digest: see test_data_load(). */
+    struct tally_hash test;
+    /* Not stored: */
+    bool is_shared; /* it is gathered for test_data_share() or test_data_put_sources() */
+    bool is_sorted; /* by prefix */
+    bool has_masks; /* below feature level 7, nothing is marked before the first source */
 };
 /* Add a root or a key. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
@@ -47,6 +62,27 @@ void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys);
 uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key,
                         bool source);
 void value_test_data(struct codec *codec, struct test_data *data);
+
+/* ---- the entries that results share ---- */
+
+/* The key of the entries about this list of data sets. */
+void test_data_hash_sets(const struct names *sets, struct tally_hash *ret_hash);
+/* The key of a shared entry of this kind. All of them are in one group (shown.h). */
+struct entry_key *test_data_key(char kind, const struct tally_hash *hash,
+                                struct entry_key *ret_key);
+/* Store the sources of these data sets. It sorts them. */
+TALLY_NODISCARD enum tally_err test_data_put_sources(const struct entries *entries,
+                                                     const struct names *sets,
+                                                     struct test_data *sources);
+/* Store the data of a test, unless they are stored already, and replace *data with a reference
+ * that keeps the `sets`. If there are sets, their sources must be stored too. */
+TALLY_NODISCARD enum tally_err test_data_share(const struct entries *entries,
+                                               struct test_data *data);
+/* If *data is a reference, give it the prefixes of its test and of that test's sources. */
+TALLY_NODISCARD enum tally_err test_data_load(const struct entries *entries,
+                                              struct test_data *data);
+
+/* ---- the list of an artifact ---- */
 
 /* The list can be shorter than that of the results; the missing items are zeros. */
 struct test_data_list {

@@ -1,0 +1,183 @@
+#include "governance/rules/artifacts/test_set_stops.h"
+
+#include <stdlib.h>
+
+#include "crypto/hash.h"
+#include "formats/event/event.h"
+#include "governance/state/content.h"
+#include "governance/state/data_files.h"
+#include "governance/state/test_sets.h"
+
+static bool is_stop(const struct finding *finding)
+{
+    return finding->kind == FINDING_QUARANTINE || finding->kind == FINDING_WITHDRAWAL;
+}
+
+static bool is_data_set(const char *path)
+{
+    return event_subject_kind(path, NULL) == SUBJECT_DATASET;
+}
+
+/* The key that the data sets watch which are derived directly from this one. */
+static void heirs_key(const char *path, struct tally_hash *ret_key)
+{
+    hash_tagged("tally/derived/v1", path, strlen(path), ret_key);
+}
+
+/* An incomplete list is of no use, so it takes no stop. */
+static bool takes(const struct test_set_stops *stops, uint64_t index)
+{
+    for (uint32_t i = 0; i < stops->count; i++)
+        if (stops->items[i].index == index) return false;
+    return stops->is_complete;
+}
+
+static enum tally_err add_stop(struct arena *arena, struct test_set_stops *stops,
+                               struct test_set_stop stop)
+{
+    if (!takes(stops, stop.index)) return TALLY_OK;
+    if (stops->count < TEST_SET_STOPS_MAX)
+        return ARENA_APPEND(arena, stops->items, stops->count, stop);
+    *stops = (struct test_set_stops){.is_complete = false};
+    return TALLY_OK;
+}
+
+/* ---- later changes ---- */
+
+/* If a list does not take the stop, neither do those of the sets that are derived from it. */
+enum tally_err test_set_stops_attach(const struct entries *entries,
+                                     const struct tally_hash *key,
+                                     const struct finding *finding)
+{
+    const struct test_set_stop stop = {.index = finding->index, .key = *key};
+    struct names sets = {.count = 0};
+    enum tally_err err = is_stop(finding) ? watchers_append(entries, key, &sets) : TALLY_OK;
+
+    for (uint32_t i = 0; i < sets.count && err == TALLY_OK; i++) {
+        struct test_set_stops stops;
+        struct tally_hash heirs;
+
+        err = test_set_stops_get(entries, sets.items[i], &stops);
+        if (err != TALLY_OK || !takes(&stops, stop.index)) continue;
+        heirs_key(sets.items[i], &heirs);
+        err = add_stop(entries->arena, &stops, stop);
+        if (err == TALLY_OK) err = test_set_stops_put(entries, sets.items[i], &stops);
+        if (err == TALLY_OK) err = watchers_append(entries, &heirs, &sets);
+    }
+    return err;
+}
+
+enum tally_err test_set_stops_overlap(const struct entries *entries, const char *path,
+                                      const struct tally_hash *key)
+{
+    struct test_set_stops stops;
+    const enum tally_err err = test_set_stops_get(entries, path, &stops);
+
+    return err == TALLY_OK && stops.is_complete ? watchers_add(entries, key, path) : err;
+}
+
+/* ---- the start of watching ---- */
+
+/* Every key whose findings concern a data set, or will once another set lists the file. */
+static enum tally_err get_keys(const struct entries *entries, const char *path,
+                               struct hashes *ret_keys)
+{
+    struct registration set;
+    enum tally_err err = registration_get(entries, path, &set);
+
+    if (err == TALLY_OK) err = data_files_get(entries, path, ret_keys);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, ret_keys, set.keys);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, ret_keys, set.shared);
+    return err == TALLY_OK ? hashes_add_all(entries->arena, ret_keys, set.overlaps) : err;
+}
+
+/* Take the stops of a direct source, and remove the keys that it covers from `keys`. */
+static enum tally_err inherit(const struct entries *entries, const char *path,
+                              const char *source, struct test_set_stops *stops,
+                              struct hashes *keys)
+{
+    struct test_set_stops inherited;
+    struct hashes covered = {.count = 0};
+    struct tally_hash heirs;
+    uint32_t left = 0;
+    enum tally_err err = test_set_stops_get(entries, source, &inherited);
+
+    /* The inputs of a model can be declared at any time, so a generator is never watched. */
+    if (!inherited.is_complete) *stops = (struct test_set_stops){.is_complete = false};
+    if (err != TALLY_OK || !stops->is_complete) return err;
+    for (uint32_t i = 0; i < inherited.count && err == TALLY_OK; i++)
+        err = add_stop(entries->arena, stops, inherited.items[i]);
+    if (err == TALLY_OK) err = get_keys(entries, source, &covered);
+    for (uint32_t i = 0; i < keys->count; i++)
+        if (!hashes_have(&covered, &keys->items[i])) keys->items[left++] = keys->items[i];
+    keys->count = left;
+    heirs_key(source, &heirs);
+    return err == TALLY_OK ? watchers_add(entries, &heirs, path) : err;
+}
+
+static enum tally_err watch_key(const struct entries *entries, const char *path,
+                                const struct tally_hash *key, struct test_set_stops *stops)
+{
+    struct content content;
+    enum tally_err err = content_get(entries, key, &content);
+
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++)
+        if (is_stop(&content.findings.items[i]))
+            err = add_stop(entries->arena, stops,
+                           (struct test_set_stop){content.findings.items[i].index, *key});
+    return err == TALLY_OK ? watchers_add(entries, key, path) : err;
+}
+
+struct unwatched {
+    const char *path;
+    uint64_t index; /* of its registration */
+    struct names inputs;
+};
+
+/* The data sets among its inputs must be watched already. */
+static enum tally_err watch_one(const struct entries *entries, const struct unwatched *set)
+{
+    struct test_set_stops stops = {.is_complete = true};
+    struct hashes keys = {.count = 0};
+    enum tally_err err = get_keys(entries, set->path, &keys);
+
+    for (uint32_t i = 0; i < set->inputs.count && err == TALLY_OK; i++)
+        err = inherit(entries, set->path, set->inputs.items[i], &stops, &keys);
+    for (uint32_t i = 0; i < keys.count && stops.is_complete && err == TALLY_OK; i++)
+        err = watch_key(entries, set->path, &keys.items[i], &stops);
+    return err == TALLY_OK ? test_set_stops_put(entries, set->path, &stops) : err;
+}
+
+static int compare_ages(const void *a, const void *b)
+{
+    const struct unwatched *left = a, *right = b;
+
+    return (left->index > right->index) - (left->index < right->index);
+}
+
+enum tally_err test_set_stops_watch(const struct entries *entries, const char *path)
+{
+    struct names reached = {.count = 0};
+    struct unwatched *sets = NULL;
+    uint32_t count = 0;
+    enum tally_err err = names_add(entries->arena, &reached, path);
+
+    for (uint32_t i = 0; i < reached.count && err == TALLY_OK; i++) {
+        struct test_set_stops stops;
+        struct registration registration;
+
+        if (!is_data_set(reached.items[i])) continue;
+        err = test_set_stops_get(entries, reached.items[i], &stops);
+        if (err != TALLY_OK || stops.is_watched) continue;
+        err = registration_get(entries, reached.items[i], &registration);
+        const struct unwatched set = {reached.items[i], registration.index,
+                                      registration.inputs};
+
+        if (err == TALLY_OK) err = ARENA_APPEND(entries->arena, sets, count, set);
+        if (err == TALLY_OK) err = names_add_all(entries->arena, &reached, &set.inputs);
+    }
+    /* A source was registered before the sets that are derived from it. */
+    if (count > 0) qsort(sets, count, sizeof *sets, compare_ages);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) err = watch_one(entries, &sets[i]);
+    return err;
+}
