@@ -31,8 +31,9 @@ static void forget(struct roster *roster, uint32_t position)
             (roster->count - position) * sizeof *roster->persons);
 }
 
-enum tally_err policy_admins_keep(const struct entries *entries, const char *subject,
-                                  const struct principal *principal, struct bytes role)
+enum tally_err policy_admins_keep(const struct entries *entries, uint32_t level,
+                                  const char *subject, const struct principal *principal,
+                                  struct bytes role)
 {
     const struct bytes person = text_bytes(subject);
     struct roster *roster = arena_alloc(entries->arena, sizeof *roster);
@@ -45,6 +46,9 @@ enum tally_err policy_admins_keep(const struct entries *entries, const char *sub
     while (position < roster->count && !bytes_equal(roster->persons[position], person))
         position++;
     if (belongs(principal, role) == (position < roster->count)) return TALLY_OK;
+    if (position == ROSTER_MAX && level >= LEVEL_AGEING)
+        err = earlier_holders_add(entries, role, roster->persons[0]);
+    if (err != TALLY_OK) return err;
     if (position < roster->count) {
         forget(roster, position);
     } else {
@@ -111,7 +115,24 @@ static enum tally_err add_policy_admin(struct policy_admins *policy_admins, stru
     return TALLY_OK;
 }
 
-/* Take persons from the rosters in turn, so that a long roster cannot crowd out another. */
+/* Add earlier holders of a role, until `total` persons are found or the list ends. */
+static enum tally_err add_earlier_holders(struct policy_admins *policy_admins, const char *role,
+                                          uint32_t total)
+{
+    struct bytes person = text_bytes("");
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && policy_admins->count < total) {
+        err = earlier_holders_next(policy_admins->entries, text_bytes(role), &person);
+        if (err != TALLY_OK || person.size == 0) break;
+        err = add_policy_admin(policy_admins, person);
+    }
+    return err;
+}
+
+/* Take persons from the rosters in turn, so that a long roster cannot crowd out another. For
+ * the same reason, the earlier holders of the roles first get equal shares of half of the
+ * list. */
 static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
 {
     const struct policy *policy = policy_admins->policy;
@@ -131,6 +152,9 @@ static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
 
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
         err = roster_get(policy_admins->entries, text_bytes(roles[i]), &rosters[i]);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = add_earlier_holders(policy_admins, roles[i],
+                                  (i + 1) * POLICY_PERSONS_MAX / (2 * count));
     for (uint32_t position = 0; position < ROSTER_MAX; position++) {
         for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
             if (position >= rosters[i].count || policy_admins->count == POLICY_PERSONS_MAX)
@@ -138,6 +162,8 @@ static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
             err = add_policy_admin(policy_admins, rosters[i].persons[position]);
         }
     }
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = add_earlier_holders(policy_admins, roles[i], POLICY_PERSONS_MAX);
     return err;
 }
 

@@ -10,8 +10,9 @@
 #include "governance/authority/in_force.h"
 #include "governance/authority/person.h"
 
-/* Update the role's roster after the principal gained or lost the role. */
-TALLY_NODISCARD enum tally_err policy_admins_keep(const struct entries *entries,
+/* Update the role's roster after the principal gained or lost the role. A full roster drops its
+ * oldest person, who from feature level 7 on moves to the role's earlier holders. */
+TALLY_NODISCARD enum tally_err policy_admins_keep(const struct entries *entries, uint32_t level,
                                                   const char *subject,
                                                   const struct principal *principal,
                                                   struct bytes role);

@@ -246,6 +246,34 @@ enum tally_err roster_put(const struct entries *entries, struct bytes role,
     return value_put(entries, KEY_OF_BYTES('z', role.data, role.size), code_roster, roster);
 }
 
+static void code_holder(struct codec *codec, void *value)
+{
+    value_sized(codec, value, 1);
+}
+
+enum tally_err earlier_holders_next(const struct entries *entries, struct bytes role,
+                                    struct bytes *cursor)
+{
+    const struct entry_key *key = KEY_OF_PARTS('z', role, *cursor);
+
+    *cursor = text_bytes("");
+    return value_get(entries, key, "earlier holder of a role", code_holder, cursor);
+}
+
+enum tally_err earlier_holders_add(const struct entries *entries, struct bytes role,
+                                   struct bytes person)
+{
+    const struct entry_key *key = KEY_OF_PARTS('z', role, person);
+    struct bytes link = {0}, first = text_bytes("");
+    enum tally_err err = entry_get(entries, key, &link);
+
+    if (err != TALLY_OK || link.data != NULL) return err;
+    err = earlier_holders_next(entries, role, &first);
+    if (err == TALLY_OK) err = value_put(entries, key, code_holder, &first);
+    if (err != TALLY_OK) return err;
+    return value_put(entries, KEY_OF_PARTS('z', role, text_bytes("")), code_holder, &person);
+}
+
 /* ---- parties --------------------------------------------------------------------------- */
 
 void value_parties(struct codec *codec, struct parties *parties)

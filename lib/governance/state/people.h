@@ -6,6 +6,7 @@
  *   'k' key id     struct ledger_key
  *   'p' id         struct principal; `id` is a principal without "principal/"
  *   'z' role name  struct roster
+ *   'z' role name, 0, principal or nothing  the next earlier holder of the role
  *   'Z' hash       u64: the record since which a principal has a role: role_since_get()
  *   'Z' record u64 u64: the grant that this record renewed; from feature level 6 on */
 #ifndef STATE_PEOPLE_H
@@ -95,6 +96,14 @@ TALLY_NODISCARD enum tally_err roster_get(const struct entries *entries, struct 
                                           struct roster *ret_roster);
 TALLY_NODISCARD enum tally_err roster_put(const struct entries *entries, struct bytes role,
                                           const struct roster *roster);
+/* The earlier holders of a role are the people whom its full roster dropped, from feature level
+ * 7 on. They form a linked list, which has each person once, and from which nobody is
+ * removed. */
+TALLY_NODISCARD enum tally_err earlier_holders_add(const struct entries *entries,
+                                                   struct bytes role, struct bytes person);
+/* Advance *cursor to the next person. An empty text stands for both the start and the end. */
+TALLY_NODISCARD enum tally_err earlier_holders_next(const struct entries *entries,
+                                                    struct bytes role, struct bytes *cursor);
 
 /* The parties of an event, without duplicates: its actor, then the principal on whose behalf it
  * acts, then those who signed with the meaning `responsibility`. The giver of a delegation that

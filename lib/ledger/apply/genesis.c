@@ -50,7 +50,7 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     enum tally_err err = enroll(ledger, subject, from, principal, governance);
     if (err == TALLY_OK) err = principal_put(&ledger->govern.entries, subject, principal);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++)
-        err = policy_admins_keep(&ledger->govern.entries, subject, principal,
+        err = policy_admins_keep(&ledger->govern.entries, governance->level, subject, principal,
                                  principal->roles[i].name);
     if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
     subject_state_add_leaf(&subject_state, &ledger->leaf);

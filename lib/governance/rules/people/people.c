@@ -285,6 +285,28 @@ static bool is_held(const struct decide_facts *facts, const struct event *event)
                      event->role.scope) != NULL;
 }
 
+/* Is the event the grant of a further role to a principal whose list of roles is full? */
+static bool needs_space(const struct decide_facts *facts, const struct event *event)
+{
+    return event->type == EVENT_ROLE_GRANTED && !is_held(facts, event) &&
+           facts->principal.roles_count >= PRINCIPAL_ROLES_MAX;
+}
+
+/* From feature level 7 on, such a grant replaces the role that expired first. NULL: none. */
+static const struct held_role *find_replaceable(const struct decide_facts *facts)
+{
+    const struct held_role *first = NULL;
+
+    if (facts->root.level < LEVEL_AGEING) return NULL;
+    for (uint32_t i = 0; i < facts->principal.roles_count; i++) {
+        const struct held_role *role = &facts->principal.roles[i];
+
+        if (role_is_live(role, facts->time_ms)) continue;
+        if (first == NULL || role->expires_ms < first->expires_ms) first = role;
+    }
+    return first;
+}
+
 void people_decide(const struct decide_facts *facts, const struct event *event,
                    struct failures *failures)
 {
@@ -318,8 +340,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
                 role_named(event->role.role, strlen(event->role.role)) == ROLE_NONE &&
                     !facts->governed.role_known,
                 RULE_ROLE_UNKNOWN);
-        deny_if(failures,
-                !is_held(facts, event) && facts->principal.roles_count >= PRINCIPAL_ROLES_MAX,
+        deny_if(failures, needs_space(facts, event) && find_replaceable(facts) == NULL,
                 RULE_ROLE_LIMIT);
         return;
     case EVENT_ROLE_REVOKED:
@@ -397,6 +418,22 @@ static enum tally_err keep_beginning(const struct event *event, const struct fac
     return role_renewed_put(entries, facts->govern->index, held->granted_index);
 }
 
+static enum tally_err remove_expired_role(const struct event *event, struct facts *facts)
+{
+    struct principal *principal = &facts->target;
+    const struct held_role *expired = find_replaceable(&facts->facts);
+
+    if (expired == NULL) return TALLY_OK;
+    const struct bytes name = expired->name;
+    const size_t at = (size_t)(expired - facts->facts.principal.roles);
+
+    principal->roles_count--;
+    memmove(&principal->roles[at], &principal->roles[at + 1],
+            (principal->roles_count - at) * sizeof *principal->roles);
+    return policy_admins_keep(facts->entries, facts->governance.level, event->subject,
+                              principal, name);
+}
+
 enum tally_err people_change(const struct event *event, struct facts *facts)
 {
     const struct entries *entries = facts->entries;
@@ -409,10 +446,12 @@ enum tally_err people_change(const struct event *event, struct facts *facts)
         event->type == EVENT_KEY_REVOKED)
         err = change_key(event, facts);
     if (event->type == EVENT_ROLE_GRANTED) err = keep_beginning(event, facts);
+    if (err == TALLY_OK && needs_space(&facts->facts, event))
+        err = remove_expired_role(event, facts);
     if (err != TALLY_OK) return err;
     person_change(event, facts->govern->index, &facts->target);
     if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
-        err = policy_admins_keep(entries, event->subject, &facts->target,
-                                 text_bytes(event->role.role));
+        err = policy_admins_keep(entries, facts->governance.level, event->subject,
+                                 &facts->target, text_bytes(event->role.role));
     return err == TALLY_OK ? principal_put(entries, event->subject, &facts->target) : err;
 }
