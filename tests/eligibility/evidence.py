@@ -278,6 +278,8 @@ class Evidence(State):
 
     def serves(self, version: Subject, environment: str) -> bool:
         observable = (version.name, environment) in self.approvals or self.lineage.first[version.root] is version
+        if self.level >= 7 and version.name in self.ended:
+            observable = False
         return any(
             each.version == version.name or (each.how == "observed" and each.root == version.root and observable)
             for each in self.serving

@@ -56,6 +56,20 @@ def promotion_raises_the_baseline_of_a_request(script: Script) -> None:
     require_announced(script)
 
 
+def dead_replica_as_baseline(script: Script) -> None:
+    """From level 7 on, retiring a version that is only observed removes its baseline."""
+    script.set_up()
+    script.approve(A1, measure(script, A1, "0.9"))
+    script.do("observe", "endpoint/web", ("ops",), root=script.session.model.lineage.subjects[A1].root, replica="r1")
+    script.do("register", A2, word="adapter", artifact=Artifact("new"), names=("base/b1",))
+    request = script.do("request", A2, environment="production", listed=(measure(script, A2, "0.8"),))
+    vote = script.do("approve", A2, ("vic",), target=request, environment="production")
+    fields: dict[str, Any] = {"by": ("gail",), "target": request, "listed": (vote,), "environment": "production"}
+    assert not script.generator.do("promote", A2, **fields)
+    script.do("retire", A1, word="replaced")
+    assert bool(script.generator.do("promote", A2, **fields)) == (script.session.model.level >= 7)
+
+
 def alias_extends_a_deadline(script: Script) -> None:
     """An alias makes the artifact serve, which gives it the grace period of a coming withdrawal."""
     script.set_up()
@@ -472,6 +486,8 @@ def retired_twin_at_an_endpoint(script: Script) -> None:
 PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,)),)), retraction_ends_the_request_of_a_copy),
     (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), promotion_raises_the_baseline_of_a_request),
+    (6, Policy(quality=(Clause("holdout", (NO_DROP,)),)), dead_replica_as_baseline),
+    (7, Policy(quality=(Clause("holdout", (NO_DROP,)),)), dead_replica_as_baseline),
     (6, Policy(), alias_extends_a_deadline),
     (6, Policy(quality=(Clause("holdout", (AT_LEAST,), min_samples=100),)), small_run_keeps_the_premises),
     (6, Policy(), own_pass_on_stopped_data),

@@ -172,9 +172,11 @@ static enum tally_err gather_baselines(struct view_maker *maker)
         return add_baselines(maker, view->version_in_use, 0, &baselines);
     }
     /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
+    const uint32_t options = (for_premises && view->by_recipe ? IN_USE_WITH_FORMER : 0) |
+                             (level >= LEVEL_AGEING ? IN_USE_WITHOUT_RETIRED : 0);
+
     err = in_use_find_all(maker->entries, view->subject, environment,
-                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1,
-                          for_premises && view->by_recipe, &versions);
+                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, options, &versions);
     if (err != TALLY_OK || versions.count == 0) return err;
     view->version_in_use = versions.items[0];
     if (view->results_count == 0) return TALLY_OK;

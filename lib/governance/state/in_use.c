@@ -349,7 +349,7 @@ enum tally_err in_use_observed(const struct entries *entries, const struct tally
 struct search {
     struct list list;
     const char *except;
-    uint32_t limit;
+    uint32_t limit, options;
     bool approved_serves; /* a version that was ever approved in the environment does */
     struct names *found;
 };
@@ -367,6 +367,20 @@ static enum tally_err add_serving(struct search *search, const char *version)
     return names_add(entries->arena, search->found, version);
 }
 
+/* Add a version that is being rolled out or is observed. */
+static enum tally_err add_marked(struct search *search, const struct pair *mark)
+{
+    const bool is_observation = mark->endpoint[0] == '\0';
+
+    if (is_observation && (search->options & IN_USE_WITHOUT_RETIRED) != 0) {
+        struct subject_state version;
+        const enum tally_err err = subject_state_of(search->list.entries, mark->name, &version);
+
+        if (err != TALLY_OK || version.ended) return err;
+    }
+    return add_serving(search, mark->name);
+}
+
 static enum tally_err find_serving(struct search *search)
 {
     struct pairs pairs = {.count = 0};
@@ -381,18 +395,20 @@ static enum tally_err find_serving(struct search *search)
         err = pairs_get(search->list.entries, MODEL_KEY(&search->list), &pairs);
     for (uint32_t i = 0;
          i < pairs.count && err == TALLY_OK && search->found->count < search->limit; i++)
-        err = add_serving(search, pairs.items[i].name);
+        err = add_marked(search, &pairs.items[i]);
     return err;
 }
 
 enum tally_err in_use_find_all(const struct entries *entries, const char *version,
-                               struct bytes environment, uint32_t limit, bool with_former,
+                               struct bytes environment, uint32_t limit, uint32_t options,
                                struct names *ret_versions)
 {
     struct search search = {.list = list_of(entries, IN_USE_SERVING, version, environment),
                             .except = version,
                             .limit = limit,
+                            .options = options,
                             .found = ret_versions};
+    const bool with_former = (options & IN_USE_WITH_FORMER) != 0;
     const char *approved = NULL;
 
     *ret_versions = (struct names){.count = 0};

@@ -55,12 +55,18 @@ TALLY_NODISCARD enum tally_err in_use_observed(const struct entries *entries,
                                                const struct tally_hash *root,
                                                struct names *ret_environments);
 
+enum in_use_option {
+    /* If no approved version serves, add the one approved last, even if its approval ended. */
+    IN_USE_WITH_FORMER = 1,
+    /* Ignore the observations of retired versions, which killed replicas never end. */
+    IN_USE_WITHOUT_RETIRED = 2,
+};
 /* List the versions in use that `version` is compared with (docs/reference/policy-language.md),
- * but no more than `limit`. Those that are live or behind an alias come first. If no approved
- * version serves, `with_former` adds the one approved last, even if its approval has ended. */
+ * but no more than `limit`. Those that are live or behind an alias come first. `options` is a
+ * set of enum in_use_option. */
 TALLY_NODISCARD enum tally_err in_use_find_all(const struct entries *entries,
                                                const char *version, struct bytes environment,
-                                               uint32_t limit, bool with_former,
+                                               uint32_t limit, uint32_t options,
                                                struct names *ret_versions);
 /* Below LEVEL_EVIDENCE there is only one version in use: the newest other version of its
  * model that serves, or else the newest approved one that is neither retired nor revoked.

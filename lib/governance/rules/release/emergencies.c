@@ -122,7 +122,7 @@ static enum tally_err is_there(const struct entries *entries, const char *versio
         model == NULL ? TALLY_E_NO_MEMORY : stage_get(entries, version, environment, &stage);
 
     if (err == TALLY_OK && !stage.approved)
-        err = in_use_find_all(entries, model, environment, UINT32_MAX, false, &in_use);
+        err = in_use_find_all(entries, model, environment, UINT32_MAX, 0, &in_use);
     *ret_there = stage.approved || names_have(&in_use, version);
     return err;
 }
