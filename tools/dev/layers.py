@@ -49,7 +49,7 @@ MAY = {
     "lib/governance/eligibility": GOVERNANCE,
     "lib/governance/proof": FORMATS | GOVERNANCE | {"lib/formats/state_tree"},
     "lib/governance/rule_table": FORMATS,
-    "lib/governance/rules": FORMATS | GOVERNANCE | {"lib/governance/rule_table"},
+    "lib/governance/rules": FORMATS | GOVERNANCE | below("lib/governance", "proof rule_table"),
     "lib/store": CRYPTO,
     "lib/ledger": FORMATS | GOVERNANCE | below("lib/governance", "proof rule_table rules") | below("lib", "formats/state_tree store"),
     "lib/wire": MERKLE | {"lib/formats/note"},

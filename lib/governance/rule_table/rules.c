@@ -57,7 +57,9 @@ static const struct rule_info rules[] = {
      .text = "the principal does not have this role with this scope",
      .remedy = "give the role and scope exactly as 'tally report access' lists them"},
     {RULE_ROLE_LIMIT, "role_limit", PRECONDITION,
-     .text = "the principal already has 64 other roles"},
+     .text = "the principal already has 64 other roles; from feature level 7 on, expired roles "
+             "do not count",
+     .remedy = "revoke one with 'tally role revoke'"},
     {RULE_MODEL_ABSENT, "model_absent", PRECONDITION, .text = "the model does not exist",
      .remedy = "create the model with 'tally model create'"},
     {RULE_BASE_ABSENT, "base_absent", PRECONDITION, .text = "the base model is not registered",
@@ -378,7 +380,8 @@ static const struct rule_info rules[] = {
                "test, or override it together with a second person using 'tally override'",
      .since = LEVEL_ELIGIBILITY},
     {RULE_ENDPOINT_LIMIT, "endpoint_limit", PRECONDITION,
-     .text = "the endpoint already has 1,024 live versions, or 1,024 observations",
+     .text = "the endpoint already has 1,024 live versions, or below feature level 7, 1,024 "
+             "observations",
      .remedy = "remove one first with 'tally deploy retire', or a replica that is gone with "
                "'tally observe --stopped'",
      .since = LEVEL_ELIGIBILITY},
@@ -483,6 +486,12 @@ static const struct rule_info rules[] = {
      .text = "the actor has already written 50 questions and answers about the request",
      .remedy = "vote with a comment, or withdraw the request and make a new one",
      .since = LEVEL_EVIDENCE},
+    {RULE_ANSWER_LIMIT, "answer_limit", PRECONDITION,
+     .text =
+         "the version's inputs and results would exceed the 2,560 KiB budget of a status proof",
+     .remedy = "train a version with fewer inputs, for example from a new base, or record "
+               "results with fewer metrics",
+     .since = LEVEL_AGEING},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

@@ -147,6 +147,7 @@ enum rule {
     RULE_CORRECTION_TARGET = 154,
     RULE_COMMENT_FORBIDDEN = 155,
     RULE_COMMENT_LIMIT = 156,
+    RULE_ANSWER_LIMIT = 157,
 };
 enum {
     RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */

@@ -5,6 +5,7 @@
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
+#include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/requests.h"
@@ -149,7 +150,8 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
                                  &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* a truncated event has no content */
-    return gather_modules(batch, event, facts);
+    err = gather_modules(batch, event, facts);
+    return err == TALLY_OK ? answer_budget_gather(event, facts) : err;
 }
 
 /* ---- state changes ---- */

@@ -14,6 +14,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/notice.h"
 #include "governance/policy/policy_text.h"
+#include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
 #include "governance/rules/release/stages.h"
@@ -162,7 +163,7 @@ static enum tally_err gather_facts(struct approval_check *checker,
                                          .named_count = (uint32_t)approval->votes_count,
                                          .named = votes}};
 
-    const enum tally_err err =
+    enum tally_err err =
         about_get(&checker->govern.entries, event.subject, strlen(event.subject), &about);
 
     if (err != TALLY_OK) return err;
@@ -173,7 +174,8 @@ static enum tally_err gather_facts(struct approval_check *checker,
     memcpy(event.transition.manifest_root.bytes, approval->manifest_root, 32);
     memcpy(event.transition.policy_digest.bytes, approval->policy_digest, 32);
     memcpy(event.transition.request.bytes, approval->request, 32);
-    return govern_gather(&checker->govern, &batch, &event, checker->facts);
+    err = govern_gather(&checker->govern, &batch, &event, checker->facts);
+    return err == TALLY_OK ? answer_budget_measure(&event, checker->facts) : err;
 }
 
 /* The actor of the step is not known yet, so assume a person who has every role. */
@@ -299,6 +301,9 @@ static enum tally_err put_demands(struct approval_check *checker,
     if (err == TALLY_OK && obstacle != NULL)
         err = add_demand(checker, approval,
                          "no finding against its weights or inputs, under any name", obstacle);
+    if (err == TALLY_OK && checker->facts->facts.stage.answer_cost > ANSWER_BUDGET)
+        err = add_demand(checker, approval, "an answer that fits into a status proof",
+                         rule_info(RULE_ANSWER_LIMIT)->text);
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 

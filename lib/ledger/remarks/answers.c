@@ -8,6 +8,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/release/answer_budget.h"
 #include "ledger/remarks/remarks.h"
 #include "ledger/views/records.h"
 #include "ledger/views/version_inputs.h"
@@ -139,6 +140,17 @@ static enum tally_err tell_dropped(struct remarks *remarks, const char *version)
     return err;
 }
 
+static void tell_cost(struct remarks *remarks)
+{
+    const uint64_t percent = 100 * remarks->facts->facts.stage.answer_cost / ANSWER_BUDGET;
+
+    if (percent >= 75)
+        remarks_add(remarks,
+                    "this version uses %u %% of the budget of a status proof, beyond which a "
+                    "promotion is denied; %s",
+                    (unsigned)percent, rule_info(RULE_ANSWER_LIMIT)->remedy);
+}
+
 enum tally_err remarks_of_start(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
@@ -152,6 +164,7 @@ enum tally_err remarks_of_start(struct remarks *remarks)
     if (event->type == EVENT_STAGE_TRANSITIONED) {
         root = &event->transition.manifest_root;
         version = event->subject;
+        tell_cost(remarks);
     }
     if (event->environment != NULL) environment = text_bytes(event->environment);
     if (environment.size == 0 || version == NULL) return TALLY_OK;

@@ -5,6 +5,7 @@
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
 #include "governance/rules/subjects.h"
@@ -283,6 +284,7 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
     deny_if(failures, stage->vote_void, RULE_VOTE_VOID);
     deny_if(failures, approves && stage->approvals_full, RULE_APPROVAL_LIMIT);
     deny_if(failures, moves && !stage->approvals_known, RULE_APPROVAL_ABSENT);
+    deny_if(failures, stage->answer_cost > ANSWER_BUDGET, RULE_ANSWER_LIMIT);
     deny_if(failures,
             event->type == EVENT_APPROVAL_WITHDRAWN && !stage->own &&
                 stage->request != DECIDE_REQUEST_ABSENT,

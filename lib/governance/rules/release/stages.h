@@ -32,6 +32,7 @@ struct decide_stage {
     bool approvals_full;
     bool approvals_known; /* every vote that it relies on is valid and for its request */
     bool own;             /* approval.withdrawn: the actor may make this withdrawal */
+    uint64_t answer_cost; /* stage.transitioned: in bytes (answer_budget.h); 0: not measured */
     /* approval.granted, from feature level 3 on: */
     bool vote_void;       /* it would not count */
     bool evidence_fallen; /* a result that the request lists no longer counts */

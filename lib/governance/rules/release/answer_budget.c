@@ -1,0 +1,161 @@
+/* The cost is measured, and not estimated: the approval is written to a temporary overlay of
+ * the state, and the real answer is computed there. */
+#include "governance/rules/release/answer_budget.h"
+
+#include "governance/proof/status.h"
+#include "governance/rules/govern.h"
+
+enum {
+    GROUP_BYTES = 3, /* of a position in the state tree */
+    GROUP_DEPTH = 8 * GROUP_BYTES,
+    ENTRY_OVERHEAD = 32, /* bytes for an entry's framing, and its path within its group */
+};
+_Static_assert(ANSWER_BUDGET + 256 * 1024 <= PROOF_EXTRA_STATUS_SIZE_MAX, "the reserve");
+
+/* ---- the overlay ---- */
+
+struct trial {
+    const struct entries *state;
+    uint32_t count;
+    struct trial_write {
+        struct entry_key key;
+        struct bytes value;
+    } *writes; /* the newest last */
+};
+
+/* While a block is applied, only subject() has the current state of a subject. */
+static enum tally_err get_subject(const struct entries *state, const struct entry_key *key,
+                                  struct arena *arena, struct bytes *ret_value,
+                                  struct tally_diag *diag)
+{
+    uint8_t value[SUBJECT_STATE_SIZE_MAX];
+    struct subject_state subject;
+    bool found = false;
+    const enum tally_err err = state->subject(state->context, key, &found, &subject, diag);
+
+    if (err != TALLY_OK || !found) return err;
+    *ret_value = arena_copy(arena, bytes_of(value, subject_state_encode(&subject, value)));
+    return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static bool same_key(const struct entry_key *a, const struct entry_key *b)
+{
+    return a->family == b->family &&
+           bytes_equal(bytes_of(a->data, a->size), bytes_of(b->data, b->size));
+}
+
+static enum tally_err trial_get(void *context, const struct entry_key *key, struct arena *arena,
+                                struct bytes *ret_value, struct tally_diag *diag)
+{
+    const struct trial *trial = context;
+    const struct entries *state = trial->state;
+
+    for (uint32_t i = trial->count; i-- > 0;) {
+        if (!same_key(&trial->writes[i].key, key)) continue;
+        *ret_value = arena_copy(arena, trial->writes[i].value);
+        return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    }
+    if (state->subject != NULL && key->family == ENTRY_STATE && key->data[0] == 's')
+        return get_subject(state, key, arena, ret_value, diag);
+    return state->get(state->context, key, arena, ret_value, diag);
+}
+
+static enum tally_err trial_put(void *context, const struct entry_key *key, struct bytes value)
+{
+    struct trial *trial = context;
+    struct arena *arena = trial->state->arena;
+    const struct trial_write write = {*key, arena_copy(arena, value)};
+
+    if (write.value.data == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, trial->writes, trial->count, write);
+}
+
+/* ---- the cost ---- */
+
+/* Return the most sibling hashes that the paths to so many groups need together. The paths
+ * share the top of the tree, and need the most hashes if they diverge as early as they can. */
+static uint64_t count_siblings(uint32_t groups)
+{
+    uint64_t siblings = 0;
+
+    for (uint32_t depth = 0; depth < GROUP_DEPTH; depth++) {
+        const uint64_t nodes = min_u64(UINT64_C(1) << depth, groups);
+
+        siblings += 2 * nodes - min_u64(2 * nodes, groups);
+    }
+    return siblings;
+}
+
+static enum tally_err find_cost(const struct status_notes *notes, struct arena *arena,
+                                uint64_t *ret_cost)
+{
+    const struct state_tree_leaf *leaves = status_leaves(notes, arena);
+    uint32_t groups = 1;
+
+    if (leaves == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 1; i < notes->count; i++)
+        if (memcmp(&leaves[i - 1].key_path, &leaves[i].key_path, GROUP_BYTES) != 0) groups++;
+    *ret_cost = count_siblings(groups) * TALLY_HASH_BYTES;
+    for (uint32_t i = 0; i < notes->count; i++)
+        *ret_cost += notes->items[i].key.size + notes->items[i].part.size + ENTRY_OVERHEAD;
+    return TALLY_OK;
+}
+
+/* The state of `govern` has the approval. */
+static enum tally_err measure_answer(const struct govern *govern, const struct event *event,
+                                     uint64_t *ret_cost)
+{
+    const struct entries *state = &govern->entries;
+    const struct eligibility_question question = {.root = event->transition.manifest_root,
+                                                  .environment = text_bytes(event->environment),
+                                                  .version = event->subject,
+                                                  .time_ms = govern->time_ms};
+    struct status_notes notes = {.from = state, .limit = PROOF_LIMIT_FULL};
+    const struct entries noted = status_entries(&notes, state->arena, state->diag);
+    struct status_answer answer;
+    const enum tally_err err = status_find(&noted, &question, &answer);
+
+    if (err == TALLY_E_TOO_LARGE) {
+        *ret_cost = UINT64_MAX;
+        return TALLY_OK;
+    }
+    return err == TALLY_OK ? find_cost(&notes, state->arena, ret_cost) : err;
+}
+
+/* ---- the steps ---- */
+
+static bool has_budget(const struct event *event, const struct facts *facts)
+{
+    return event->type == EVENT_STAGE_TRANSITIONED && facts->governance.level >= LEVEL_AGEING;
+}
+
+enum tally_err answer_budget_measure(const struct event *event, struct facts *facts)
+{
+    if (!has_budget(event, facts) || !facts->usage.known || facts->facts.governed.too_many)
+        return TALLY_OK;
+    struct trial trial = {.state = facts->entries};
+    struct govern govern = *facts->govern;
+    struct facts *copy = arena_alloc(facts->entries->arena, sizeof *copy);
+
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    govern.entries = (struct entries){.get = trial_get,
+                                      .put = trial_put,
+                                      .context = &trial,
+                                      .arena = facts->entries->arena,
+                                      .diag = facts->entries->diag};
+    *copy = *facts;
+    facts_bind(copy, &govern);
+    const enum tally_err err = stages_change(event, copy);
+
+    if (err != TALLY_OK) return err;
+    return measure_answer(&govern, event, &facts->facts.stage.answer_cost);
+}
+
+enum tally_err answer_budget_gather(const struct event *event, struct facts *facts)
+{
+    struct decide_verdict verdict;
+
+    if (!has_budget(event, facts)) return TALLY_OK;
+    decide(&facts->facts, event, &verdict);
+    return verdict.allowed ? answer_budget_measure(event, facts) : TALLY_OK;
+}
