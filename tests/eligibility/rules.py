@@ -332,6 +332,8 @@ class Rules(Approvals):
             if step.word != "stopped":
                 refused = step.replica and self.answer_at(endpoint, Question(step.root, ENDPOINTS[endpoint])).reason
                 self.serve(record, "observed", step.root, is_service=not refused)
+            if self.level >= 7:
+                self.displace_observation(endpoint)
         elif step.command == "deploy start":
             self.ever_deployed.add(endpoint)
             self.serve(record, "rollout", self.lineage.subjects[step.other].root, step.other)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import NamedTuple
 
+import caps
 from history import DAY, ENDPOINTS, ENVIRONMENTS, PEOPLE, ROLES_FOR, START, Clause, Limit, Policy, Step, Test, in_scope
 from lineage import Lineage, Subject
 
@@ -286,6 +287,16 @@ class State:
             self.serving = [each for each in self.serving if each._replace(since=record) != served]
         self.serving.append(served)
         self.service += [served] * is_service
+
+    def displace_observation(self, endpoint: str) -> None:
+        """Make the observations of an endpoint fit, after one was added."""
+        displaced = "displaced-replicas"
+        others = [each for each in self.at(endpoint, "observed") if each.replica != displaced]
+        if caps.is_reached("OBSERVATIONS_MAX", len(others) - 1):
+            self.remove(endpoint, "observed", others[0].root, displaced)
+            self.serving[self.serving.index(others[0])] = others[0]._replace(replica=displaced)
+        if len(marks := self.observations(endpoint, displaced)) > caps.value("OBSERVATIONS_MAX"):
+            self.serving.remove(marks[0])
 
     def remove(self, place: str, how: str, root: str = "", replica: str = "") -> None:
         for each in self.at(place, how, root):

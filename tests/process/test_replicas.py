@@ -92,13 +92,23 @@ def limits(ledger: Ledger) -> None:
     many = [digest(str(n)) for n in range(1025)]
     check(ledger.tries("full", *many).status == INVALID, "too many roots")
     ledger.serves("full", many[:1024], 1024, 0)
-    result = ledger.tries("one", A)
-    check(result.status == DENIED and "endpoint_limit" in result.err, result.text)
-    key = "--key=" + ledger.cluster.key("deployer")
-    result = ledger.cluster.tally("observe", "--endpoint=e", "--method=files", "--root=" + A, key)
-    check(result.status == DENIED and "endpoint_limit" in result.text, result.text)
     ledger.serves("full", many[1:], 1, 1)
-    ledger.by("deployer", "observe --endpoint=e --replica=full --stopped")
+    ledger.serves("one", [A], 1, 0)
+    ledger.expect(("displaced-replicas", many[1]), *(("full", root) for root in many[2:]), ("one", A))
+    before = ledger.events()
+    good("env", "RUNNING=1", "replica", ledger.cluster.key(ledger.signer), "e", "full", *many[1:])
+    check(ledger.events() == before, "a running server displaced another observation with its displaced one")
+
+
+def old_observations(ledger: Ledger) -> None:
+    """One command ends what `limits` left."""
+    line = "observe --endpoint=e --stopped --json --older-than="
+    before = ledger.events()
+    check(ledger.by("deployer", line + "1d").json()["observations"] == [], "a new observation counts as old")
+    check(len(ledger.by("deployer", line + "0s --dry-run").json()["observations"]) == 1025, "the dry run omits some")
+    result = ledger.cluster.tally(*(line + "0s").split(), "--key=" + ledger.cluster.key("author"))
+    check(result.status == DENIED and ledger.events() == before + 1, result.text)
+    ledger.by("deployer", line + "0s")
     ledger.expect()
 
 
@@ -178,6 +188,7 @@ def main() -> None:
             changes(ledger)
             if policy == "small":
                 limits(ledger)
+                old_observations(ledger)
                 good("tally", "audit", "--from-log=" + cluster.urls[0])
     older_level(4)
     older_level(3)

@@ -27,6 +27,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
+#include "formats/event/observations.h"
 
 /* ---- names ----------------------------------------------------------------------------- */
 
@@ -203,6 +204,24 @@ static bool is_recorded(const struct plan *plan, const struct tally_hash *root)
     return false;
 }
 
+/* Is the endpoint full, and does a displaced observation stand for this artifact? */
+static bool is_displaced(const struct plan *plan, const struct tally_hash *root)
+{
+    uint32_t others = 0;
+    bool found = false;
+
+    for (size_t i = 0; i < plan->recorded->items_count; i++) {
+        const struct tally_serving *item = &plan->recorded->items[i];
+
+        if (item->how != TALLY_SERVING_OBSERVED) continue;
+        if (strcmp(item->name, REPLICA_DISPLACED) != 0)
+            others++;
+        else if (memcmp(item->manifest_root, root->bytes, TALLY_HASH_BYTES) == 0)
+            found = true;
+    }
+    return found && others >= ENDPOINT_SERVED_MAX;
+}
+
 /* ---- the memory ------------------------------------------------------------------------ */
 
 /* A server that stops before its start was recorded must not take the name from a successor. */
@@ -291,6 +310,8 @@ static enum tally_err add_differences(struct plan *plan)
         if (plan->level < LEVEL_ELIGIBILITY &&
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
+        /* Running servers would otherwise displace each other's observations without end. */
+        if (plan->memory != NULL && !takes_over(plan) && is_displaced(plan, root)) continue;
         if ((takes_over(plan) || !is_recorded(plan, root)) &&
             !hash_among(root, replica->roots, i))
             add_event(plan, root->bytes, false);

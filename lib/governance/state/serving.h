@@ -8,6 +8,8 @@
 #ifndef STATE_SERVING_H
 #define STATE_SERVING_H
 
+#include "formats/event/observations.h"
+#include "governance/state/cap.h"
 #include "governance/state/entry.h"
 #include "governance/state/value.h"
 
@@ -29,7 +31,9 @@ static inline const char *served_label(const struct served *item)
     return item->how == SERVED_OBSERVED ? item->name : item->version;
 }
 
-enum { ENDPOINT_SERVED_MAX = 1024 }; /* live artifacts; and as many observations */
+/* From feature level 7 on, an endpoint has at most this many observations of the replica
+ * REPLICA_DISPLACED, and as many others. */
+#define OBSERVATIONS_MAX CAP(ENDPOINT_SERVED_MAX, 2)
 
 /* Any number of live and observed artifacts, and at most one rollout; the oldest first. */
 struct endpoint {

@@ -91,7 +91,7 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
 /* Limits of a page. An answer is computed in scratch memory, and only its result is kept. */
 enum {
     KEYS_MAX = 256,                            /* endpoints, and as many aliases */
-    ITEMS_MAX = 2 * ENDPOINT_SERVED_MAX + 1,   /* examined; enough for one endpoint */
+    ITEMS_MAX = 3 * ENDPOINT_SERVED_MAX + 1,   /* examined; enough for one endpoint */
     ANSWERED_MAX = 256,                        /* items with answers */
     ANSWERS_SIZE_MAX = LIMIT_RESPONSE_SIZE / 4 /* bytes, before the last item */
 };

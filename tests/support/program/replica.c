@@ -4,6 +4,7 @@
  *   replica ENDPOINT                      prints a default name, and holds it until stdin ends
  *
  * With $UNSTARTED, the first form is a server whose start is not recorded, and which stops.
+ * With $RUNNING, it is a server that restores its observations.
  * TALLY_CLUSTER and TALLY_CA select the nodes. The exit status is the function's error. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,6 +56,10 @@ static enum tally_err record(char **words, size_t roots_count, struct tally_diag
         err = tally_replica_record_own(client, &start, &memory, &result, diag) == TALLY_OK
                   ? TALLY_E_INVALID
                   : tally_replica_record_own(client, &stop, &memory, &result, diag);
+    } else if (err == TALLY_OK && getenv("RUNNING") != NULL) {
+        static struct tally_replica_memory memory = {.began = true};
+
+        err = tally_replica_record_own(client, &replica, &memory, &result, diag);
     } else if (err == TALLY_OK) {
         err = tally_replica_record(client, &replica, &result, diag);
     }

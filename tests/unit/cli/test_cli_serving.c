@@ -128,7 +128,7 @@ END_TEST
 
 /* ---- pages ---- */
 
-enum { ALIASES = 300, AT_ENDPOINT = 2 * ENDPOINT_SERVED_MAX + 1 };
+enum { ALIASES = 300, AT_ENDPOINT = 3 * ENDPOINT_SERVED_MAX + 1 };
 
 /* Write two full endpoints and many aliases to the state, which is quicker than recording. */
 static void fill_state(void)
@@ -165,9 +165,9 @@ static const struct {
     struct tally_serving_query query;
     uint32_t at_endpoints, aliases, pages_max;
 } listings[] = {
-    {{.environment = "production"}, 2 * AT_ENDPOINT, ALIASES, 20},
+    {{.environment = "production"}, 2 * AT_ENDPOINT, ALIASES, 28},
     {{.without_answers = true}, 2 * AT_ENDPOINT, ALIASES, 5},
-    {{.endpoint = "endpoint/e"}, AT_ENDPOINT, 0, 9},
+    {{.endpoint = "endpoint/e"}, AT_ENDPOINT, 0, 13},
     {{.endpoint = "endpoint/f", .without_answers = true}, AT_ENDPOINT, 0, 1},
     {{.environment = "staging"}, 0, 0, 2},
 };

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "client/build/register/register.h"
+#include "command/old_observations.h"
 #include "command/options.h"
 #include "command/version_list.h"
 #include "explain/builtin_policies.h"
@@ -376,6 +377,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
 
 static enum tally_err run_workflow(struct cli *cli)
 {
+    if (cli_any(cli, "older-than")) return old_observations_run(cli);
     if (cli_any(cli, "list"))
         return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
     if (cli_any(cli, "include", "confirm"))
@@ -412,7 +414,7 @@ static const char *const *alternatives(enum event_type type, const char *option)
 {
     static const char *const test[] = {"report", NULL}, *const result[] = {"report", "metrics",
                                                                            NULL};
-    static const char *const stop[] = {"stopped", NULL};
+    static const char *const stop[] = {"stopped", "older-than", NULL};
 
     if (type == EVENT_DEPLOYMENT_OBSERVED && workflow_word_in("root method", option))
         return stop;
@@ -466,6 +468,7 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
     for (size_t i = 0; listed > 0 && i < count; i++) /* the list has the required values */
         if (to[i].required) to[i].unless = list;
     count += listed;
+    if (row->type == EVENT_DEPLOYMENT_OBSERVED) to[count++] = old_observations_option;
     if (role_may(ROLE_ADMIN, (uint32_t)row->type))
         to[count++] = (struct cli_option)SIGNERS_AS_ROOT;
     if (once_is_offered(row->type)) to[count++] = (struct cli_option)WORKFLOW_ONCE;

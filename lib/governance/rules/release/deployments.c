@@ -271,9 +271,9 @@ enum tally_err deployments_gather(const struct event *event, struct facts *facts
 
     if (event->type == EVENT_DEPLOYMENT_OBSERVED) {
         err = gather_endpoint(event, facts);
-        facts->facts.deploy.full =
-            err == TALLY_OK && is_full(&facts->endpoint, SERVED_OBSERVED,
-                                       event->deployment.replica, &event->deployment);
+        facts->facts.deploy.full = err == TALLY_OK && facts->governance.level < LEVEL_AGEING &&
+                                   is_full(&facts->endpoint, SERVED_OBSERVED,
+                                           event->deployment.replica, &event->deployment);
         return err;
     }
     if (event->type == EVENT_MONITORING_REPORTED &&

@@ -9,6 +9,7 @@
  * service only while the artifact may run. One that names none always counts. */
 #include "governance/rules/release/endpoints.h"
 
+#include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"
@@ -248,6 +249,46 @@ static enum tally_err confirm_if_eligible(struct facts *facts, const struct tall
     return err;
 }
 
+/* Return the oldest displaced observation, or the oldest other one, if the endpoint has too
+ * many of them; otherwise NULL. */
+static struct served *find_excess(const struct endpoint *endpoint, bool displaced)
+{
+    struct served *oldest = NULL;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < endpoint->count; i++) {
+        struct served *item = &endpoint->items[i];
+
+        if (item->how != SERVED_OBSERVED) continue;
+        if ((strcmp(item->name, REPLICA_DISPLACED) == 0) != displaced) continue;
+        if (count++ == 0) oldest = item;
+    }
+    return count > OBSERVATIONS_MAX ? oldest : NULL;
+}
+
+/* A replica that has not reported its stop may still serve. The oldest observation of a full
+ * endpoint therefore loses only the name of its replica, and its artifact stays observed. */
+static enum tally_err displace_excess(struct facts *facts)
+{
+    struct served *excess = find_excess(&facts->endpoint, false);
+    struct tally_hash root;
+
+    if (excess != NULL) {
+        root = excess->manifest_root;
+        const enum tally_err err =
+            remove_items(facts, SERVED_OBSERVED, &root, REPLICA_DISPLACED);
+
+        if (err != TALLY_OK) return err;
+        excess = find_excess(&facts->endpoint, false); /* the removal may have moved it */
+        ASSERT(excess != NULL);
+        excess->name = REPLICA_DISPLACED;
+    }
+    excess = find_excess(&facts->endpoint, true);
+    if (excess == NULL) return TALLY_OK;
+    root = excess->manifest_root;
+    return remove_items(facts, SERVED_OBSERVED, &root, REPLICA_DISPLACED);
+}
+
 /* The event changes only the observations of its replica, or those that name none. */
 static enum tally_err observe(struct facts *facts, const struct event_deployment *payload)
 {
@@ -323,7 +364,9 @@ static enum tally_err change_endpoint(struct facts *facts, const struct event *e
     case EVENT_DEPLOYMENT_RETIRED:
         return take_down(facts, &facts->deployed);
     default: /* deployment.observed */
-        return observe(facts, payload);
+        err = observe(facts, payload);
+        if (err != TALLY_OK || facts->governance.level < LEVEL_AGEING) return err;
+        return displace_excess(facts);
     }
 }
 

@@ -75,7 +75,8 @@ static void tell_mismatches(struct cli *cli, const json_t *rows)
             cli,
             "observations that differ from what is deployed: %zu; stop the server or record "
             "its deployment, or if it is gone, record a new observation with 'tally observe', "
-            "or for a replica with 'tally observe --replica=NAME --stopped'",
+            "or for a replica with 'tally observe --replica=NAME --stopped', or for all old "
+            "ones with --older-than=AGE in place of --replica",
             count);
 }
 

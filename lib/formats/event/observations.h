@@ -1,0 +1,11 @@
+/* observations - Constants about an endpoint's observations, which the rules and the clients
+ * that record observations share. */
+#ifndef EVENT_OBSERVATIONS_H
+#define EVENT_OBSERVATIONS_H
+
+enum { ENDPOINT_SERVED_MAX = 1024 }; /* live artifacts; and as many observations */
+
+/* From feature level 7 on, the oldest observation of a full endpoint moves to this replica. */
+#define REPLICA_DISPLACED "displaced-replicas"
+
+#endif
