@@ -85,6 +85,9 @@ def violation(
     before = observed.get(question)
     if before is None or before.answer == after.answer:
         return ""
+    if step.command == "cluster upgrade":
+        exempts = any(each.command == "set aside" and each.other.startswith("dataset/") for each in history.steps)
+        return "" if exempts else "the upgrade changed an answer without an exemption that an edition could inherit"
     if step.command.startswith(PERMISSIONS):
         return "a change of permissions changed an answer"
     if step.command in ADVISORY and before.answer[:3] != after.answer[:3]:

@@ -208,7 +208,8 @@ class Session:
         else:
             if step.command == "cluster upgrade":
                 self.check_status(step, preview=True)
-                self.observed = {}
+                if step.level < 7:  # these upgrades may change any answer
+                    self.observed = {}
             allowed, request = model.allows(step), self.keep(step, self.encode(step))
             if allowed is None:
                 allowed = self.driver.call("event " + request) == "allowed"
