@@ -21,10 +21,14 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "process"))
 import history
 import level_5
+import level_6
 from runner.soft_passkey import SoftPasskey
 from support import check, good, run, until
 
 ADMINS = ["--key=keys/bank-admin", "--with=keys/authority-admin"]
+PEOPLE = {"admin": "bank-admin", "admin2": "authority-admin", "approver": "risk-officer", "reviewer": "validator",
+          "reviewer2": "loan-officer"}
+RECORDER = history.Recorder(lambda line: good("tally", *line), lambda role: "keys/" + PEOPLE.get(role, role))
 GRACE_OVER = {"in-grace": history.WITHDRAWN}  # the ledgers were written more than a grace period ago
 VERSION = "--subject=model/scorer/version/2"
 # JSON keys and identifiers are frozen, but the wording of explanations is not: a released pattern, and its replacement.
@@ -218,6 +222,8 @@ def go_on(archive):
                 history.check_answers("tally", history.answers_at(feature_level()) | GRACE_OVER)
             if os.path.isdir("assistant-1"):  # a release with level 5
                 level_5.check_answers()
+            if level_6.exists():
+                level_6.check_answers()
             names = {"version": "unapproved/1", "endpoint": "east"} if has_history else {"version": "scorer/1", "endpoint": "north"}
             for command, status in TYPED.items():
                 result = run(*command.format(**names).split())
@@ -231,6 +237,8 @@ def go_on(archive):
                 history.check_endpoint_proofs("tally")
             if os.path.isdir("assistant-1"):
                 level_5.check_answers()
+            if level_6.exists():
+                level_6.go_on(RECORDER)
             editions()
             good("tally", "export", "upgraded-log")
             good("tally", "audit", "--from-log=upgraded-log")
@@ -252,14 +260,12 @@ def record_level_4():
 
 def record_history():
     """Add findings, overrides and deployments to the ledger of the story, and keep a status proof of each artifact."""
-    people = {"admin": "bank-admin", "admin2": "authority-admin", "approver": "risk-officer", "reviewer": "validator",
-              "reviewer2": "loan-officer"}
     for who in "validator", "loan-officer":
         good("tally", "role", "grant", *ADMINS, "--principal=" + who, "--role=reviewer")
-    recorder = history.Recorder(lambda line: good("tally", *line), lambda role: "keys/" + people.get(role, role))
-    history.record(recorder.tally, recorder.key)
+    history.record(RECORDER.tally, RECORDER.key)
     record_level_4()
-    level_5.record(recorder)
+    level_5.record(RECORDER)
+    level_6.record(RECORDER)
     history.check_proofs("tally", "tally", history.answers_at(feature_level()))
 
 
@@ -272,7 +278,7 @@ def main():
         with node():
             record_history()
             receipts += ["tally verify %s --json" % os.path.dirname(page) for page in sorted(glob.glob("*/evidence.html"))]
-            answers = {question: answer(question) for question in QUESTIONS + receipts + level_5.questions()}
+            answers = {question: answer(question) for question in QUESTIONS + receipts + level_5.questions() + level_6.questions()}
         pathlib.Path("answers.json").write_text(json.dumps(answers, indent=1))
         return
     archives = sorted(HERE.glob("*/ledger.tar.xz"))

@@ -1,4 +1,4 @@
-"""Status proofs that the releases wrote. tests/released/history.py and level_5.py record what each one is about."""
+"""Status proofs that the releases wrote. tests/released/history.py and level_*.py record what each one is about."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -7,7 +7,7 @@ from generator import paper
 from generator.case import Case, read_folder, released
 from generator.paper import Proof, flip
 
-RELEASES = {3: "03c9530", 4: "8c4dfcb", 5: "d97317c"}  # by feature level
+RELEASES = {3: "03c9530", 4: "8c4dfcb", 5: "d97317c", 6: "fb83f7a"}  # by feature level
 CENTURY = {"max-age": "36500d"}
 PRODUCTION = {"environment": "production"} | CENTURY
 TUNED, REVOKED = "openai:ft:gpt-4o-mini:acme::kept", "openai:ft:gpt-4o-mini:acme::lost"
@@ -108,6 +108,14 @@ def answers() -> Iterator[Case]:
         yield replace(case, question=PRODUCTION | question)
 
 
+def answers_of_level_6() -> Iterator[Case]:
+    for name, reason, description, model in (
+        ("cleared", "approved", "A later pass cleared the version's failure.", "nightly"),
+        ("revoked-generator", "blocked", "The model that generated the training data was revoked.", "student"),
+    ):
+        yield of_release(6, name, reason, description, "level-6-" + name, model)
+
+
 def faults() -> Iterator[Case]:
     case = of_release(5, "approved", "approved", "The version is approved for production.", "released")
     good, ledger = case.proof, released(RELEASES[5])
@@ -179,4 +187,5 @@ def faults() -> Iterator[Case]:
 
 def cases() -> Iterator[Case]:
     yield from answers()
+    yield from answers_of_level_6()
     yield from faults()
