@@ -143,6 +143,25 @@ def private_documents_reach_the_approver() -> None:
     check(not stored("home-bob"), "the approver has a private copy")
 
 
+def a_registration_in_an_outage_loses_nothing() -> None:
+    """Its contents are kept for an upload or for a second attempt, or else nothing is recorded."""
+    register = "register --model=scorer --base=base/tiny-llama work"
+    waiting = f"{register} --version=waiting --with=bob.pub --out=waiting"
+    outage = f"TALLY_DOCUMENTS=http://{SCRIPTED}/"
+    shutil.copytree("adapter", "work", ignore=shutil.ignore_patterns("README.md"))
+    with scripted((http.HTTPStatus.METHOD_NOT_ALLOWED, {}, b"")):
+        unwritable = f"XDG_DATA_HOME={Path('alice').resolve()}"
+        tally("alice", f"{register} --version=kept", IO, "nothing was recorded", f"{outage} {unwritable}")
+        tally("alice", f"{register} --version=kept", says="tally documents upload", env=outage)
+        tally("alice", waiting, None, "tally documents upload", outage)
+    tally("bob", "sign waiting.pending")
+    tally("alice", waiting)
+    shutil.rmtree("work")
+    tally("alice", "documents check", None, "missing")
+    tally("alice", "documents upload", says="3 uploaded")
+    tally("alice", "documents check")
+
+
 def tokens_go_where_the_user_sends_them(bearer: str) -> None:
     digest = write("by-token")
     tally("alice", f"{NOTE} --file=by-token --commit=by-token --documents={URL}")
@@ -314,6 +333,7 @@ def main() -> None:
         bearer = token("ci", "full")
         with serving():
             private_documents_reach_the_approver()
+            a_registration_in_an_outage_loses_nothing()
             tokens_go_where_the_user_sends_them(bearer)
             only_valid_keys_are_admitted()
             a_credential_opens_only_documents()

@@ -136,10 +136,11 @@ bool workflow_may_commit(const struct workflow_run *run, const char *kind)
 }
 
 /* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
- * for other content. The earlier attempt has stored the document if it could. If it was a stop
- * that kept the document in the private store, *ret_kept receives that document. */
+ * for other content. The earlier attempt has stored the document if it could. If it went on
+ * and kept the document in the private store, *ret_kept receives that document. */
 static bool find_earlier(struct workflow_run *run, const char *kind, struct bytes content,
-                         struct tally_hash *ret_hash, struct document *ret_kept)
+                         enum staged_need need, struct tally_hash *ret_hash,
+                         struct document *ret_kept)
 {
     struct event_documents named;
     struct documents store;
@@ -150,8 +151,8 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     const struct event_document *earlier = event_document(&named, kind);
     if (earlier == NULL) return false;
     *ret_hash = earlier->id.hash;
-    if (event_is_stop(run->before)) {
-        shorten_timeout(run);
+    if (event_is_stop(run->before)) shorten_timeout(run);
+    if (event_is_stop(run->before) || need == NEED_OPTIONAL) {
         if (workflow_default_store(run, &store, NULL) == TALLY_OK &&
             documents_get(&store, &earlier->id, ret_kept, NULL) == TALLY_OK)
             return bytes_equal(content, bytes_of(ret_kept->data, (size_t)ret_kept->size));
@@ -180,7 +181,7 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
     struct tally_hash hash, salt;
     enum tally_err err = TALLY_OK;
 
-    if (!find_earlier(run, kind, content, &hash, &document)) {
+    if (!find_earlier(run, kind, content, need, &hash, &document)) {
         document_free(&document);
         (void)snprintf(label, sizeof label, "tally/folder-salt/v1 %s %llu %s", run->subject,
                        (unsigned long long)run->now_ms, kind);
@@ -256,17 +257,25 @@ enum tally_err workflow_screen_staged(struct workflow_run *run)
     return err;
 }
 
-/* Keeps a document of a stop, which the store did not take, in the private store. */
-static void keep_privately(struct workflow_run *run, const struct workflow_staged *staged,
-                           const struct tally_diag *why)
+/* Keeps a document that the store did not take in the private store, for `tally documents
+ * upload`. Returns false if that fails too. */
+static bool keep_privately(struct workflow_run *run, const struct document *document,
+                           struct documents *ret_own)
+{
+    return run->context->remote == NULL &&
+           workflow_default_store(run, ret_own, NULL) == TALLY_OK &&
+           documents_put(ret_own, document, NULL) == TALLY_OK;
+}
+
+static void keep_for_stop(struct workflow_run *run, const struct workflow_staged *staged,
+                          const struct tally_diag *why)
 {
     struct documents own;
 
     if (run->context->documents != NULL) run->context->documents->warned = true;
     context_note(run->context, "warning: '%s' is missing from the document store: %s",
                  staged->name, why->text);
-    if (workflow_default_store(run, &own, NULL) == TALLY_OK &&
-        documents_put(&own, &staged->document, NULL) == TALLY_OK)
+    if (keep_privately(run, &staged->document, &own))
         context_note(run->context,
                      "the event does not wait for it; it is kept in %s, so run 'tally "
                      "documents upload' when the store works again",
@@ -321,8 +330,9 @@ static enum tally_err put(const struct workflow_run *run, const struct documents
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 {
     struct tally_diag diag = {""};
-    struct documents store;
+    struct documents store, own;
     struct tally_diag skipped = {""}; /* why an optional document was not stored */
+    bool kept = false;                /* such a document is in `own` */
 
     if (run->staged == NULL) return TALLY_OK;
     const enum tally_err opened = workflow_store(run, &store, &diag);
@@ -335,10 +345,16 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         const enum tally_err err =
             opened == TALLY_OK ? put(run, &store, &at->document, stop, &diag) : opened;
 
-        if (err != TALLY_OK && at->need == NEED_OPTIONAL) skipped = diag;
-        if (err == TALLY_OK || at->need == NEED_OPTIONAL) continue;
+        if (err == TALLY_OK) continue;
+        if (at->need == NEED_OPTIONAL) {
+            skipped = diag;
+            if (err == TALLY_E_TOO_LARGE || !store.configured) continue;
+            /* Backups of a shared store need every document, so losing it is an error. */
+            kept = keep_privately(run, &at->document, &own);
+            if (kept) continue;
+        }
         if (err != TALLY_E_TOO_LARGE && stop && run->context->remote == NULL) {
-            keep_privately(run, at, &diag);
+            keep_for_stop(run, at, &diag);
             continue;
         }
         if (err != TALLY_E_TOO_LARGE &&
@@ -362,6 +378,11 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
                      "warning: a review cannot show what changes, because the contents of the "
                      "artifact were not put into the document store: %s",
                      skipped.text);
+    if (kept)
+        context_note(run->context,
+                     "the contents are kept in %s, so run 'tally documents upload' on this "
+                     "machine when the store works again",
+                     own.path);
     return TALLY_OK;
 }
 

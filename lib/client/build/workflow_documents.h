@@ -53,7 +53,7 @@ TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const c
                                                struct bytes content);
 /* The same for a document made from the files of run->manifest. Its salt is derived from
  * their `list`, run->subject and run->now_ms (docs/reference/formats.md, "Derived salts"). With
- * `optional`, a store that cannot take it causes only a warning. */
+ * `optional`, the private store keeps it if the shared one cannot take it. */
 TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,
                                                        const char *kind, struct bytes content,
                                                        struct bytes list, bool optional);

@@ -88,7 +88,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_workflow_stage(
 
 /* Puts staged documents into a store; call it before the event is sent. A file that is too
  * large, a default store that cannot be written, and any failure for the documents of a stop
- * cause only a warning. The errors are TALLY_E_IO and TALLY_E_INVALID. */
+ * cause only a warning. So do the contents of a registration, if the default store can keep
+ * them for `tally documents upload`. The errors are TALLY_E_IO and TALLY_E_INVALID. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_staged_store(const struct tally_documents *store,
                                                             const struct tally_staged *staged,
                                                             struct tally_diag *diag);

@@ -19,6 +19,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
+#include "support/folder.h"
 #include "support/weights.h"
 
 #define REGISTER "register --model=m --base=b "
@@ -226,9 +227,15 @@ START_TEST(nothing_is_stored_unless_the_version_is_recorded)
 
 START_TEST(only_a_model_card_needs_a_writable_store)
 {
+    char kept[DISK_PATH_MAX];
+
     cli_run_write_text("blocked", "");
     team_register("m/1", "v", "--documents=blocked/store");
     cli_must_say("warning: a review cannot show what changes");
+    cli_must_say("run 'tally documents upload'");
+    /* The other tests share the private store, and must not find these contents in it. */
+    (void)snprintf(kept, sizeof kept, "%s/tally/documents", getenv("XDG_DATA_HOME"));
+    folder_remove(kept);
     cli_run_write_text("v/README.md", "A card.");
     cli_as("ann", TALLY_E_IO, REGISTER "--version=2 --documents=blocked/store v");
 }

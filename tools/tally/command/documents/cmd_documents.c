@@ -538,8 +538,9 @@ const struct cli_command command_documents_upload = {
     .summary = "copy your private documents to the shared document store",
     .description =
         "A command that knows no shared store keeps its documents in a private folder below "
-        "~/.local/share/tally, where approvers cannot read them. So does a stop, such as a "
-        "revocation, while the shared store does not work. This command copies those "
+        "~/.local/share/tally, where approvers cannot read them. While the shared store does "
+        "not work, that folder also takes the contents of a registration and the documents of "
+        "a stop, such as a revocation. This command copies those "
         "that the shared store lacks, with their salts. It copies only documents that an "
         "allowed event names, and deletes the erased ones from the private folder. 'tally "
         "documents restore' copies from "
