@@ -425,8 +425,8 @@ static enum tally_err mark_mismatch(struct store *store, const struct entries *e
 
 enum tally_err replay_prove_answer(struct ledger_replay *replay,
                                    const struct eligibility_question *question,
-                                   struct arena *arena, struct proof_extra *ret_extra,
-                                   struct tally_diag *diag)
+                                   enum proof_limit limit, struct arena *arena,
+                                   struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
     const struct entries stored = entries_stored(replay->store, arena, diag);
@@ -436,6 +436,7 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
 
     if (err != TALLY_OK) return err;
     notes->from = &stored;
+    notes->limit = limit;
     now.time_ms = ledger_time_ms(replay->ledger);
     const struct entries entries = status_entries(notes, arena, diag);
     err = status_resolve(&entries, &now);

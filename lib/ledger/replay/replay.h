@@ -198,7 +198,7 @@ TALLY_NODISCARD enum tally_err replay_prove_stories(struct ledger_replay *replay
  * and eligibility_answer(). */
 TALLY_NODISCARD enum tally_err replay_prove_answer(struct ledger_replay *replay,
                                                    const struct eligibility_question *question,
-                                                   struct arena *arena,
+                                                   enum proof_limit limit, struct arena *arena,
                                                    struct proof_extra *ret_extra,
                                                    struct tally_diag *diag);
 

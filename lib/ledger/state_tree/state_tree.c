@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
@@ -415,9 +416,13 @@ bool state_tree_attach(struct state_tree *copy, const char *path, uint64_t size)
 
 /* ---- proofs ---------------------------------------------------------------------------- */
 
+enum { TURN_LEAVES = 256 }; /* a prover releases the lock after about this many leaves */
+
 struct prover {
     struct state_tree *state_tree;
-    int fd; /* of the version */
+    uint64_t number;    /* of the version */
+    int fd;             /* of the version */
+    size_t turn_leaves; /* proven since it took the lock */
     struct bytes_writer *writer;
     size_t run; /* offset of the last step if it is an extensible run, else SIZE_MAX */
 };
@@ -428,6 +433,28 @@ struct spot {
     const struct state_tree_leaf *leaves;
     size_t count;
 };
+
+/* Return the retained version, or NULL. It is valid while the caller holds the lock. */
+static const struct version *find_version(const struct state_tree *state_tree, uint64_t number)
+{
+    for (uint32_t i = 0; i < state_tree->versions_count; i++)
+        if (state_tree->versions[i].number == number) return &state_tree->versions[i];
+    return NULL;
+}
+
+/* Let the writer and other provers run during a large proof. A mutex is not fair, so they need
+ * a pause to take it. Returns false if the version was dropped, which frees its nodes. */
+static bool share_lock(struct prover *prover)
+{
+    const struct timespec pause = {.tv_nsec = 20000};
+
+    if (prover->turn_leaves < TURN_LEAVES) return true;
+    prover->turn_leaves = 0;
+    (void)pthread_mutex_unlock(&prover->state_tree->lock);
+    (void)nanosleep(&pause, NULL);
+    (void)pthread_mutex_lock(&prover->state_tree->lock);
+    return find_version(prover->state_tree, prover->number) != NULL;
+}
 
 static void put_step(struct prover *prover, uint8_t step)
 {
@@ -479,6 +506,7 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
                      : asked      ? STATE_TREE_ASKED
                                   : STATE_TREE_OTHER);
     if (here != NULL && !asked) bytes_put(prover->writer, here, sizeof *here);
+    prover->turn_leaves += count;
     return true;
 }
 
@@ -509,7 +537,7 @@ static bool prove_subtree(struct prover *prover, struct spot spot,
     }
     if (left > 0 && left < count) {
         put_step(prover, STATE_TREE_PART);
-        return prove_subtree(prover, sides[0], leaves, left, depth + 1) &&
+        return prove_subtree(prover, sides[0], leaves, left, depth + 1) && share_lock(prover) &&
                prove_subtree(prover, sides[1], leaves + left, count - left, depth + 1);
     }
     put_run(prover, &sides[left > 0], depth + 1);
@@ -520,19 +548,23 @@ enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
                                 const struct state_tree_leaf *leaves, size_t count,
                                 struct bytes_writer *writer)
 {
-    struct prover prover = {.state_tree = state_tree, .writer = writer, .run = SIZE_MAX};
+    struct prover prover = {
+        .state_tree = state_tree, .number = number, .writer = writer, .run = SIZE_MAX};
     enum tally_err err = TALLY_E_NOT_FOUND;
 
     ASSERT(count > 0);
     (void)pthread_mutex_lock(&state_tree->lock);
-    for (uint32_t i = 0; i < state_tree->versions_count; i++) {
-        if (state_tree->versions[i].number != number) continue;
-        const struct spot root = {.side = &state_tree->versions[i].root};
+    const struct version *version = find_version(state_tree, number);
 
-        prover.fd = state_tree->versions[i].fd;
+    if (version != NULL) {
+        const struct side side = version->root;
+        const struct spot root = {.side = &side};
+
+        prover.fd = version->fd;
         err = prove_subtree(&prover, root, leaves, count, 0) ? TALLY_OK : TALLY_E_MISMATCH;
     }
-    if (state_tree->file.damaged) err = TALLY_E_NOT_FOUND;
+    if (state_tree->file.damaged || find_version(state_tree, number) == NULL)
+        err = TALLY_E_NOT_FOUND;
     (void)pthread_mutex_unlock(&state_tree->lock);
     return err == TALLY_OK && writer->bad ? TALLY_E_TOO_LARGE : err;
 }

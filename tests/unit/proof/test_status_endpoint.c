@@ -312,7 +312,7 @@ START_TEST(a_lower_level_is_reported)
     ck_assert_str_eq(verify(proof, plain), "production model/m/version/1 0");
     ck_assert_int_eq(
         replay_prove_answer(replay, &(struct eligibility_question){.endpoint = endpoints[0]},
-                            run.run.fixture.arena, &extra, NULL),
+                            PROOF_LIMIT_FULL, run.run.fixture.arena, &extra, NULL),
         TALLY_E_LEVEL);
     replay_close(replay);
     stage_run_close(&run);
@@ -413,7 +413,8 @@ static void compare(int endpoint, int root, struct ledger_replay *replay)
     (void)snprintf(expected, sizeof expected, "%s %s/version/%d 0", environments[endpoint],
                    model == NULL ? "model/n" : model, root + 1);
     if (replay != NULL) {
-        ck_assert_int_eq(replay_prove_answer(replay, &resolved, stored.arena, &extra, NULL),
+        ck_assert_int_eq(replay_prove_answer(replay, &resolved, PROOF_LIMIT_FULL, stored.arena,
+                                             &extra, NULL),
                          TALLY_OK);
         ck_assert_str_eq(verify(status_run_file(&run.run, &extra), question.check), expected);
         if (deployed_level[endpoint] % LEVEL_ENDPOINTS == 0 ||

@@ -421,42 +421,49 @@ struct reading {
     struct state_tree *state_tree;
     struct tally_hash roots[TURNS + 1];
     atomic_uint_least64_t newest;
+    size_t count; /* of the leaves in each proof */
     uint64_t proofs;
 };
 
 static void *read_on(void *context)
 {
     struct reading *reading = context;
-    uint8_t room[PROOF_MAX];
+    static struct state_tree_leaf leaves[ENTRIES];
+    static uint8_t room[PROOF_MAX + 16 * ENTRIES];
+    const size_t count = reading->count;
 
-    for (uint64_t i = 0; atomic_load(&reading->newest) < TURNS; i++) {
+    for (uint64_t i = 0; atomic_load(&reading->newest) < TURNS || reading->proofs == 0; i++) {
         const uint64_t turn = atomic_load(&reading->newest);
-        struct state_tree_leaf leaf = leaf_of(i % ENTRIES, turn);
         struct bytes_writer writer = bytes_writer(room, sizeof room);
+
+        for (size_t k = 0; k < count; k++) leaves[k] = leaf_of((i + k) % ENTRIES, turn);
+        qsort(leaves, count, sizeof *leaves, compare);
         const enum tally_err err =
-            state_tree_prove(reading->state_tree, turn, &leaf, 1, &writer);
+            state_tree_prove(reading->state_tree, turn, leaves, count, &writer);
 
         if (err == TALLY_E_NOT_FOUND) continue; /* it took too long */
         ck_assert_int_eq(err, TALLY_OK);
         ck_assert(
-            state_tree_verify(&reading->roots[turn], &leaf, 1, bytes_of(room, writer.at)));
+            state_tree_verify(&reading->roots[turn], leaves, count, bytes_of(room, writer.at)));
         reading->proofs++;
     }
     return NULL;
 }
 
+/* A proof of all entries releases the lock on its way, while versions are dropped. */
 START_TEST(threads)
 {
     static struct reading reading;
     static struct state_tree_leaf leaves[ENTRIES];
     pthread_t thread;
 
-    reading.state_tree = state_tree_open();
+    reading = (struct reading){state_tree_open(), .count = _i == 0 ? 1 : ENTRIES};
     for (uint64_t turn = 1; turn <= TURNS; turn++) {
         for (uint64_t i = 0; i < ENTRIES; i++) leaves[i] = leaf_of(i, turn);
         ck_assert(state_tree_put(reading.state_tree, leaves, ENTRIES));
         state_tree_root(reading.state_tree, &reading.roots[turn]);
         state_tree_keep(reading.state_tree, turn);
+        if (_i == 1) state_tree_trim(reading.state_tree, 0);
         atomic_store(&reading.newest, turn);
         if (turn == 1) ck_assert_int_eq(pthread_create(&thread, NULL, read_on, &reading), 0);
     }
@@ -474,7 +481,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, known_answer);
     tcase_add_loop_test(tcase, histories, 0, 40);
     tcase_add_test(tcase, versions_end);
-    tcase_add_test(tcase, threads);
+    tcase_add_loop_test(tcase, threads, 0, 2);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("file");
     tcase_add_checked_fixture(tcase, folder_open, folder_close);

@@ -490,8 +490,8 @@ static enum tally_err prove_answer(struct pack_work *work,
     struct bytes file;
 
     arena_reset(work->other, 0);
-    enum tally_err err =
-        replay_prove_answer(work->report->replay, question, work->other, &extra, &work->diag);
+    enum tally_err err = replay_prove_answer(work->report->replay, question, PROOF_LIMIT_FULL,
+                                             work->other, &extra, &work->diag);
     if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
     if (err == TALLY_OK) err = pack_add_chain(work, &extra);
     if (err == TALLY_OK)

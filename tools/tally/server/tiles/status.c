@@ -4,7 +4,8 @@
  * of only its last few checkpoints, which is less than outside witnesses may need. So while
  * `checkpoint` waits for them, a second replay stops there. It saves its state in the
  * subdirectory `state` of the folder, and resumes from there. One thread owns the replay and
- * answers every request, so no worker of the HTTP server waits for it. */
+ * answers every request, so no worker of the HTTP server waits for it. Requests for large proofs
+ * have their own queue, so another request waits for at most one of them. */
 #include "server/tiles/status.h"
 
 #include <poll.h>
@@ -299,16 +300,6 @@ static enum tally_err reach_past(struct status_replay *replay, struct tally_diag
     return mirror_replay_at(replay->reader, size, NULL, &replay->past, diag);
 }
 
-static enum tally_err check_limit(const struct proof_extra *extra, enum proof_limit limit,
-                                  struct tally_diag *diag)
-{
-    size_t size = extra->map_proof.size;
-
-    for (uint32_t i = 0; i < extra->shown_count; i++)
-        size += proof_extra_entry_size(&extra->shown[i]);
-    return proof_extra_check_limit(limit, extra->shown_count, size, diag);
-}
-
 /* Writes a status proof, which is valid until the next call. Errors: TALLY_E_LEVEL,
  * TALLY_E_TOO_LARGE, TALLY_E_INVALID, TALLY_E_NOT_FOUND, TALLY_E_BUSY (the mirror has moved
  * on), and TALLY_E_CORRUPT for any failure of the replay. */
@@ -326,7 +317,7 @@ static enum tally_err prove_answer(struct status_replay *replay,
     if (err == TALLY_OK)
         err =
             replay_prove_answer(replay->witnessed ? audit_replay(replay->audit) : replay->past,
-                                question, replay->scratch, &parts.extra, diag);
+                                question, limit, replay->scratch, &parts.extra, diag);
     if (!replay->witnessed && (err == TALLY_E_BUSY || err == TALLY_E_STALE)) {
         close_states(replay);
         return TALLY_E_BUSY;
@@ -335,7 +326,6 @@ static enum tally_err prove_answer(struct status_replay *replay,
     parts.extra.chain = replay->parts.extra.chain;
     parts.extra.chain_count = replay->parts.extra.chain_count;
     parts.checkpoint = replay->source.checkpoint.note;
-    if (err == TALLY_OK) err = check_limit(&parts.extra, limit, diag);
     if (err == TALLY_OK) err = receipt_format(&parts, replay->scratch, ret_proof);
     if (err == TALLY_OK || err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE ||
         err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND)
@@ -366,6 +356,7 @@ struct tiles_status {
     uint64_t pause_ms;    /* the last pause after a failure, or 0 */
 
     struct queue *waiting; /* requests; further ones get status 503 */
+    struct queue *large;   /* the same for requests whose proof exceeds PROOF_LIMIT_SMALL */
     struct queue *idle;    /* has one item after a request was answered from an old state */
 };
 
@@ -373,6 +364,13 @@ static struct http_response unavailable(struct tiles_status *status, const char 
 {
     status->refusals++;
     return tiles_refuse(NULL, 503, why);
+}
+
+static void enqueue(struct tiles_status *status, struct queue *queue,
+                    const struct http_request *request)
+{
+    if (!queue_push(queue, (void *)request))
+        http_answer(request, unavailable(status, "too many requests are waiting; try again"));
 }
 
 struct http_response tiles_status_handle(struct tiles_status *status,
@@ -385,8 +383,7 @@ struct http_response tiles_status_handle(struct tiles_status *status,
 
     if (fault != NULL) return tiles_refuse(NULL, 400, fault);
     http_defer(request);
-    if (!queue_push(status->waiting, (void *)request))
-        http_answer(request, unavailable(status, "too many requests are waiting; try again"));
+    enqueue(status, status->waiting, request);
     return (struct http_response){0};
 }
 
@@ -407,8 +404,11 @@ static void take_state(struct tiles_status *status, enum tally_err state,
                 "cannot replay the log for /status, and will try again: %s", diag->text);
 }
 
-static struct http_response answer_request(struct tiles_status *status,
-                                           const struct http_request *request)
+/* Sets *ret_deferred, and returns no response, if the request needs and accepts a larger proof
+ * than `limit` allows. */
+static struct http_response build_response(struct tiles_status *status,
+                                           const struct http_request *request,
+                                           enum proof_limit limit, bool *ret_deferred)
 {
     struct eligibility_question question = {0};
     struct tally_hash weights[STATUS_WEIGHTS_MAX];
@@ -425,9 +425,10 @@ static struct http_response answer_request(struct tiles_status *status,
     if (clock_wall_ms() > status->replay.time_ms + IDLE_MS)
         (void)queue_push(status->idle, status);
     (void)parse_request(request, weights, &question);
-    const enum tally_err err =
-        prove_answer(&status->replay, &question, limit_of(request), &proof, &diag);
+    const enum tally_err err = prove_answer(&status->replay, &question, limit, &proof, &diag);
 
+    *ret_deferred = err == TALLY_E_TOO_LARGE && limit != limit_of(request);
+    if (*ret_deferred) return (struct http_response){0};
     if (err == TALLY_OK) {
         status->proofs++;
         return http_response_copy(200, TILES_TEXT, proof);
@@ -448,6 +449,18 @@ static struct http_response answer_request(struct tiles_status *status,
     return tiles_refuse(NULL, 400, diag.text[0] != '\0' ? diag.text : tally_err_text(err));
 }
 
+static void answer_request(struct tiles_status *status, const struct http_request *request,
+                           enum proof_limit limit)
+{
+    bool deferred = false;
+    const struct http_response response = build_response(status, request, limit, &deferred);
+
+    if (deferred)
+        enqueue(status, status->large, request);
+    else
+        http_answer(request, response);
+}
+
 /* The requests are taken before the replay advances, so each gets a proof under a checkpoint
  * that is at least as new as /checkpoint was when the request arrived. */
 static enum tally_err run_replay(void *context)
@@ -456,15 +469,16 @@ static enum tally_err run_replay(void *context)
     const struct http_request *taken[TILES_QUEUE];
 
     for (;;) {
-        const uint64_t wait_ms = status->state == TALLY_E_BUSY ? 0 : LOOK_MS;
+        const struct http_request *large = queue_pop(status->large, 0);
+        const uint64_t wait_ms = status->state == TALLY_E_BUSY || large != NULL ? 0 : LOOK_MS;
         const size_t count = tiles_take_requests(status->waiting, wait_ms, taken);
         struct tally_diag diag = {""};
 
         if (clock_monotonic_ms() >= status->retry_ms)
             take_state(status, advance_replay(&status->replay, *status->witnessed, &diag),
                        &diag);
-        for (size_t i = 0; i < count; i++)
-            http_answer(taken[i], answer_request(status, taken[i]));
+        for (size_t i = 0; i < count; i++) answer_request(status, taken[i], PROOF_LIMIT_SMALL);
+        if (large != NULL) answer_request(status, large, PROOF_LIMIT_FULL);
     }
     return TALLY_OK;
 }
@@ -508,6 +522,7 @@ struct tiles_status *tiles_status_start(struct output *output, struct mirror *mi
     status->state = TALLY_E_BUSY;
     open_replay(&status->replay, output, mirror);
     ALLOCATED(queue_open(TILES_QUEUE, &status->waiting) == TALLY_OK &&
+              queue_open(TILES_QUEUE, &status->large) == TALLY_OK &&
               queue_open(1, &status->idle) == TALLY_OK);
     runtime_start(run_replay, status);
     runtime_start(run_renewals, status);
