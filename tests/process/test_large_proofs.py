@@ -6,6 +6,7 @@ Method: a model that was trained further for 80 weeks, on a ledger at feature le
 
 import functools
 import http
+import subprocess
 from pathlib import Path
 
 from runner import gate_world as world
@@ -93,6 +94,33 @@ def test_tile_server() -> None:
         check(b"upgrade the client" in refusal.body, refusal.body.decode())
 
 
+def test_watch(url: str) -> None:
+    """A watch fetches the proof again only when a node's answer changes."""
+    proofs: list[Message] = []
+    holds: list[Message] = []
+
+    def count(question: Message) -> Message:
+        if Question.LARGE_PROOF in question:
+            proofs.append(question)
+        if Question.WAIT_MS in question:
+            holds.append(question)
+        return ask(url, question)
+
+    with mock_node(url, count) as counting, Path("watched").open("wb") as out:
+        words = "tally", "check", "--watch", "--timeout=100", f"--cluster={counting}", PRODUCTION, LAST
+        with subprocess.Popen([*NO_TLS, *words], stdout=out, stderr=out) as watch:
+            try:
+                until(lambda: holds, "the first turn")
+                fetched = len(proofs)
+                until(lambda: len(holds) > 1, "the second turn")
+                check(len(proofs) == fetched, "the watch fetched an unchanged proof")
+                record("author", f"deprecate --version=assistant/{LAST} --cause=age")
+                until(lambda: b"deprecated" in Path("watched").read_bytes(), "the watch reports the warning")
+                check(len(proofs) > fetched, "the warning was not verified")
+            finally:
+                watch.terminate()
+
+
 def test_no() -> None:
     """A large proof of a no verifies too, and clears the cache."""
     revoke(LAST)
@@ -107,6 +135,7 @@ def main(cluster: Cluster) -> None:
     test_earlier_client(cluster.urls[0])
     test_earlier_node(cluster.urls[0])
     test_tile_server()
+    test_watch(cluster.urls[0])
     test_no()
 
 

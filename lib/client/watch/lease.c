@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
+#include "formats/record/proof_extra.h"
 
 static uint64_t sum_u64(uint64_t a, uint64_t b)
 {
@@ -41,6 +42,26 @@ static void summarise(struct tally_hash *summary, const char *text, uint64_t num
     hash_tagged(text, &input, sizeof input, summary);
 }
 
+static struct tally_hash summary_of(const struct tally_answer *answer)
+{
+    struct tally_hash summary = {{0}};
+
+    summarise(&summary, answer->check.version, answer->valid_until_ms);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        summarise(&summary, answer->warnings[i].type, answer->warnings[i].index);
+    return summary;
+}
+
+static bool is_large(const struct proof_extra *extra)
+{
+    size_t size = extra->map_proof.size;
+
+    for (uint32_t i = 0; i < extra->shown_count; i++)
+        size += proof_extra_entry_size(&extra->shown[i]);
+    return proof_extra_check_limit(PROOF_LIMIT_SMALL, extra->shown_count, size, NULL) !=
+           TALLY_OK;
+}
+
 struct lease_yes lease_yes_of(const struct tally_gate_result *yes)
 {
     const struct tally_answer *answer = yes->answer;
@@ -51,10 +72,9 @@ struct lease_yes lease_yes_of(const struct tally_gate_result *yes)
     if (to.proven)
         to.position = (struct lease_position){receipt_recovered_ms(yes->status->receipt),
                                               yes->status->receipt->size};
-    summarise(&to.summary, answer->check.version, answer->valid_until_ms);
+    to.large = to.proven && is_large(receipt_extra(yes->status->receipt));
+    to.summary = to.answer = summary_of(answer);
     summarise(&to.summary, "verified", yes->verified);
-    for (size_t i = 0; i < answer->warnings_count; i++)
-        summarise(&to.summary, answer->warnings[i].type, answer->warnings[i].index);
     return to;
 }
 
@@ -67,7 +87,8 @@ void lease_begin(struct lease *lease, const struct lease_yes *yes, uint64_t max_
                             .until_ms = sum_u64(now_ms, max_age_ms - age_ms),
                             .yes = *yes,
                             .newest = yes->proven ? yes->position : (struct lease_position){0},
-                            .troubled = cached_age_ms != NULL};
+                            .troubled = cached_age_ms != NULL,
+                            .unchanged = cached_age_ms == NULL};
 }
 
 static bool is_older(struct lease_position a, struct lease_position b)
@@ -93,6 +114,7 @@ enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
     lease->until_ms = sum_u64(sent_ms, lease->max_age_ms);
     lease->failure = TALLY_OK;
     lease->troubled = lease->outage_told = false;
+    lease->unchanged = true;
     return changed ? LEASE_CHANGED : LEASE_SAME;
 }
 
@@ -124,6 +146,20 @@ void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64
     *quiet_until_ms = sent_ms + LEASE_REPEAT_MS;
     lease->troubled = true;
     lease_note(lease, "cannot confirm the yes", why);
+}
+
+void lease_hear(struct lease *lease, const struct tally_answer *answer)
+{
+    const struct tally_hash heard =
+        answer == NULL ? (struct tally_hash){{0}} : summary_of(answer);
+
+    if (answer == NULL || !hash_equal(&heard, &lease->yes.answer)) lease->unchanged = false;
+}
+
+bool lease_is_due(const struct lease *lease, uint64_t now_ms)
+{
+    return !lease->yes.large || !lease->unchanged || lease->failure != TALLY_OK ||
+           now_ms + LEASE_TURN_MS + lease->max_age_ms / 2 >= lease->until_ms;
 }
 
 bool lease_precedes(const struct lease *lease, uint64_t size)

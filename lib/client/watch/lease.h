@@ -37,6 +37,8 @@ struct lease_yes {
     struct lease_position position; /* if unproven, only the size that the node claims */
     uint64_t valid_until_ms;        /* wall time; 0: none */
     struct tally_hash summary;      /* differs if the watcher must be told */
+    struct tally_hash answer;       /* the same, but without whether it is verified */
+    bool large;                     /* its status proof exceeds PROOF_LIMIT_SMALL */
 };
 struct lease_yes lease_yes_of(const struct tally_gate_result *yes);
 
@@ -49,6 +51,7 @@ struct lease {
     struct tally_diag why;        /* of that failure */
     bool troubled;                /* the watcher was told of a failure, but not of its end */
     bool outage_told;
+    bool unchanged; /* nothing since the last confirmation suggests another answer */
     uint64_t quiet_until_ms[LEASE_FAILURE_KINDS]; /* by error code */
     struct tally_diag notes[LEASE_NOTES_MAX];
     size_t notes_count;
@@ -69,6 +72,12 @@ enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
 /* Takes the failure of a request that was sent at `sent_ms`. TALLY_E_ACCESS is not an outage,
  * so it shortens the lease. */
 void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64_t sent_ms);
+
+/* Takes a node's unproven answer, or NULL if none came. It never renews the lease. */
+void lease_hear(struct lease *lease, const struct tally_answer *answer);
+/* Returns true if a turn that begins now must confirm the yes. A yes with a large proof waits
+ * for half of the maximum age, provided that nodes keep giving the same answer. */
+bool lease_is_due(const struct lease *lease, uint64_t now_ms);
 
 /* Returns true if a node with `size` records has a later state than the confirmed one. */
 bool lease_precedes(const struct lease *lease, uint64_t size);

@@ -220,7 +220,7 @@ static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
 
 /* The threads of a watch. A turn at a node has three steps:
  *   1. Ask for the answer in the node's own state.
- *   2. Confirm the yes with gate_confirm().
+ *   2. Confirm the yes with gate_confirm(), if lease_is_due().
  *   3. Have the node hold a check until the turn ends.
  * The first and the last step can only end the watch; their yes confirms nothing. */
 
@@ -251,8 +251,11 @@ static enum tally_err load_trust(struct tally_watch *watch, struct tally_diag *d
     if (content == NULL) return err == TALLY_OK ? TALLY_E_NO_MEMORY : err;
     pthread_mutex_lock(&watch->lock);
     /* Another trust file may date the ledger's history differently. */
-    if (watch->trust == NULL || !bytes_equal(buffer_bytes(watch->trust), buffer_bytes(content)))
+    if (watch->trust == NULL ||
+        !bytes_equal(buffer_bytes(watch->trust), buffer_bytes(content))) {
         watch->lease.newest = (struct lease_position){0};
+        watch->lease.unchanged = false;
+    }
     buffer_release(watch->trust);
     watch->trust = content;
     pthread_mutex_unlock(&watch->lock);
@@ -308,7 +311,16 @@ static void uncache_if_ended(struct tally_watch *watch)
         add_note(watch, "the cache could not be cleared", why.text);
 }
 
-/* Returns true if a node has confirmed the yes. */
+static bool is_due(struct tally_watch *watch)
+{
+    pthread_mutex_lock(&watch->lock);
+    const bool due = lease_is_due(&watch->lease, clock_boot_ms());
+
+    pthread_mutex_unlock(&watch->lock);
+    return due;
+}
+
+/* Returns true if a node has confirmed the yes, or no confirmation is due. */
 static bool confirm(struct worker *worker)
 {
     struct tally_watch *watch = worker->watch;
@@ -317,6 +329,7 @@ static bool confirm(struct worker *worker)
     struct tally_diag why = {""};
 
     if (watch->trust_file != NULL) reload_trust(worker);
+    if (!is_due(watch)) return true;
     if (watch->trust != NULL) {
         gate.trust = watch->trust->data;
         gate.trust_size = watch->trust->size;
@@ -434,6 +447,9 @@ static void listen_once(struct worker *worker, uint32_t wait_ms)
         worker->has_others = true;
         err = client_answer(worker->client, &request.question, &reply.answer, NULL);
     }
+    pthread_mutex_lock(&worker->watch->lock);
+    lease_hear(&worker->watch->lease, err == TALLY_OK ? reply.answer : NULL);
+    pthread_mutex_unlock(&worker->watch->lock);
     if (err != TALLY_OK) return;
     if (reply.answer->check.answer != TALLY_OK) take_no(worker->watch, &reply);
     gate_reply_free(&reply);

@@ -158,6 +158,52 @@ START_TEST(only_the_version_the_warnings_the_end_and_verification_are_news)
 }
 END_TEST
 
+static const struct tally_answer usual = {.check.version = "model/m/version/1"};
+
+static void begin_large(const uint64_t *cached_age_ms)
+{
+    yes = lease_yes_of(&(struct tally_gate_result){.answer = &usual, .verified = true});
+    yes.large = true;
+    lease_begin(&lease, &yes, MAX_AGE, cached_age_ms, START);
+}
+
+START_TEST(an_unchanged_large_proof_is_due_before_half_of_the_maximum_age)
+{
+    const uint64_t due_ms = START + MAX_AGE / 2 - LEASE_TURN_MS, age_ms = 1;
+
+    ck_assert(lease_is_due(&lease, START)); /* a small proof always is */
+    begin_large(NULL);
+    lease_hear(&lease, &usual);
+    ck_assert(!lease_is_due(&lease, due_ms - 1) && lease_is_due(&lease, due_ms));
+    ends_at(START + MAX_AGE, TALLY_E_TIMEOUT);
+    begin_large(&age_ms);
+    ck_assert(lease_is_due(&lease, START));
+}
+END_TEST
+
+START_TEST(a_large_proof_is_due_after_any_change_or_failure)
+{
+    const struct tally_warning warning = {.type = "deprecated"};
+    const struct tally_answer *const heard[] = {
+        NULL,
+        &(struct tally_answer){.check.version = "model/m/version/2"},
+        &(struct tally_answer){.check = usual.check, .valid_until_ms = WALL},
+        &(struct tally_answer){.check = usual.check, .warnings = &warning, .warnings_count = 1},
+    };
+
+    begin_large(NULL);
+    for (size_t i = 0; i < sizeof heard / sizeof heard[0]; i++) {
+        lease_hear(&lease, heard[i]);
+        lease_hear(&lease, &usual); /* another node cannot hide the change */
+        ck_assert(lease_is_due(&lease, START));
+        ck_assert_int_eq(lease_confirm(&lease, &yes, START), LEASE_SAME);
+        ck_assert(!lease_is_due(&lease, START));
+    }
+    lease_fail(&lease, TALLY_E_TIMEOUT, "", START);
+    ck_assert(lease_is_due(&lease, START));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("watch_lease");
@@ -173,6 +219,8 @@ int main(void)
     tcase_add_test(tc, each_outage_is_noted_but_a_faulty_node_only_now_and_then);
     tcase_add_loop_test(tc, only_the_version_the_warnings_the_end_and_verification_are_news, 0,
                         5);
+    tcase_add_test(tc, an_unchanged_large_proof_is_due_before_half_of_the_maximum_age);
+    tcase_add_test(tc, a_large_proof_is_due_after_any_change_or_failure);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
