@@ -74,7 +74,7 @@ tally_area(client
   TESTS unit/client/ unit/recorder/ unit/wire/ unit/workflow/ fuzz/rpc "conformance/.*" "process/test_(gate_files|library|recorder|watchers)"
   PROGRAMS watchers follow_log gate_loader record_command record_event recorder tally_archive tally_shared tally-signer-pkcs11)
 tally_area(verification
-  TESTS "process/test_(busy_checks|gate_compatibility|lying_node)")
+  TESTS "process/test_(busy_checks|gate_compatibility|known_links|large_proofs|lying_node)")
 tally_area(everything
   TESTS process/test_everything)
 tally_area(python

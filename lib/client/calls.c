@@ -79,6 +79,12 @@ static enum tally_err node_too_old(struct tally_diag *diag)
                 "tallyd on every node");
 }
 
+/* To a client with limited access, an older node reports an unknown field as a refusal. */
+static bool may_be_unknown_field(enum tally_err err)
+{
+    return err == TALLY_E_MALFORMED || err == TALLY_E_ACCESS;
+}
+
 /* Performs a check. Only a check whose proof was too large is repeated with `large_proof`,
  * because an older node refuses that field, and a newer one serves it in a slower queue. */
 static enum tally_err perform_check(struct tally_client *client, struct rpc_request request,
@@ -89,8 +95,7 @@ static enum tally_err perform_check(struct tally_client *client, struct rpc_requ
     if (err != TALLY_E_TOO_LARGE || !request.question.check.proof) return err;
     request.large_proof = true;
     err = client_perform(client, &request, 0, ret_result, diag);
-    /* To a client with limited access, an older node reports an unknown field as a refusal. */
-    if (err != TALLY_E_MALFORMED && err != TALLY_E_ACCESS) return err;
+    if (!may_be_unknown_field(err)) return err;
     return fail(diag, TALLY_E_TOO_LARGE,
                 "the status proof is larger than 72 KiB, which is the limit of this node's "
                 "version of tallyd; upgrade tallyd on every node");
@@ -110,8 +115,19 @@ enum tally_err client_answer_proven(struct tally_client *client,
         .earlier_size_min = client_next_check_shares(client) ? terms.earlier_size_min : 0,
         .question = *question};
     struct result *result = NULL;
+
+    /* The first Config has no link. */
+    if (terms.known_config > 1 && client_next_check_omits_links(client)) {
+        request.known_config = terms.known_config;
+        request.known_recovery_ms = terms.known_recovery_ms;
+    }
     enum tally_err err = perform_check(client, request, &result, diag);
 
+    if (may_be_unknown_field(err) && request.known_config > 0) {
+        client_pause_omitting_links(client);
+        request.known_config = request.known_recovery_ms = 0;
+        err = perform_check(client, request, &result, diag);
+    }
     if (err == TALLY_E_MALFORMED &&
         (request.cosignatures_min > 0 || request.earlier_size_min > 0)) {
         client_pause_sharing(client); /* or each check would take two requests */

@@ -38,7 +38,7 @@ enum {
     PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
     PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
-    UNSHARED_CHECKS = 100,  /* an older node then gets 1% more requests */
+    PAUSED_CHECKS = 100,    /* an older node then gets 1% more requests */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
@@ -47,8 +47,9 @@ struct tally_client {
     struct members_tls tls;
     struct trust_memo trust_memo;
     uint32_t timeout_ms;
-    uint32_t answer_ms;       /* a decaying maximum of the response times */
-    uint32_t unshared_checks; /* how many more checks omit `earlier_size_min` */
+    uint32_t answer_ms;             /* a decaying maximum of the response times */
+    uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
+    uint32_t checks_with_all_links; /* and how many omit `known_config` */
     bool fresh, demands_newest;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
@@ -453,13 +454,25 @@ void client_demand_newest(struct tally_client *client)
 
 void client_pause_sharing(struct tally_client *client)
 {
-    client->unshared_checks = UNSHARED_CHECKS;
+    client->unshared_checks = PAUSED_CHECKS;
 }
 
 bool client_next_check_shares(struct tally_client *client)
 {
     if (client->unshared_checks == 0) return !client->demands_newest;
     client->unshared_checks--;
+    return false;
+}
+
+void client_pause_omitting_links(struct tally_client *client)
+{
+    client->checks_with_all_links = PAUSED_CHECKS;
+}
+
+bool client_next_check_omits_links(struct tally_client *client)
+{
+    if (client->checks_with_all_links == 0) return true;
+    client->checks_with_all_links--;
     return false;
 }
 

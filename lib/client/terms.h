@@ -21,10 +21,12 @@ TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
                                              const struct tally_question *question,
                                              const struct tally_answer **ret_answer,
                                              struct tally_diag *diag);
-/* The checkpoint that a status proof must have. An older node ignores both fields. */
+/* The checkpoint and the links that a status proof must have. An older node ignores them. */
 struct proof_terms {
     uint32_t cosignatures_min; /* the node waits until this many members have cosigned */
     uint64_t earlier_size_min; /* in records; if not 0, a yes need not have the newest one */
+    /* The trust file's struct trust_position, whose links the proof may omit; or zeros. */
+    uint64_t known_config, known_recovery_ms;
 };
 /* Makes the client ignore `earlier_size_min` from now on. */
 void client_demand_newest(struct tally_client *client);
@@ -32,6 +34,9 @@ void client_demand_newest(struct tally_client *client);
 void client_pause_sharing(struct tally_client *client);
 /* Counts a check, and returns true if it may send `earlier_size_min`. */
 bool client_next_check_shares(struct tally_client *client);
+/* The same pair of functions for `known_config` and `known_recovery_ms`. */
+void client_pause_omitting_links(struct tally_client *client);
+bool client_next_check_omits_links(struct tally_client *client);
 /* Works like client_answer(), with these terms for its proof. */
 TALLY_NODISCARD enum tally_err client_answer_proven(struct tally_client *client,
                                                     const struct tally_question *question,

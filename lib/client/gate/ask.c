@@ -620,6 +620,11 @@ static enum tally_err ask_with_trust(struct asking *asking, struct gate_result *
      * expires and is compared with other proofs. */
     if (trust_memo_has_checkpoint(cluster_trust_memo(asking->cluster)) && !asking->keeps_proof)
         asking->terms.earlier_size_min = max_u64(asking->trust->checkpoint_size, 1);
+    /* A stored proof needs every link, because it may be verified with an older trust file. */
+    if (!asking->keeps_proof) {
+        asking->terms.known_config = asking->trust->config_version;
+        asking->terms.known_recovery_ms = trust_chain_recovered_ms(asking->chain);
+    }
     err = run_rounds(asking, ret_result, &why);
     if (err == TALLY_OK)
         (*ret_result)->public.lacks_required_proof =

@@ -276,6 +276,8 @@ static const struct binding_row check_request_rows[] = {
     U32(CHECK, cosignatures_min, cosignatures_min),
     U64(CHECK, earlier_size_min, earlier_size_min),
     FLAG(CHECK, large_proof, large_proof),
+    U64(CHECK, known_config, known_config),
+    U64(CHECK, known_recovery_ms, known_recovery_ms),
 };
 
 #define LIVE Tally__LiveRequest, struct rpc_request

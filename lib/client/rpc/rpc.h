@@ -76,6 +76,7 @@ struct rpc_request {
     uint32_t cosignatures_min; /* RPC_CHECK: of the proof */
     uint64_t earlier_size_min; /* RPC_CHECK: see struct proof_terms */
     bool large_proof;          /* RPC_CHECK: the client accepts PROOF_LIMIT_FULL */
+    uint64_t known_config, known_recovery_ms; /* RPC_CHECK: see struct proof_terms */
     union {
         struct rpc_append append;
         struct rpc_get get;

@@ -186,3 +186,14 @@ enum tally_err recovery_proof_check(const struct trust *known, struct bytes proo
     memcpy(ret_recovery->roots, roots.ids, sizeof roots.ids);
     return TALLY_OK;
 }
+
+bool recovery_proof_time(struct bytes proof, struct arena *arena, uint64_t *ret_time_ms)
+{
+    struct signed_event *item = arena_alloc(arena, sizeof *item);
+
+    if (item == NULL || parse(proof, arena, item, NULL) != TALLY_OK ||
+        item->event.type != EVENT_LEDGER_RECOVERED)
+        return false;
+    *ret_time_ms = item->event.recovered.time_ms;
+    return true;
+}

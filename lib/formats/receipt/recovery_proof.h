@@ -40,4 +40,8 @@ TALLY_NODISCARD enum tally_err recovery_proof_check(const struct trust *known,
                                                     struct recovery *ret_recovery,
                                                     struct tally_diag *diag);
 
+/* Read the time of the recovery, in milliseconds since 1970, without verifying anything.
+ * Returns false if the proof cannot be read as that of a recovery. */
+bool recovery_proof_time(struct bytes proof, struct arena *arena, uint64_t *ret_time_ms);
+
 #endif

@@ -261,6 +261,34 @@ static enum tally_err follow(struct trust_chain *chain, struct bytes link, struc
     return follow_recovery(chain, link, next, arena, diag);
 }
 
+struct trust_position trust_link_position(struct bytes link)
+{
+    struct trust_position position = {UINT64_MAX, UINT64_MAX};
+    struct arena *arena = NULL;
+    uint64_t time_ms = 0;
+
+    if (arena_open(ARENA_SIZE_MAX, &arena) != TALLY_OK) return position;
+    struct config_proof *proof = arena_alloc(arena, sizeof *proof);
+
+    if (proof != NULL && config_proof_read(link, arena, proof, NULL) == TALLY_OK)
+        position = (struct trust_position){.config_version = proof->config.version};
+    else if (recovery_proof_time(link, arena, &time_ms))
+        position = (struct trust_position){.recovered_ms = time_ms};
+    arena_close(arena);
+    return position;
+}
+
+size_t trust_links_known(const struct trust_position *links, size_t count,
+                         struct trust_position known)
+{
+    size_t at = 0;
+
+    while (at < count && links[at].config_version <= known.config_version &&
+           links[at].recovered_ms <= known.recovered_ms)
+        at++;
+    return at;
+}
+
 bool trust_chain_follow(struct trust_chain *chain, struct bytes link)
 {
     struct tally_diag diag = {""};

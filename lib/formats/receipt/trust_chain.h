@@ -43,6 +43,18 @@ bool trust_chain_has_recovery(const struct trust_chain *chain, uint64_t size, ui
 bool trust_chain_follow(struct trust_chain *chain, struct bytes link);
 const char *trust_chain_trouble(const struct trust_chain *chain);
 
+/* The newest Config and the newest recovery (0: none) that a trust file has. */
+struct trust_position {
+    uint64_t config_version, recovered_ms;
+};
+/* Return the least position at which trust_chain_follow() ignores a link as not newer. The link
+ * is not verified. If it cannot be read, no trust file has the returned position. */
+struct trust_position trust_link_position(struct bytes link);
+/* Return how many links at the start of a list a trust file at `known` would ignore. It needs
+ * all later ones, because a recovery can take it back to an earlier Config version. */
+size_t trust_links_known(const struct trust_position *links, size_t count,
+                         struct trust_position known);
+
 /* Choose whether trust_chain_check() accepts a checkpoint that lacks only outside witnesses,
  * and marks it as `unwitnessed`. A new chain does not. */
 void trust_chain_assume_outsiders(struct trust_chain *chain, bool assume);

@@ -90,7 +90,8 @@ struct tally_gate_result {
     const struct tally_status *status;
     /* The status proof, or empty. Without `status` it has not been verified. Unless the
      * question sets `check.proof` or the gate has a cache, that of a yes can be for an earlier
-     * checkpoint at which the answer was the same. */
+     * checkpoint at which the answer was the same, and any proof can omit the membership
+     * changes that the gate's trust file already has. */
     struct tally_bytes proof;
     /* True if the proof came from the cache. It cannot show a later revocation. */
     bool cached;

@@ -17,6 +17,7 @@
 #include "crypto/x509/certificate.h"
 #include "formats/event/level.h"
 #include "formats/receipt/config_proof.h"
+#include "formats/receipt/trust_chain.h"
 #include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
 #include "run/run_internal.h"
@@ -139,10 +140,12 @@ static bool load_chain(struct run *run)
     arena_reset(chain->arena, 0);
     const uint64_t own = run_follow_version(run);
     struct bytes *links = arena_zalloc(chain->arena, PROOF_EXTRA_CHAIN_MAX, sizeof *links);
+    struct trust_position *positions =
+        arena_zalloc(chain->arena, PROOF_EXTRA_CHAIN_MAX, sizeof *positions);
     uint64_t version = own > PROOF_EXTRA_CHAIN_MAX ? own - PROOF_EXTRA_CHAIN_MAX + 1 : 2;
     size_t count = 0;
 
-    if (links == NULL || own == 0) return false;
+    if (links == NULL || positions == NULL || own == 0) return false;
     chain->gap = 0;
     chain->lacks_newest = false;
     for (; version <= own; version++) {
@@ -156,6 +159,9 @@ static bool load_chain(struct run *run)
     }
     chain->count = proof_extra_chain_fits(links, count);
     chain->links = links + (count - chain->count);
+    for (size_t i = 0; i < chain->count; i++)
+        positions[i] = trust_link_position(chain->links[i]);
+    chain->positions = positions;
     chain->loaded = true;
     return true;
 }
@@ -168,9 +174,11 @@ bool serve_chain_pending(struct run *run)
     return pending;
 }
 
-/* Copy the cached links, with space for one more. *ret_record is the index of the newest Config
- * if its proof is not stored yet, and otherwise 0. Returns NULL if there is nothing to add. */
-static struct tally_bytes *copy_links(struct run *run, struct arena *arena, size_t *ret_count,
+/* Copy the cached links that a trust file at `known` needs, with space for one more.
+ * *ret_record is the index of the newest Config if its proof is not stored yet, and otherwise
+ * 0. Returns NULL if the node has no links. */
+static struct tally_bytes *copy_links(struct run *run, struct trust_position known,
+                                      struct arena *arena, size_t *ret_count,
                                       uint64_t *ret_record)
 {
     const struct run_chain *chain = &run->chain;
@@ -179,11 +187,14 @@ static struct tally_bytes *copy_links(struct run *run, struct arena *arena, size
     pthread_mutex_lock(&run->chain.lock);
     if (load_chain(run) && (chain->count > 0 || chain->lacks_newest))
         links = arena_zalloc(arena, chain->count + 1, sizeof *links);
-    for (size_t i = 0; links != NULL && i < chain->count; i++) {
-        links[i] = serve_lend(arena_copy(arena, chain->links[i]));
+    const size_t first =
+        links == NULL ? 0 : trust_links_known(chain->positions, chain->count, known);
+
+    for (size_t i = 0; links != NULL && first + i < chain->count; i++) {
+        links[i] = serve_lend(arena_copy(arena, chain->links[first + i]));
         if (links[i].data == NULL) links = NULL;
     }
-    *ret_count = chain->count;
+    *ret_count = chain->count - first;
     *ret_record = chain->lacks_newest ? chain->record : 0;
     pthread_mutex_unlock(&run->chain.lock);
     return links;
@@ -192,6 +203,8 @@ static struct tally_bytes *copy_links(struct run *run, struct arena *arena, size
 void serve_answer_proofs(struct run *run, struct served_request *request,
                          struct bytes checkpoint, struct rpc_response *response)
 {
+    const struct trust_position known = {request->rpc.known_config,
+                                         request->rpc.known_recovery_ms};
     struct ledger_leaf leaf = {.block = 0};
     struct tally_bytes *links = NULL;
     struct bytes newest;
@@ -199,7 +212,7 @@ void serve_answer_proofs(struct run *run, struct served_request *request,
     uint32_t level = 0;
     size_t count = 0;
 
-    if (checkpoint.size > 0) links = copy_links(run, request->arena, &count, &record);
+    if (checkpoint.size > 0) links = copy_links(run, known, request->arena, &count, &record);
     /* Verifiers that predate level 4 refuse a proof file with a chain. */
     if (links != NULL && ledger_read_level(run->store, &level, NULL) == TALLY_OK &&
         level >= LEVEL_ELIGIBILITY) {

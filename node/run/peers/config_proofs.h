@@ -49,6 +49,7 @@ struct run_chain {
     bool loaded;     /* the following fields are current */
     struct arena *arena;
     const struct bytes *links;
+    const struct trust_position *positions; /* of the links */
     size_t count;
     uint64_t gap;      /* the newest version whose proof must be fetched, or 0 */
     bool lacks_newest; /* the Config in force has no proof yet, but `record` gives one */

@@ -15,7 +15,7 @@ Message = dict[int, Value | list[Value]]
 
 # The numbers of fields in proto/rpc.proto.
 CHECK, FRESH, ASK, EFFECTS = 10, 9, 13, 16  # Request
-CODE, TEXT, PROVEN, CHECKED = 1, 2, 7, 12  # Response
+CODE, TEXT, PROVEN, CHECKED, CHAIN = 1, 2, 7, 12, 30  # Response
 MORE = 2  # ProveResponse
 
 
@@ -23,7 +23,7 @@ class Question:
     """The fields of CheckRequest."""
 
     ROOT, ENVIRONMENT, ENDPOINT, MODEL, VERSION, PROOF, BASE, STRICT, WEIGHTS, WAIT_MS = range(1, 11)
-    EARLIER_SIZE_MIN, LARGE_PROOF = 12, 13
+    EARLIER_SIZE_MIN, LARGE_PROOF, KNOWN_CONFIG = 12, 13, 14
 
 
 class Answer:

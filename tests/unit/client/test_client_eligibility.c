@@ -232,7 +232,10 @@ START_TEST(shared_checkpoints_are_tried_again)
         tally_client_open(&(struct tally_client_options){.urls = node.url}, &client, NULL),
         TALLY_OK);
     if (watches) client_demand_newest(client);
-    ck_assert_uint_eq(count_requests(client, &node, (struct proof_terms){1, 1}), 2);
+    ck_assert_uint_eq(
+        count_requests(client, &node,
+                       (struct proof_terms){.cosignatures_min = 1, .earlier_size_min = 1}),
+        2);
     for (int i = 0; i < 250; i++) tries += count_requests(client, &node, shared) - 1;
     ck_assert_uint_eq(tries, watches ? 0 : 2);
     tally_client_close(client);

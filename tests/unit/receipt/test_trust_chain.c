@@ -232,6 +232,33 @@ START_TEST(no_link_removes_the_requirement)
 }
 END_TEST
 
+/* After each link of a history, and on a branch that the recovery lost. */
+START_TEST(only_the_links_that_a_file_ignores_are_known)
+{
+    struct trust_position positions[CONFIGS_MAX];
+    struct trust_chain *chain = NULL;
+
+    change(2, N1 | N4, N1 | N2);
+    recover(3, N4 | N5, 250, 260, &fixture.root);
+    change(4, N4 | N5 | N6, N4 | N5);
+    for (uint32_t i = 0; i < links_count; i++) positions[i] = trust_link_position(links[i]);
+    positions[links_count] = trust_link_position(bytes_of("damaged", 7));
+    ck_assert_int_eq(
+        trust_chain_open(members_trust(&fixture, 1, N1 | N2 | N3, 0), &chain, &diag), TALLY_OK);
+    for (uint32_t i = 0; i <= links_count; i++) {
+        const struct trust_position known = {trust_chain_now(chain)->config_version,
+                                             trust_chain_recovered_ms(chain)};
+
+        ck_assert_uint_eq(trust_links_known(positions, links_count + 1, known), i);
+        for (uint32_t k = 0; k < i; k++) ck_assert(!trust_chain_follow(chain, links[k]));
+        ck_assert(i == links_count || trust_chain_follow(chain, links[i]));
+    }
+    ck_assert_uint_eq(trust_links_known(positions, links_count, (struct trust_position){9, 0}),
+                      1);
+    trust_chain_close(chain);
+}
+END_TEST
+
 START_TEST(a_damaged_history_is_refused)
 {
     static const char *const lines[] = {"quorum members\n# tally-recovery until 5\n",
@@ -262,6 +289,7 @@ int main(void)
     tcase_add_test(tests, a_recovery_drops_a_change_that_was_followed);
     tcase_add_test(tests, only_a_newer_recovery_by_the_root_keys_counts);
     tcase_add_loop_test(tests, no_link_removes_the_requirement, 0, 6);
+    tcase_add_test(tests, only_the_links_that_a_file_ignores_are_known);
     tcase_add_loop_test(tests, a_damaged_history_is_refused, 0, 3);
     suite_add_tcase(suite, tests);
     return check_main(suite);
