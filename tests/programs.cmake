@@ -161,6 +161,9 @@ foreach(program eligibility_driver eligibility_driver_small)
   target_link_options(${program} PRIVATE -Wl,--wrap=clock_wall_ms)
 endforeach()
 
+file(GLOB sources CONFIGURE_DEPENDS ageing/*.c)
+tally_program(ageing "${sources}")
+
 # Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file of its corpus and seeded
 # mutations of them.
 add_library(tally_fuzz_replay OBJECT fuzz/replay_main.c)
