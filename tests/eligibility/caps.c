@@ -2,13 +2,17 @@
 #include <stdio.h>
 
 #include "eligibility/driver.h"
+#include "governance/eligibility/provenance.h"
 #include "governance/state/cap.h"
 #include "governance/state/serving.h"
+#include "governance/state/test_sets.h"
 
 #define PUT_CAP(name) printf(" %s=%u", #name, (unsigned)(name))
 
 void caps_put(void)
 {
     printf("%s", caps_are_small() ? "small" : "real");
+    PUT_CAP(PROVENANCE_INPUTS_MAX);
+    PUT_CAP(TEST_SET_STOPS_MAX);
     PUT_CAP(OBSERVATIONS_MAX);
 }

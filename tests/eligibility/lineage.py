@@ -39,8 +39,10 @@ class Subject:
     listed: frozenset[str] = frozenset()  # of a data set of level 5: the files and primary digests that it lists
     files: frozenset[str] = frozenset()  # of a data set: those, and its own weights
     shares: tuple[Subject, ...] = ()  # the data sets that it names with --shares-files-with
-    named_by: tuple[Subject, ...] = ()  # those that name it in that way
+    named_by: tuple[Subject, ...] = ()  # those that name it in that way below level 7
     namers: tuple[Subject, ...] = ()  # itself if it names any, and those whose overlaps it has as a copy
+    naming: frozenset[str] = frozenset()  # those that it, or its original, names from level 7 on
+    named_as: frozenset[str] = frozenset()  # its own name once it is named in that way, and those of its original
     is_old: bool = False  # it was registered below level 5
     level: int = 0  # at which it was registered
     hosted: str = ""  # its identifier
@@ -69,7 +71,7 @@ def are_twins(one: Subject, other: Subject) -> bool:
 
 def is_named_by(data: Subject, other: Subject) -> bool:
     """Does the other data set name this one with --shares-files-with? Either can be a later copy."""
-    return any(each in data.named_by + data.namers for each in other.namers)
+    return bool(data.named_as & other.naming) or any(each in data.named_by + data.namers for each in other.namers)
 
 
 def overlap(data: Subject, tested: Subject) -> bool:
@@ -190,9 +192,14 @@ class Lineage:
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
+        data.named_as = frozenset().union(*(self.origin(each).named_as for each in data.own))
         for other in data.shares:
-            other.named_by += (data,)
-            data.namers = (data,)
+            if data.level > 6:
+                other.named_as |= {other.name}
+                data.naming |= {other.name}
+            else:
+                other.named_by += (data,)
+                data.namers = (data,)
         for first in map(self.origin, sorted(data.own)):
             if first is not data and first.kind == "dataset":
                 data.listed |= first.listed
@@ -201,6 +208,7 @@ class Lineage:
                 data.shares += first.shares
                 data.named_by += first.named_by
                 data.namers += first.namers
+                data.naming |= first.naming
 
     def reaches(self, weights: frozenset[str], origin: Subject | None, subject: Subject) -> bool:
         """Does a finding or an incident about these weights of `origin` concern a subject?"""
@@ -213,8 +221,8 @@ class Lineage:
     @staticmethod
     def stopped_parts(withdrawn: Subject, data: Subject) -> tuple[set[object], set[object]]:
         """Return what a data set contains of a withdrawn one, and what it overlaps only by a naming."""
-        stopped = {*withdrawn.own, *withdrawn.files, *withdrawn.namers}
-        named = {*data.named_by, *(digest for each in data.shares for digest in each.own)}
+        stopped = {*withdrawn.own, *withdrawn.files, *withdrawn.namers, *withdrawn.naming}
+        named = {*data.named_by, *data.named_as, *(digest for each in data.shares for digest in each.own)}
         return stopped & {*data.contains, *data.files, *data.namers}, stopped & named
 
     def inherits_exemption(self, data: Subject, withdrawn: Subject, exempt: Container[str]) -> bool:

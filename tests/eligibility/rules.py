@@ -6,6 +6,7 @@ generator's policy (history.Policy).
 
 from __future__ import annotations
 
+import caps
 from approvals import BLOCKED, Approvals
 from history import DAY, ENDPOINTS, ROLES_FOR, SERVICE, Question, Step, model_of
 from lineage import Subject
@@ -99,7 +100,20 @@ class Rules(Approvals):
     allows_model_update = allows_model_archive = allows_retire = allows_deprecate = is_live
     allows_incident_close = is_live
 
+    def has_too_many_inputs(self, subject: Subject) -> bool:
+        inputs = set(self.lineage.attested_inputs(subject))
+        return self.level > 6 and caps.is_reached("PROVENANCE_INPUTS_MAX", len(inputs) - 1)
+
+    def allows_dataset_register(self, step: Step) -> bool:
+        data = self.new_subject(step)
+        known = frozenset().union(*(each.own for each in self.lineage.subjects.values()))
+        for first in map(self.lineage.origin, sorted(data.own & known)):
+            data.named += first.named if first.kind == "dataset" else ()
+        return not self.has_too_many_inputs(data)
+
     def may_build(self, subject: Subject) -> bool:
+        if self.has_too_many_inputs(subject):
+            return False
         return subject.model not in self.ended and ("deprecated", True) not in self.base_statuses(subject)
 
     def allows_run_start(self, step: Step) -> bool:

@@ -217,12 +217,13 @@ static enum tally_err clause_counts(const struct evidence *evidence,
     return err;
 }
 
-static void put_data(const struct evidence *evidence, const struct test_data_list *list,
-                     uint32_t number, struct policy_result *facts)
+static enum tally_err put_data(const struct evidence *evidence,
+                               const struct test_data_list *list, uint32_t number,
+                               struct policy_result *facts)
 {
-    facts->training_data = training_data_of(evidence->inquiry->governance.level,
-                                            evidence->provenance, list, number);
     facts->names_data = number < list->count && list->items[number].named;
+    return training_data_find(evidence->inquiry->entries, evidence->inquiry->governance.level,
+                              evidence->provenance, list, number, &facts->training_data);
 }
 
 /* The approval itself judged the results that it depends on, with the roles and the baselines
@@ -273,7 +274,8 @@ enum tally_err evidence_counts(const struct evidence *evidence,
         .of_copy =
             !hash_equal(&result->root, &evidence->provenance->items[0].registration.root)};
 
-    put_data(evidence, &data, number, &facts);
+    if (err == TALLY_OK && !facts.of_other_model)
+        err = put_data(evidence, &data, number, &facts);
     return err == TALLY_OK ? clause_counts(evidence, clause, result, facts, ret_counts) : err;
 }
 
@@ -468,7 +470,9 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     struct stopped_data stop = {.set = NULL};
     enum tally_err err = TALLY_OK;
 
-    put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
+    if (clause->test_data != 0)
+        err = put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
+    if (err != TALLY_OK) return err;
     if (!evidence->terms->approved)
         err = stopped_data_find(evidence->inquiry, version, &pass->result,
                                 &failure->test_digest, data.sets, &stop);

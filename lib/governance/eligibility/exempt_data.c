@@ -263,13 +263,21 @@ enum tally_err exempt_data_has_all(struct exempt_data *data, struct exemption *e
     enum tally_err err = TALLY_OK;
 
     *ret_exempt = names_a_data_set(finding);
+    if (!*ret_exempt) return TALLY_OK;
+    bool *is_searched =
+        arena_zalloc(data->inquiry->entries->arena, provenance->keys_count, sizeof(bool));
+
+    if (is_searched == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK && *ret_exempt; i++) {
         const struct provenance_item *item = &provenance->items[i];
         bool exempt = false;
 
         err = exempt_data_has(data, exemption, item, finding, &exempt);
-        for (uint32_t k = 0; k < item->registration.keys.count && !exempt && *ret_exempt; k++)
+        for (uint32_t k = 0; k < item->registration.keys.count && !exempt && *ret_exempt; k++) {
+            if (is_searched[item->key_numbers[k]]) continue;
+            is_searched[item->key_numbers[k]] = true;
             *ret_exempt = findings_at(&item->contents[k].findings, finding->index) == NULL;
+        }
     }
     return err;
 }

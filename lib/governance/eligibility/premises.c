@@ -242,7 +242,12 @@ static enum tally_err find_passes(const struct evidence *evidence,
     if (clause->test_data != 0 && evidence->results.count > 0)
         err = test_data_get(evidence->inquiry->entries, &results[0].list, &data);
     for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK; i++) {
-        if (training_data_of(LEVEL_APPLICATIONS, evidence->provenance, &data, i) == NULL)
+        const char *trained = NULL;
+
+        if (results[i].owning_subject != evidence->model) test_data_bound(&data, i);
+        err = training_data_find(evidence->inquiry->entries, LEVEL_APPLICATIONS,
+                                 evidence->provenance, &data, i, &trained);
+        if (err == TALLY_OK && trained == NULL)
             err = evidence_counts(evidence, clause, i, &passes[i]);
         bool first = passes[i];
 

@@ -14,7 +14,7 @@
 #include "governance/state/registration.h"
 
 /* From feature level 7 on, the established inputs of a new run, version or data set. */
-#define PROVENANCE_INPUTS_MAX 2048
+#define PROVENANCE_INPUTS_MAX CAP(2048, 4)
 
 enum {
     /* The inputs that a run or a version names itself. Below feature level 7, all declared

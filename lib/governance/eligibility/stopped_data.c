@@ -2,26 +2,63 @@
 
 #include "crypto/hash.h"
 #include "governance/state/data_files.h"
+#include "governance/state/test_sets.h"
 
-/* Findings that took effect after `result` are ignored, unless that is NULL. */
-static enum tally_err find(struct inquiry *inquiry, const char *version,
-                           const struct names *sets, bool for_warning,
-                           const struct result *result, struct stopped_data *ret_stop)
+static enum tally_err has_open_stop(const struct inquiry *inquiry, const struct tally_hash *key,
+                                    bool *ret_has)
+{
+    struct content content;
+    bool ended = true;
+    enum tally_err err = content_get(inquiry->entries, key, &content);
+
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK && ended; i++)
+        if (test_set_is_stopped_by(&content.findings.items[i]))
+            err =
+                inquiry_ended(inquiry, &content.findings.items[i], ENDING_ENTIRELY, "", &ended);
+    *ret_has = !ended;
+    return err;
+}
+
+/* Leave out the sets whose sources need no search, because no stop of them is open. */
+static enum tally_err select_stoppable(const struct inquiry *inquiry, const struct names *sets,
+                                       struct names *ret_sets)
 {
     enum tally_err err = TALLY_OK;
 
-    *ret_stop = (struct stopped_data){.finding = NULL};
+    *ret_sets = (struct names){.count = 0};
     for (uint32_t i = 0; i < sets->count && err == TALLY_OK; i++) {
+        struct test_set_stops stops = {.is_complete = false};
+
+        if (inquiry_at_level_7(inquiry))
+            err = test_set_stops_get(inquiry->entries, sets->items[i], &stops);
+        bool may_be_stopped = !stops.is_complete;
+
+        for (uint32_t k = 0; k < stops.count && err == TALLY_OK && !may_be_stopped; k++)
+            err = has_open_stop(inquiry, &stops.items[k].key, &may_be_stopped);
+        if (err == TALLY_OK && may_be_stopped)
+            err = names_add(inquiry->entries->arena, ret_sets, sets->items[i]);
+    }
+    return err;
+}
+
+/* Findings that took effect after `result` are ignored, unless that is NULL. */
+static enum tally_err find(struct inquiry *inquiry, const char *version,
+                           const struct names *all_sets, bool for_warning,
+                           const struct result *result, struct stopped_data *ret_stop)
+{
+    struct names sets;
+    enum tally_err err = select_stoppable(inquiry, all_sets, &sets);
+
+    *ret_stop = (struct stopped_data){.finding = NULL};
+    for (uint32_t i = 0; i < sets.count && err == TALLY_OK; i++) {
         struct concerns concerns;
 
-        err = concerns_of_test_data(inquiry, sets->items[i], &concerns);
+        err = concerns_of_test_data(inquiry, sets.items[i], &concerns);
         for (uint32_t k = 0; k < concerns.count && err == TALLY_OK; k++) {
             const struct concern *concern = &concerns.items[k];
             bool exempt = false;
 
-            if (concern->finding->kind != FINDING_QUARANTINE &&
-                concern->finding->kind != FINDING_WITHDRAWAL)
-                continue;
+            if (!test_set_is_stopped_by(concern->finding)) continue;
             if (result != NULL && (concern->finding->index > result->index ||
                                    !concern_in_effect(concern, result->time_ms)))
                 continue;
@@ -32,7 +69,7 @@ static enum tally_err find(struct inquiry *inquiry, const char *version,
             err =
                 inquiry_ended(inquiry, concern->finding, ENDING_FOR_VERSION, version, &exempt);
             if (exempt) continue;
-            *ret_stop = (struct stopped_data){sets->items[i], concern->finding};
+            *ret_stop = (struct stopped_data){sets.items[i], concern->finding};
             return err;
         }
     }

@@ -20,8 +20,8 @@ static bool has_source_in(const struct test_data *tested, struct hashes keys)
 static bool is_derived(const struct test_data *tested, const struct registration *data)
 {
     for (uint32_t i = 0; i < data->keys.count; i++)
-        if (!hashes_have(&data->overlaps, &data->keys.items[i]) &&
-            test_data_has_source(tested, &data->keys.items[i]))
+        if (test_data_has_source(tested, &data->keys.items[i]) &&
+            !hashes_have(&data->overlaps, &data->keys.items[i]))
             return true;
     return false;
 }
@@ -40,6 +40,13 @@ static bool overlaps_outside_splits(const struct test_data *tested,
         if (test_data_has(tested, &keys[i]) &&
             (test_data_mask(tested, &keys[i], false) & splits) == 0)
             return true;
+    return (test_data_namers(tested, source->overlaps) & ~splits) != 0;
+}
+
+static bool names(const struct registration *data, const struct registration *other)
+{
+    for (uint32_t i = 0; i < data->named.count; i++)
+        if (hashes_have(&other->overlaps, &data->named.items[i])) return true;
     return false;
 }
 
@@ -53,27 +60,33 @@ static bool have_common_file(const struct registration *a, const struct registra
             !(hashes_have(&a->overlaps, key) && hashes_have(&b->overlaps, key)))
             return true;
     }
-    return false;
+    return names(a, b) || names(b, a);
 }
 
-/* Is one of the training data sets made from the source without having a file of it? It may
- * then have the data of any file. */
-static bool is_converted(const struct provenance *provenance,
-                         const struct provenance_item *source)
+/* Find a source that the test data overlap, and from which this training data set is made
+ * without having a file of it. The set may then have the data of any file. Returns the
+ * source's position if that is below `first`, and otherwise `first`. */
+static uint32_t find_converted(const struct provenance *provenance,
+                               const struct registration *data, const struct test_data *tested,
+                               uint32_t first)
 {
-    for (uint32_t i = 0; i < provenance->count; i++) {
-        const struct registration *data = &provenance->items[i].registration;
+    for (uint32_t i = 0; i < data->inputs.count; i++) {
+        const struct provenance_item *source =
+            provenance_find(provenance, data->inputs.items[i]);
 
-        if (provenance_is_training_data(&provenance->items[i]) &&
-            names_have(&data->inputs, source->subject) &&
-            !have_common_file(data, &source->registration))
-            return true;
+        if (source == NULL || !provenance_is_training_data(source) || !source->is_source_only)
+            continue;
+        const uint32_t position = (uint32_t)(source - provenance->items);
+
+        if (position < first && !have_common_file(data, &source->registration) &&
+            overlaps_outside_splits(tested, &source->registration))
+            first = position;
     }
-    return false;
+    return first;
 }
 
-static bool is_measured_on(uint32_t level, const struct provenance *provenance,
-                           const struct provenance_item *item, const struct test_data *tested)
+static bool is_measured_on(uint32_t level, const struct provenance_item *item,
+                           const struct test_data *tested)
 {
     const struct registration *data = &item->registration;
 
@@ -84,22 +97,9 @@ static bool is_measured_on(uint32_t level, const struct provenance *provenance,
     if (level >= LEVEL_APPLICATIONS && !item->is_source_only &&
         (has_source_in(tested, registration_own(data)) || has_source_in(tested, data->shared)))
         return true;
-    if (level < LEVEL_APPLICATIONS || !item->is_source_only)
-        return has_one_of(tested, data->keys) || is_derived(tested, data);
-    return overlaps_outside_splits(tested, data) && is_converted(provenance, item);
-}
-
-const char *training_data_of(uint32_t level, const struct provenance *provenance,
-                             const struct test_data_list *list, uint32_t number)
-{
-    for (uint32_t i = 0; i < provenance->count && number < list->count; i++) {
-        const struct provenance_item *item = &provenance->items[i];
-
-        if (provenance_is_training_data(item) &&
-            is_measured_on(level, provenance, item, &list->items[number]))
-            return item->subject;
-    }
-    return NULL;
+    if (level >= LEVEL_APPLICATIONS && item->is_source_only) return false;
+    return has_one_of(tested, data->keys) || is_derived(tested, data) ||
+           test_data_namers(tested, data->overlaps) != 0;
 }
 
 static bool has_training_data(const struct provenance *provenance)
@@ -118,14 +118,16 @@ enum tally_err training_data_find(const struct entries *entries, uint32_t level,
     if (number >= list->count || !has_training_data(provenance)) return TALLY_OK;
     struct test_data tested = list->items[number];
     const enum tally_err err = test_data_load(entries, &tested);
+    uint32_t first = provenance->count;
 
-    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK && *ret_subject == NULL;
-         i++) {
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance->items[i];
 
-        if (provenance_is_training_data(item) &&
-            is_measured_on(level, provenance, item, &tested))
-            *ret_subject = item->subject;
+        if (!provenance_is_training_data(item)) continue;
+        if (i < first && is_measured_on(level, item, &tested)) first = i;
+        if (level >= LEVEL_APPLICATIONS)
+            first = find_converted(provenance, &item->registration, &tested, first);
     }
+    if (first < provenance->count) *ret_subject = provenance->items[first].subject;
     return err;
 }

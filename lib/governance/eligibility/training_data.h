@@ -13,8 +13,5 @@ TALLY_NODISCARD enum tally_err training_data_find(const struct entries *entries,
                                                   const struct provenance *provenance,
                                                   const struct test_data_list *list,
                                                   uint32_t number, const char **ret_subject);
-/* The same for a result below feature level 7. */
-const char *training_data_of(uint32_t level, const struct provenance *provenance,
-                             const struct test_data_list *list, uint32_t number);
 
 #endif

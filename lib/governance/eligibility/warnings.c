@@ -80,6 +80,35 @@ static void add_about_result(struct inquiry *inquiry, const struct result *resul
                     result->index);
 }
 
+/* Find the training data on which a result was measured, unless the result is superseded. From
+ * feature level 7 on, the data of a superseded result are not read. */
+static enum tally_err find_trained(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct test_data_list *list, uint32_t number,
+                                   struct result *ret_result, const char **ret_data)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    const uint32_t level = inquiry->governance.level;
+    const bool is_apart = !hash_is_zero(&list->items[number].test);
+    uint64_t model = 0;
+    bool current = false;
+    enum tally_err err = TALLY_OK;
+
+    *ret_data = NULL;
+    if (!is_apart) {
+        err = training_data_find(entries, level, provenance, list, number, ret_data);
+        if (err != TALLY_OK || *ret_data == NULL) return err;
+    }
+    err = result_get(entries, registration_results(&verdict->registration), number, ret_result);
+    if (err == TALLY_OK) err = is_current(inquiry, ret_result, list->count, NULL, &current);
+    if (!current) *ret_data = NULL;
+    if (err != TALLY_OK || !current || !is_apart) return err;
+    err = owning_subject_of(entries, provenance->items[0].subject, &model);
+    if (err != TALLY_OK) return err;
+    if (ret_result->owning_subject != model) test_data_bound(list, number);
+    return training_data_find(entries, level, provenance, list, number, ret_data);
+}
+
 /* A newer evaluation that is on training data too has its own warning. */
 static enum tally_err add_trained(struct inquiry *inquiry, const struct verdict *verdict,
                                   struct warnings *warnings)
@@ -94,14 +123,11 @@ static enum tally_err add_trained(struct inquiry *inquiry, const struct verdict 
         trained = trained || provenance_is_training_data(&provenance->items[i]);
     if (trained) err = test_data_get(inquiry->entries, results, &list);
     for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++) {
-        const char *data = training_data_of(inquiry->governance.level, provenance, &list, i);
-        bool current = false;
+        const char *data;
         struct result result;
 
-        if (data == NULL) continue;
-        err = result_get(inquiry->entries, results, i, &result);
-        if (err == TALLY_OK) err = is_current(inquiry, &result, list.count, NULL, &current);
-        if (err == TALLY_OK && current)
+        err = find_trained(inquiry, verdict, &list, i, &result, &data);
+        if (err == TALLY_OK && data != NULL)
             add_about_result(inquiry, &result, "tested_on_training_data",
                              inquiry_text(inquiry, "used %s the training data %s",
                                           list.items[i].truncated

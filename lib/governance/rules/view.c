@@ -195,16 +195,17 @@ static enum tally_err put_test_data(struct view_maker *maker, const struct test_
 {
     struct inquiry inquiry = facts_inquiry(maker->facts);
     struct policy_result *to = &maker->to->results[maker->to->view.results_count - 1];
+    enum tally_err err =
+        training_data_find(maker->entries, maker->facts->governance.level,
+                           &maker->facts->usage.provenance, list, number, &to->training_data);
 
-    to->training_data = training_data_of(maker->facts->governance.level,
-                                         &maker->facts->usage.provenance, list, number);
     to->names_data = number < list->count && list->items[number].named;
-    if (to->retracted || to->of_other_model) return TALLY_OK;
+    if (err != TALLY_OK || to->retracted || to->of_other_model) return err;
     struct stopped_data stop = {.set = NULL};
     struct tally_hash tests = to->test_digest;
     struct names sets;
-    enum tally_err err = test_data_get_sets(maker->entries, stored, number, list, &sets);
 
+    err = test_data_get_sets(maker->entries, stored, number, list, &sets);
     if (err == TALLY_OK && stored->standing != RESULT_UNKNOWN && to->metrics.count == 0)
         err = test_digest_get(maker->entries, &stored->event, &tests);
     if (err == TALLY_OK)
@@ -411,6 +412,20 @@ static void apply_limits(struct view_maker *maker)
 
 /* ---- persons --------------------------------------------------------------------------- */
 
+/* A long lineage can have more authors than the list has positions. The policy only excludes
+ * authors, so from feature level 7 on they are listed only if they take part in another way. */
+static bool is_lineage_author(const struct view_maker *maker, const char *id)
+{
+    const struct names *authors = &maker->facts->usage.authors;
+
+    if (maker->facts->governance.level < LEVEL_AGEING || !stages_about(maker->event->type))
+        return false;
+    for (uint32_t i = 0; i < authors->count; i++) /* principal/<id> or giver/<id> */
+        if (strcmp(text_last_segment(authors->items[i]), text_last_segment(id)) == 0)
+            return true;
+    return false;
+}
+
 enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *ret_position)
 {
     struct facts_view *to = maker->to;
@@ -448,6 +463,7 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
     to->responsible[position] = view_text(maker, to->person.responsible, &err);
     if (person->kind < POLICY_ACTOR_HUMAN || person->kind > POLICY_ACTOR_ROBOT)
         person->kind = POLICY_ACTOR_ROBOT;
+    if (is_lineage_author(maker, id)) to->view.authors |= UINT64_C(1) << position;
     to->view.persons_count++;
     *ret_position = (uint8_t)position;
     return err;
@@ -568,7 +584,8 @@ static enum tally_err put_weights(struct view_maker *maker)
     if (!stages_about(maker->event->type)) return TALLY_OK;
     if (maker->facts->governance.level < LEVEL_ELIGIBILITY) return legacy_view_weights(maker);
     for (uint32_t i = 0; i < usage->authors.count && err == TALLY_OK; i++)
-        err = view_party(maker, usage->authors.items[i], &view->authors);
+        if (maker->facts->governance.level < LEVEL_AGEING)
+            err = view_party(maker, usage->authors.items[i], &view->authors);
     if (err != TALLY_OK || maker->event->type != EVENT_STAGE_TRANSITIONED) return err;
     const struct inquiry inquiry = facts_inquiry(maker->facts);
 

@@ -12,6 +12,7 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "governance/state/cap.h"
 #include "governance/state/subject.h"
 
 /* ---- corrections ----------------------------------------------------------------------- */
@@ -32,7 +33,10 @@ void value_corrections(struct codec *codec, struct corrections *corrections)
 
 #define COMMON_KEY(hash) KEY_OF_PARTS('O', text_bytes(""), hash_bytes(hash))
 
-enum { HAS_COMMON_KEYS = 0x8000 }; /* is added to the stored named_count */
+enum { HAS_NAMED = 0x4000, HAS_COMMON_KEYS = 0x8000 }; /* are added to the stored named_count */
+enum { COMMON_KEYS_MAX = 64 };                         /* the bits of the mask */
+/* So many shared keys do not justify a new common list. No answer depends on this number. */
+#define UNCOMMON_KEYS_MAX CAP(12, 1)
 
 /* Reading leaves the common keys out of `shared`. */
 static void code_overlaps(struct codec *codec, struct registration *data)
@@ -44,44 +48,92 @@ static void code_overlaps(struct codec *codec, struct registration *data)
                                   further.items + data->common_count};
     value_hashes(codec, &further);
     value_hashes(codec, &data->overlaps);
-    const uint64_t named = value_number(
-        codec, data->named_count | (data->common_count > 0 ? HAS_COMMON_KEYS : 0U), 2);
+    const uint64_t named =
+        value_number(codec,
+                     data->named_count | (data->common_count > 0 ? HAS_COMMON_KEYS : 0U) |
+                         (data->named.count > 0 ? HAS_NAMED : 0U),
+                     2);
 
-    if ((named & HAS_COMMON_KEYS) != 0) value_hash(codec, &data->common);
+    if ((named & HAS_COMMON_KEYS) != 0) {
+        value_hash(codec, &data->common);
+        VALUE_NUMBER(codec, data->common_mask, 8);
+    }
+    if ((named & HAS_NAMED) != 0) value_hashes(codec, &data->named);
     if (!codec->reads) return;
     data->shared = further;
-    data->named_count = (uint16_t)(named % HAS_COMMON_KEYS);
+    data->named_count = (uint16_t)(named % HAS_NAMED);
 }
 
 static void code_common(struct codec *codec, void *value)
 {
-    value_hashes(codec, value);
+    struct hashes *keys = value;
+
+    value_hashes(codec, keys);
+    value_check(codec, keys->count <= COMMON_KEYS_MAX);
+}
+
+static enum tally_err get_common(const struct entries *entries, const struct tally_hash *hash,
+                                 struct hashes *ret_keys)
+{
+    *ret_keys = (struct hashes){.count = 0};
+    return value_require(entries, COMMON_KEY(hash), "list of the shared files of a data set",
+                         code_common, ret_keys);
 }
 
 static enum tally_err add_common(const struct entries *entries, struct registration *data)
 {
-    struct hashes all = {.count = 0};
-    enum tally_err err =
-        value_require(entries, COMMON_KEY(&data->common),
-                      "list of the shared files of a data set", code_common, &all);
+    struct hashes all;
+    enum tally_err err = get_common(entries, &data->common, &all);
 
-    data->common_count = all.count;
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < all.count; i++)
+        if ((data->common_mask >> i & 1) != 0) all.items[data->common_count++] = all.items[i];
+    all.count = data->common_count;
     for (uint32_t i = 0; i < data->shared.count && err == TALLY_OK; i++)
         err = ARENA_APPEND(entries->arena, all.items, all.count, data->shared.items[i]);
     data->shared = all;
     return err;
 }
 
-enum tally_err registration_put_common(const struct entries *entries, struct registration *data,
-                                       uint32_t count)
+/* Move the shared keys that the list has to the front. */
+static enum tally_err use_common(struct arena *arena, struct hashes list,
+                                 struct registration *data)
 {
-    const struct hashes common = {count, data->shared.items};
+    struct hashes ordered = {.count = 0};
+    enum tally_err err = TALLY_OK;
 
-    ASSERT(count > 0 && count <= data->shared.count);
-    qsort(common.items, count, sizeof *common.items, hash_compare);
-    hash_tagged("tally/shared/v1", common.items, count * sizeof *common.items, &data->common);
-    data->common_count = count;
-    return value_put(entries, COMMON_KEY(&data->common), code_common, &common);
+    data->common_mask = 0;
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++) {
+        if (!hashes_have(&data->shared, &list.items[i])) continue;
+        data->common_mask |= UINT64_C(1) << i;
+        err = ARENA_APPEND(arena, ordered.items, ordered.count, list.items[i]);
+    }
+    data->common_count = ordered.count;
+    if (err == TALLY_OK) err = hashes_add_all(arena, &ordered, data->shared);
+    data->shared = ordered;
+    return err;
+}
+
+enum tally_err registration_put_common(const struct entries *entries, struct registration *data)
+{
+    struct registration source = {.index = 0};
+    struct hashes list = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (data->shared.count <= UNCOMMON_KEYS_MAX) return TALLY_OK;
+    if (data->inputs.count > 0) err = registration_get(entries, data->inputs.items[0], &source);
+    if (err == TALLY_OK && source.common_count > 0)
+        err = get_common(entries, &source.common, &list);
+    if (err == TALLY_OK) err = use_common(entries->arena, list, data);
+    data->common = source.common;
+    if (err != TALLY_OK || data->shared.count - data->common_count <= UNCOMMON_KEYS_MAX)
+        return err;
+    list = data->shared;
+    qsort(list.items, list.count, sizeof *list.items, hash_compare);
+    if (list.count > COMMON_KEYS_MAX) list.count = COMMON_KEYS_MAX;
+    hash_tagged("tally/shared/v1", list.items, list.count * sizeof *list.items, &data->common);
+    err = value_put(entries, COMMON_KEY(&data->common), code_common, &list);
+    return err == TALLY_OK ? use_common(entries->arena, list, data) : err;
 }
 
 static void code_registration(struct codec *codec, void *value)
@@ -179,11 +231,12 @@ enum tally_err registration_attached(struct arena *arena,
                                      struct hashes *ret_keys)
 {
     *ret_keys = registration_own(registration);
-    if (registration->shared.count == 0) return TALLY_OK;
+    if (registration->shared.count + registration->named.count == 0) return TALLY_OK;
     *ret_keys = (struct hashes){.count = 0};
-    const enum tally_err err = hashes_add_all(arena, ret_keys, registration_own(registration));
+    enum tally_err err = hashes_add_all(arena, ret_keys, registration_own(registration));
 
-    return err == TALLY_OK ? hashes_add_all(arena, ret_keys, registration->shared) : err;
+    if (err == TALLY_OK) err = hashes_add_all(arena, ret_keys, registration->shared);
+    return err == TALLY_OK ? hashes_add_all(arena, ret_keys, registration->named) : err;
 }
 
 /* ---- from an event to its subject ------------------------------------------------------ */

@@ -46,9 +46,14 @@ struct registration {
     /* The keys through which a data set overlaps others (rules/artifacts/data_sets.h). The
      * findings on both lists concern it, and those against it also attach to `shared`. */
     struct hashes shared, overlaps;
-    uint16_t named_count; /* of the later data sets that added to `overlaps` */
-    /* The first `common_count` keys of `shared` are stored under their hash, `common`. */
+    uint16_t named_count; /* of the later data sets that added to `overlaps` below level 7 */
+    /* From feature level 7 on, one key of the `overlaps` of each data set that it names.
+     * Findings against it attach to them, but the other findings there do not concern it. */
+    struct hashes named;
+    /* The first `common_count` keys of `shared` are those of the list with the hash `common`
+     * that have their bit in `common_mask`. */
     uint32_t common_count;
+    uint64_t common_mask;
     struct tally_hash common;
     /* The content keys (content.h) of everything that it contains. Findings against the subject
      * attach to the first `own_count` of them. */
@@ -71,12 +76,11 @@ TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, c
                                                 struct registration *ret_registration);
 TALLY_NODISCARD enum tally_err registration_put(const struct entries *entries, const char *path,
                                                 const struct registration *registration);
-/* Store the first `count` shared keys in an entry of their own, so that a status proof holds
- * them once for all editions that have the same ones. It sorts them. The caller then stores the
- * registration. */
+/* Let a new data set take its shared keys from a common list, so that a status proof holds them
+ * once for many editions. It uses the list of its first source if that has most of them, and
+ * otherwise stores a new one. It reorders the keys. The caller then stores the registration. */
 TALLY_NODISCARD enum tally_err registration_put_common(const struct entries *entries,
-                                                       struct registration *data,
-                                                       uint32_t count);
+                                                       struct registration *data);
 /* The keys to which its findings attach; they borrow from the registration. */
 static inline struct hashes registration_own(const struct registration *registration)
 {
@@ -99,7 +103,7 @@ bool registration_has_source(const struct registration *registration);
 /* Is it a merge or a quantised copy that names no source version? */
 bool registration_untraced(const struct registration *registration);
 
-/* Its own keys followed by its shared ones. Errors: TALLY_E_NO_MEMORY. */
+/* Its own keys followed by its shared and named ones. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err registration_attached(struct arena *arena,
                                                      const struct registration *registration,
                                                      struct hashes *ret_keys);

@@ -12,6 +12,7 @@ enum {
     MASK_SIZE_SHIFT = 3,
     IS_REFERENCE = 0x80,
 };
+enum { MASK_BITS = 64 };
 
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
@@ -45,7 +46,7 @@ static bool has(const struct test_data *data, uint64_t prefix)
 
 static void mark(struct test_data *data, uint32_t set, uint64_t prefix)
 {
-    struct test_prefix *found = data->has_masks && set < 64 ? find(data, prefix) : NULL;
+    struct test_prefix *found = data->has_masks && set < MASK_BITS ? find(data, prefix) : NULL;
 
     if (found == NULL) return;
     found->mask |= UINT64_C(1) << set;
@@ -53,12 +54,12 @@ static void mark(struct test_data *data, uint32_t set, uint64_t prefix)
 }
 
 static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t prefix,
-                          uint32_t unshared_max)
+                          uint32_t legacy_limit)
 {
     const struct test_prefix added = {.prefix = prefix};
 
     if (has(data, prefix)) return TALLY_OK;
-    if (data->count >= (data->is_shared ? TEST_DATA_SHARED_MAX : unshared_max)) {
+    if (data->count >= (data->limit != 0 ? data->limit : legacy_limit)) {
         data->truncated = true;
         return TALLY_OK;
     }
@@ -104,6 +105,35 @@ uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *k
     return found == NULL ? 0 : found->mask;
 }
 
+static uint64_t naming_prefix_of(const struct tally_hash *key)
+{
+    return prefix_of(key) ^ 1;
+}
+
+/* A set that has no bit in the masks counts as containing the key, so it is never a split. */
+enum tally_err test_data_add_naming(struct arena *arena, struct test_data *data, uint32_t set,
+                                    const struct tally_hash *key)
+{
+    if (set >= MASK_BITS) return test_data_add(arena, data, key);
+    const enum tally_err err = add(arena, data, naming_prefix_of(key), TEST_DATA_PREFIXES_MAX);
+
+    mark(data, set, naming_prefix_of(key));
+    return err;
+}
+
+uint64_t test_data_namers(const struct test_data *data, struct hashes keys)
+{
+    uint64_t sets = 0;
+
+    if (!data->is_sorted) return 0; /* it was recorded below feature level 7, or has no sets */
+    for (uint32_t i = 0; i < keys.count; i++) {
+        const struct test_prefix *found = find(data, naming_prefix_of(&keys.items[i]));
+
+        if (found != NULL) sets |= found->mask;
+    }
+    return sets;
+}
+
 static bool is_reference(const struct test_data *data)
 {
     return !hash_is_zero(&data->test);
@@ -124,7 +154,10 @@ void value_test_data(struct codec *codec, struct test_data *data)
                                    .sets_apart = (flags & SETS_APART) != 0};
     value_check(codec, data->mask_size <= sizeof(uint64_t));
     if ((flags & HAS_SETS) != 0) value_names(codec, &data->sets);
-    if ((flags & IS_REFERENCE) != 0) value_hash(codec, &data->test);
+    if ((flags & IS_REFERENCE) != 0) {
+        value_hash(codec, &data->test);
+        value_flag(codec, &data->is_large);
+    }
     value_flag(codec, &data->truncated);
     VALUE_LIST(codec, data->prefixes, data->count);
     for (uint32_t i = 0; i < data->count; i++) VALUE_NUMBER(codec, data->prefixes[i].prefix, 8);
@@ -165,8 +198,9 @@ void test_data_hash_sets(const struct names *sets, struct tally_hash *ret_hash)
     hash_finish(&state, ret_hash);
 }
 
-static void sort(struct test_data *data)
+void test_data_sort(struct test_data *data)
 {
+    data->is_sorted = true;
     if (data->count > 0)
         qsort(data->prefixes, data->count, sizeof *data->prefixes, compare_prefixes);
 }
@@ -177,17 +211,15 @@ enum tally_err test_data_put_sources(const struct entries *entries, const struct
     struct tally_hash hash;
 
     test_data_hash_sets(sets, &hash);
-    sort(sources);
+    test_data_sort(sources);
     return value_put(entries, SOURCES_KEY(&hash), code_data, sources);
 }
 
-/* The result lives in the arena. Its data is NULL if memory runs out. */
+/* Encode data that have no `sets`. The result's data is NULL if memory runs out. */
 static struct bytes encode(struct arena *arena, struct test_data *data)
 {
-    enum { FIXED_SIZE_MAX = 64 }; /* the flags and the counts */
-    size_t size = FIXED_SIZE_MAX + data->count * sizeof *data->prefixes;
-
-    for (uint32_t i = 0; i < data->sets.count; i++) size += strlen(data->sets.items[i]) + 1;
+    enum { FIXED_SIZE_MAX = 64 }; /* the flags, the hash and the count */
+    const size_t size = FIXED_SIZE_MAX + data->count * sizeof *data->prefixes;
     uint8_t *buffer = arena_alloc(arena, size);
 
     if (buffer == NULL) return (struct bytes){0};
@@ -198,34 +230,31 @@ static struct bytes encode(struct arena *arena, struct test_data *data)
     return bytes_of(buffer, codec.out.at);
 }
 
-enum tally_err test_data_share(const struct entries *entries, struct test_data *data)
+enum tally_err test_data_share(const struct entries *entries, uint32_t sources_count,
+                               struct test_data *data)
 {
     const struct test_prefix digest = {.prefix = data->prefixes[0].prefix};
-    struct test_data reference = {
-        .named = data->named, .truncated = data->truncated, .sets = data->sets};
+    struct test_data test = {
+        .count = data->count, .prefixes = data->prefixes, .mask_size = data->mask_size};
     struct bytes stored;
 
-    sort(data);
-    const struct bytes value = encode(entries->arena, data);
+    *data =
+        (struct test_data){.named = data->named,
+                           .truncated = data->truncated,
+                           .sets = data->sets,
+                           .is_large = test.count + sources_count > TEST_DATA_WITH_SOURCES_MAX};
+    enum tally_err err = ARENA_APPEND(entries->arena, data->prefixes, data->count, digest);
+
+    if (err != TALLY_OK || data->truncated) return err;
+    if (data->sets.count > 0) test_data_hash_sets(&data->sets, &test.test);
+    test_data_sort(&test);
+    const struct bytes value = encode(entries->arena, &test);
 
     if (value.data == NULL) return TALLY_E_NO_MEMORY;
-    hash_sha256(value.data, value.size, &reference.test);
-    enum tally_err err = entry_get(entries, TEST_KEY(&reference.test), &stored);
-
-    if (err == TALLY_OK && stored.data == NULL)
-        err = entry_put(entries, TEST_KEY(&reference.test), value);
-    if (err == TALLY_OK)
-        err = ARENA_APPEND(entries->arena, reference.prefixes, reference.count, digest);
-    *data = reference;
-    return err;
-}
-
-static enum tally_err get_test(const struct entries *entries, const struct test_data *reference,
-                               struct test_data *ret_test)
-{
-    *ret_test = (struct test_data){.count = 0};
-    return value_require(entries, TEST_KEY(&reference->test), "data of a test", code_data,
-                         ret_test);
+    hash_sha256(value.data, value.size, &data->test);
+    err = entry_get(entries, TEST_KEY(&data->test), &stored);
+    if (err != TALLY_OK || stored.data != NULL) return err;
+    return entry_put(entries, TEST_KEY(&data->test), value);
 }
 
 /* Both lists are sorted, and so is the result. */
@@ -253,17 +282,15 @@ static enum tally_err merge(struct arena *arena, const struct test_data *a,
 
 enum tally_err test_data_load(const struct entries *entries, struct test_data *data)
 {
-    struct test_data test, sources = {.count = 0};
-    struct tally_hash hash;
+    struct test_data test = {.count = 0}, sources = {.count = 0};
 
     if (!is_reference(data) || data->truncated) return TALLY_OK;
-    enum tally_err err = get_test(entries, data, &test);
+    enum tally_err err =
+        value_require(entries, TEST_KEY(&data->test), "data of a test", code_data, &test);
 
-    if (err == TALLY_OK && test.sets.count > 0) {
-        test_data_hash_sets(&test.sets, &hash);
-        err = value_require(entries, SOURCES_KEY(&hash), "list of sources of test data",
+    if (err == TALLY_OK && is_reference(&test))
+        err = value_require(entries, SOURCES_KEY(&test.test), "list of sources of test data",
                             code_data, &sources);
-    }
     return err == TALLY_OK ? merge(entries->arena, &test, &sources, data) : err;
 }
 
@@ -292,6 +319,12 @@ enum tally_err test_data_get(const struct entries *entries, const struct tally_h
     return get_list(entries, KEY_OF_HASH('S', root), ret_list);
 }
 
+void test_data_bound(struct test_data_list *list, uint32_t number)
+{
+    if (number < list->count && list->items[number].is_large)
+        list->items[number].truncated = true;
+}
+
 enum tally_err test_data_get_sets(const struct entries *entries, const struct result *result,
                                   uint32_t number, const struct test_data_list *list,
                                   struct names *ret_sets)
@@ -300,24 +333,10 @@ enum tally_err test_data_get_sets(const struct entries *entries, const struct re
 
     *ret_sets = (struct names){.count = 0};
     if (number >= list->count || !list->items[number].sets_apart) return TALLY_OK;
-    if (is_reference(&list->items[number])) {
-        struct test_data test;
-        const enum tally_err err = get_test(entries, &list->items[number], &test);
-
-        *ret_sets = test.sets;
-        return err;
-    }
     const enum tally_err err = get_list(entries, SETS_KEY(result), &own);
 
     if (number < own.count) *ret_sets = own.items[number].sets;
     return err;
-}
-
-/* The entry of a test does not say which of its prefixes is that of the test digest. */
-static bool is_same_reference(const struct test_data *a, const struct test_data *b)
-{
-    return is_reference(a) && hash_equal(&a->test, &b->test) && a->count == 1 &&
-           b->count == 1 && a->prefixes[0].prefix == b->prefixes[0].prefix;
 }
 
 static enum tally_err put_item(const struct entries *entries, const struct entry_key *key,
@@ -328,7 +347,6 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
 
     if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
         return err;
-    if (number < list.count && is_same_reference(&list.items[number], data)) return TALLY_OK;
     while (err == TALLY_OK && list.count <= number)
         err = ARENA_APPEND(entries->arena, list.items, list.count, (struct test_data){0});
     if (err != TALLY_OK) return err;
@@ -346,7 +364,7 @@ enum tally_err test_data_put(const struct entries *entries, const struct result 
     const enum tally_err err =
         put_item(entries, KEY_OF_HASH('S', &result->list), number, &shared);
 
-    if (err != TALLY_OK || !shared.sets_apart || is_reference(data)) return err;
+    if (err != TALLY_OK || !shared.sets_apart) return err;
     return put_item(entries, SETS_KEY(result), number, &(struct test_data){.sets = data->sets});
 }
 

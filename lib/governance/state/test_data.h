@@ -7,7 +7,7 @@
  *   'S' 32 zeros, 't', hash  the struct test_data of a test, under the hash of its content
  *   'S' 32 zeros, 's', hash  the sources of some data sets, under test_data_hash_sets()
  *
- * From feature level 7 on, an item of the list only refers to a test. The last two entries
+ * From feature level 7 on, an item of the list usually refers to a test. The last two entries
  * never change, and all results with the same data share them.
  *
  * Whether these are training data is decided when it is needed, because the inputs of an
@@ -25,7 +25,9 @@ enum {
     /* Below feature level 7. Sources are added last, and can use the space that is left. */
     TEST_DATA_PREFIXES_MAX = 80,
     TEST_DATA_WITH_SOURCES_MAX = 160,
-    TEST_DATA_SHARED_MAX = 16384, /* of a test, and again of its sources */
+    /* From feature level 7 on, of a test and of the sources of its data sets. */
+    TEST_DATA_TEST_MAX = 2048,
+    TEST_DATA_SOURCES_MAX = 8192,
 };
 
 /* Zeros for a result that is not an evaluation. */
@@ -40,11 +42,13 @@ struct test_data {
     } *prefixes;
     uint8_t mask_size; /* the stored bytes of each mask */
     struct names sets; /* the data sets that it was measured on; from feature level 6 on */
-    bool sets_apart;   /* they are in the model's entry, or in that of the test, instead */
-    /* Unless it is zeros, the only prefix is that of the test digest: see test_data_load(). */
+    bool sets_apart;   /* they are in the model's entry instead */
+    /* Unless it is zeros, further prefixes are stored under this hash: those of a result's
+     * test, or those of a test's sources. See test_data_load(). */
     struct tally_hash test;
+    bool is_large; /* with those, it has more than TEST_DATA_WITH_SOURCES_MAX */
     /* Not stored: */
-    bool is_shared; /* it is gathered for test_data_share() or test_data_put_sources() */
+    uint32_t limit; /* of `count`; 0 stands for the limits below feature level 7 */
     bool is_sorted; /* by prefix */
     bool has_masks; /* below feature level 7, nothing is marked before the first source */
 };
@@ -61,6 +65,13 @@ void test_data_mark(struct test_data *data, uint32_t set, struct hashes keys);
 /* The mask of the sets that have this key as content, or as a source. */
 uint64_t test_data_mask(const struct test_data *data, const struct tally_hash *key,
                         bool source);
+/* Add a key of the `named` of the test set with this number (registration.h). */
+TALLY_NODISCARD enum tally_err test_data_add_naming(struct arena *arena, struct test_data *data,
+                                                    uint32_t set, const struct tally_hash *key);
+/* The mask of the sets that have one of these keys in their `named`. */
+uint64_t test_data_namers(const struct test_data *data, struct hashes keys);
+/* Make searches fast. Nothing may be added afterwards. */
+void test_data_sort(struct test_data *data);
 void value_test_data(struct codec *codec, struct test_data *data);
 
 /* ---- the entries that results share ---- */
@@ -75,9 +86,9 @@ TALLY_NODISCARD enum tally_err test_data_put_sources(const struct entries *entri
                                                      const struct names *sets,
                                                      struct test_data *sources);
 /* Store the data of a test, unless they are stored already, and replace *data with a reference
- * that keeps the `sets`. If there are sets, their sources must be stored too. */
+ * that keeps the `sets`. The sources of those must be stored, and have `sources_count` prefixes. */
 TALLY_NODISCARD enum tally_err test_data_share(const struct entries *entries,
-                                               struct test_data *data);
+                                               uint32_t sources_count, struct test_data *data);
 /* If *data is a reference, give it the prefixes of its test and of that test's sources. */
 TALLY_NODISCARD enum tally_err test_data_load(const struct entries *entries,
                                               struct test_data *data);
@@ -92,6 +103,9 @@ struct test_data_list {
 TALLY_NODISCARD enum tally_err test_data_get(const struct entries *entries,
                                              const struct tally_hash *root,
                                              struct test_data_list *ret_list);
+/* Treat the result with this number as truncated if its data are large. An answer does that for
+ * the results of other models, which must not be able to make its status proof too large. */
+void test_data_bound(struct test_data_list *list, uint32_t number);
 /* The `sets` of the result with this number, whose other data are in `list`. */
 TALLY_NODISCARD enum tally_err test_data_get_sets(const struct entries *entries,
                                                   const struct result *result, uint32_t number,

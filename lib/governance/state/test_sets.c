@@ -1,7 +1,6 @@
 #include "governance/state/test_sets.h"
 
 #include "crypto/hash.h"
-#include "governance/state/test_data.h"
 
 /* ---- stops ---- */
 
@@ -88,43 +87,37 @@ enum tally_err watchers_append(const struct entries *entries, const struct tally
     return err;
 }
 
-/* ---- small sources ---- */
+/* ---- sources ---- */
 
-static void code_small(struct codec *codec, void *value)
+static void code_sources(struct codec *codec, void *value)
 {
-    struct small_sources *sources = value;
+    struct test_sources *sources = value;
 
+    VALUE_NUMBER(codec, sources->count, 4);
     value_flag(codec, &sources->truncated);
-    VALUE_LIST(codec, sources->items, sources->count);
-    for (uint32_t i = 0; i < sources->count; i++) {
-        struct small_source *source = &sources->items[i];
-
-        value_string(codec, &source->path);
-        VALUE_NUMBER(codec, source->test_set, 4);
-        value_bytes(codec, source->file, sizeof source->file);
-    }
+    value_test_data(codec, &sources->first_files);
+    if (codec->reads) sources->first_files.is_sorted = true;
 }
 
-static struct entry_key *small_key(const struct names *sets, struct entry_key *ret_key)
+#define SOURCES_KEY(hash) KEY_OF_PARTS('J', text_bytes("sources"), hash_bytes(hash))
+
+enum tally_err test_sources_get(const struct entries *entries, const struct names *sets,
+                                struct test_sources *ret_sources, bool *ret_found)
 {
     struct tally_hash hash;
 
     test_data_hash_sets(sets, &hash);
-    const struct bytes parts[] = {text_bytes("small sources"), hash_bytes(&hash)};
-
-    return entry_key_parts('J', parts, COUNT(parts), ret_key);
+    *ret_sources = (struct test_sources){.count = 0};
+    return value_find(entries, SOURCES_KEY(&hash), "summary of the sources of test data",
+                      code_sources, ret_sources, ret_found);
 }
 
-enum tally_err small_sources_get(const struct entries *entries, const struct names *sets,
-                                 struct small_sources *ret_sources, bool *ret_found)
+enum tally_err test_sources_put(const struct entries *entries, const struct names *sets,
+                                struct test_sources *sources)
 {
-    *ret_sources = (struct small_sources){.count = 0};
-    return value_find(entries, small_key(sets, NEW_KEY), "list of small sources of test data",
-                      code_small, ret_sources, ret_found);
-}
+    struct tally_hash hash;
 
-enum tally_err small_sources_put(const struct entries *entries, const struct names *sets,
-                                 const struct small_sources *sources)
-{
-    return value_put(entries, small_key(sets, NEW_KEY), code_small, sources);
+    test_data_hash_sets(sets, &hash);
+    test_data_sort(&sources->first_files);
+    return value_put(entries, SOURCES_KEY(&hash), code_sources, sources);
 }

@@ -6,14 +6,20 @@
  *   'S' 32 zeros, 'q', SHA-256 of a path       struct test_set_stops
  *   'J' "watchers", 0, key                     the number of data sets that watch the key, u64
  *   'J' "watchers", 0, key, number u64         the path of one of them
- *   'J' "small sources", 0, hash of the sets   struct small_sources */
+ *   'J' "sources", 0, hash of the sets         struct test_sources */
 #ifndef GOVERNANCE_STATE_TEST_SETS_H
 #define GOVERNANCE_STATE_TEST_SETS_H
 
 #include "governance/state/cap.h"
-#include "governance/state/value.h"
+#include "governance/state/finding.h"
+#include "governance/state/test_data.h"
 
 #define TEST_SET_STOPS_MAX CAP(256, 2)
+
+static inline bool test_set_is_stopped_by(const struct finding *finding)
+{
+    return finding->kind == FINDING_QUARANTINE || finding->kind == FINDING_WITHDRAWAL;
+}
 
 /* The quarantines and withdrawals that may concern a data set or its sources, ended or not.
  * rules/artifacts/test_set_stops.h maintains them. */
@@ -40,25 +46,21 @@ TALLY_NODISCARD enum tally_err watchers_append(const struct entries *entries,
                                                const struct tally_hash *key,
                                                struct names *paths);
 
-enum { SMALL_SOURCE_FILE_BYTES = 8 };
-
-/* The sources of some test sets that have so few files that a training data set can be seen to
- * contain them all. */
-struct small_sources {
-    bool truncated; /* the test sets have too many sources, and none is stored */
-    uint32_t count;
-    struct small_source {
-        const char *path;
-        uint32_t test_set;                     /* the number of the set that derives from it */
-        uint8_t file[SMALL_SOURCE_FILE_BYTES]; /* the start of the key of one of its files */
-    } *items;
+/* What an evaluation needs to know about the sources of its data sets. It never changes. */
+struct test_sources {
+    uint32_t count; /* of the prefixes that test_data_put_sources() has stored */
+    bool truncated; /* there are too many */
+    /* One file of each source that lists all of its files. A data set that has none of these
+     * contains no source entirely. */
+    struct test_data first_files;
 };
-TALLY_NODISCARD enum tally_err small_sources_get(const struct entries *entries,
-                                                 const struct names *sets,
-                                                 struct small_sources *ret_sources,
-                                                 bool *ret_found);
-TALLY_NODISCARD enum tally_err small_sources_put(const struct entries *entries,
-                                                 const struct names *sets,
-                                                 const struct small_sources *sources);
+TALLY_NODISCARD enum tally_err test_sources_get(const struct entries *entries,
+                                                const struct names *sets,
+                                                struct test_sources *ret_sources,
+                                                bool *ret_found);
+/* It sorts the files. */
+TALLY_NODISCARD enum tally_err test_sources_put(const struct entries *entries,
+                                                const struct names *sets,
+                                                struct test_sources *sources);
 
 #endif

@@ -452,22 +452,6 @@ START_TEST(naming_a_split_does_not_hide_a_download_that_was_used)
 }
 END_TEST
 
-START_TEST(too_many_test_data_are_not_said_to_overlap)
-{
-    char name[16], source[40] = "";
-
-    for (unsigned i = 1; i <= 160; i++) {
-        (void)snprintf(name, sizeof name, "step%u", i);
-        data_set(name, i, i, source);
-        (void)snprintf(source, sizeof source, "--derived-from=%s", name);
-    }
-    approve_trained_on("d");
-    evaluate_with("--tests=report --tested-on=step160", true);
-    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --json a"), 0);
-    cli_must_print("too many test data to rule out an overlap");
-}
-END_TEST
-
 /* In the next two tests, _i is the feature level. */
 START_TEST(an_overlap_beyond_the_limit_counts)
 {
@@ -651,7 +635,6 @@ int main(void)
     tcase_add_test(all, an_incident_follows_a_file_until_it_is_closed);
     tcase_add_test(all, a_second_name_keeps_the_files);
     tcase_add_test(all, test_data_that_overlap_are_training_data);
-    tcase_add_test(all, too_many_test_data_are_not_said_to_overlap);
     tcase_add_test(all, a_finding_follows_sources_up_to_an_exempt_data_set);
     tcase_add_test(all, a_source_does_not_inherit);
     tcase_add_test(all, a_correction_replaces_a_licence_wherever_it_applies);

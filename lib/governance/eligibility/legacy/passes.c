@@ -63,13 +63,12 @@ static enum tally_err training_data_accepted(const struct entries *entries,
         if (clause->test_data > need && requirement_about(clause, result->kind, result->suite))
             need = clause->test_data;
     }
-    const enum tally_err err =
-        need == 0 ? TALLY_OK : test_data_get(entries, &result->root, &list);
-    const struct policy_result data = {
-        .training_data =
-            training_data_of(LEVEL_ELIGIBILITY, &verdict->concerns.provenance, &list, number),
-        .names_data = number < list.count && list.items[number].named};
+    enum tally_err err = need == 0 ? TALLY_OK : test_data_get(entries, &result->root, &list);
+    struct policy_result data = {.names_data = number < list.count && list.items[number].named};
 
+    if (err == TALLY_OK)
+        err = training_data_find(entries, LEVEL_ELIGIBILITY, &verdict->concerns.provenance,
+                                 &list, number, &data.training_data);
     *ret_accepted = policy_test_data_accepted((enum policy_test_data)need, &data);
     return err;
 }

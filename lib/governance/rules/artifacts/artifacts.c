@@ -306,6 +306,6 @@ enum tally_err artifacts_change(const struct event *event, struct facts *facts)
     if (err == TALLY_OK && event->type == EVENT_CODE_REGISTERED) err = put_code(event, facts);
     if (err == TALLY_OK) err = applications_change(event, facts);
     if (err == TALLY_OK) err = findings_change(event, facts);
-    if (err == TALLY_OK) err = data_sets_store_apart(event, facts);
+    if (err == TALLY_OK) err = data_sets_follow_findings(event, facts);
     return err == TALLY_OK ? incidents_change(event, facts) : err;
 }

@@ -2,17 +2,24 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/rules/artifacts/test_set_stops.h"
 #include "governance/state/data_files.h"
 #include "governance/state/licences.h"
 
 /* Below feature level 7, a data set does not learn of more later ones that name it. */
 enum { LEGACY_NAMED_MAX = 256 };
-/* Fewer shared keys take less space in a proof than an entry of their own would. */
-#define COMMON_KEYS_MIN 8
 
+/* The key through which the findings against this data set reach those that it names. */
 static void overlap_key(const char *subject, struct tally_hash *ret_key)
 {
     hash_tagged("tally/overlap/v1", subject, strlen(subject), ret_key);
+}
+
+/* From feature level 7 on, the key through which this data set learns of the findings against
+ * all that name it. */
+static void named_key(const char *subject, struct tally_hash *ret_key)
+{
+    hash_tagged("tally/named/v1", subject, strlen(subject), ret_key);
 }
 
 static bool needs_key(const struct registration *data, const struct tally_hash *file)
@@ -41,6 +48,7 @@ static enum tally_err add_from_first(const struct tally_hash *key, struct facts 
         if (needs_key(data, &first.shared.items[i]))
             err = hashes_add(entries->arena, &data->shared, &first.shared.items[i]);
     if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->overlaps, first.overlaps);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->named, first.named);
     if (err == TALLY_OK) err = data_files_get(entries, content.first, &files);
     return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->data_files, files) : err;
 }
@@ -62,12 +70,15 @@ static enum tally_err add_named(const struct event *event, struct facts *facts)
     for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++) {
         err = registration_get(entries, event->shares_files_with.items[i], &other);
         *unknown = *unknown || other.index == 0;
-        if (facts->governance.level >= LEVEL_AGEING && other.named_count >= DATA_SETS_NAMED_MAX)
-            facts->facts.assertion.full = true;
+        named_key(event->shares_files_with.items[i], &key);
+        if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
+            err = hashes_add(entries->arena, &data->named, &key);
         if (err == TALLY_OK)
             err = hashes_add_all(entries->arena, &data->overlaps, registration_own(&other));
     }
-    if (err != TALLY_OK || event->shares_files_with.count == 0) return err;
+    if (err != TALLY_OK || event->shares_files_with.count == 0 ||
+        facts->governance.level >= LEVEL_AGEING)
+        return err;
     overlap_key(event->subject, &key);
     return hashes_add(entries->arena, &data->shared, &key);
 }
@@ -151,6 +162,8 @@ static enum tally_err copy_findings(const struct entries *entries, const char *p
         if (strcmp(incident ? finding->label : finding->subject, path) != 0) continue;
         err = findings_add(entries->arena, &to.findings, finding);
         if (err == TALLY_OK && incident) err = link_incident(entries, finding->subject, file);
+        if (err == TALLY_OK && test_set_is_stopped_by(finding))
+            err = test_set_stops_attach(entries, file, finding->index);
     }
     return err == TALLY_OK ? content_put(entries, file, &to) : err;
 }
@@ -214,34 +227,17 @@ static enum tally_err add_overlap(const struct facts *facts, const char *path,
     enum tally_err err = registration_get(entries, path, &named);
 
     if (err != TALLY_OK) return err;
-    if (facts->governance.level < LEVEL_AGEING && named.named_count == LEGACY_NAMED_MAX)
-        return TALLY_OK;
-    named.named_count++;
-    overlap_key(named_by, &key);
-    err = hashes_add(entries->arena, &named.overlaps, &key);
+    if (facts->governance.level >= LEVEL_AGEING) {
+        named_key(path, &key);
+        if (hashes_have(&named.overlaps, &key)) return TALLY_OK;
+        err = test_set_stops_overlap(entries, path, &key);
+    } else {
+        if (named.named_count == LEGACY_NAMED_MAX) return TALLY_OK;
+        named.named_count++;
+        overlap_key(named_by, &key);
+    }
+    if (err == TALLY_OK) err = hashes_add(entries->arena, &named.overlaps, &key);
     return err == TALLY_OK ? registration_put(entries, path, &named) : err;
-}
-
-/* The key that is derived from its subject stays with the data set, since no other has it. */
-static enum tally_err put_common(const struct entries *entries, const char *path,
-                                 struct registration *data)
-{
-    struct hashes shared = {.count = 0};
-    struct tally_hash own;
-    enum tally_err err = TALLY_OK;
-
-    overlap_key(path, &own);
-    for (uint32_t i = 0; i < data->shared.count && err == TALLY_OK; i++)
-        if (!hash_equal(&data->shared.items[i], &own))
-            err =
-                ARENA_APPEND(entries->arena, shared.items, shared.count, data->shared.items[i]);
-    const uint32_t count = shared.count;
-
-    if (err != TALLY_OK || count < COMMON_KEYS_MIN) return err;
-    if (count < data->shared.count)
-        err = ARENA_APPEND(entries->arena, shared.items, shared.count, own);
-    data->shared = shared;
-    return err == TALLY_OK ? registration_put_common(entries, data, count) : err;
 }
 
 static enum tally_err store_apart(const struct entries *entries, struct hashes keys)
@@ -253,19 +249,33 @@ static enum tally_err store_apart(const struct entries *entries, struct hashes k
     return err;
 }
 
-enum tally_err data_sets_store_apart(const struct event *event, const struct facts *facts)
+static enum tally_err tell_test_sets(const struct facts *facts,
+                                     const struct registration *stopped)
 {
-    const bool may_change_findings = event->type == EVENT_DATASET_REGISTERED ||
-                                     event->type == EVENT_CORRECTION_RECORDED ||
-                                     artifacts_asserted(event) != NULL;
-    struct registration data;
+    struct hashes keys;
+    enum tally_err err = registration_attached(facts->entries->arena, stopped, &keys);
 
-    if (facts->governance.level < LEVEL_AGEING || !may_change_findings ||
-        event_subject_kind(event->subject, NULL) != SUBJECT_DATASET)
-        return TALLY_OK;
-    const enum tally_err err = registration_get(facts->entries, event->subject, &data);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = test_set_stops_attach(facts->entries, &keys.items[i], facts->govern->index);
+    return err;
+}
 
-    return err == TALLY_OK ? store_apart(facts->entries, data.shared) : err;
+enum tally_err data_sets_follow_findings(const struct event *event, const struct facts *facts)
+{
+    const bool stops = event->type == EVENT_DATASET_QUARANTINED ||
+                       event->type == EVENT_DATASET_CONSENT_WITHDRAWN ||
+                       event->type == EVENT_VERSION_QUARANTINED;
+    const bool may_change_findings = stops || event->type == EVENT_DATASET_REGISTERED ||
+                                     event->type == EVENT_DATASET_RELEASED ||
+                                     event->type == EVENT_CORRECTION_RECORDED;
+    struct registration subject;
+
+    if (facts->governance.level < LEVEL_AGEING || !may_change_findings) return TALLY_OK;
+    enum tally_err err = registration_get(facts->entries, event->subject, &subject);
+
+    if (err == TALLY_OK && stops) err = tell_test_sets(facts, &subject);
+    if (err == TALLY_OK) err = store_apart(facts->entries, subject.shared);
+    return err == TALLY_OK ? store_apart(facts->entries, subject.named) : err;
 }
 
 enum tally_err data_sets_change(const struct event *event, const struct facts *facts)
@@ -284,7 +294,7 @@ enum tally_err data_sets_change(const struct event *event, const struct facts *f
     if (err == TALLY_OK) err = data_files_put(facts->entries, event->subject, files);
     if (err == TALLY_OK) err = licence_put_first(facts->entries, &licence, *files);
     if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
-        err = put_common(facts->entries, event->subject, &data);
+        err = registration_put_common(facts->entries, &data);
     const bool changed =
         data.shared.count > facts->registration.shared.count || data.common_count > 0;
 

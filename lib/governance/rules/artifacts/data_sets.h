@@ -6,26 +6,23 @@
  * Overlaps are not inputs, so a long series of exports does not grow into a chain.
  *
  * A data set can also name one that it overlaps. It then reads the findings on the own keys of
- * that one, which in turn reads a key that is derived from the new subject. Only findings
- * against that subject and its later copies attach there, so nobody can connect the findings
- * against existing data sets with those of others. Errors are those of the entries. */
+ * that one, which in turn reads one key to which the findings against all such data sets and
+ * their later copies attach. Nobody can thus connect the findings against existing data sets
+ * with those of others. Below feature level 7, it reads a key for each data set that names it.
+ * Errors are those of the entries. */
 #ifndef GOVERNANCE_RULES_DATA_SETS_H
 #define GOVERNANCE_RULES_DATA_SETS_H
 
 #include "governance/rules/govern.h"
-
-/* The later data sets that may name one data set, from feature level 7 on. Others can add them,
- * and each makes the status proofs of its users larger. */
-#define DATA_SETS_NAMED_MAX 2048
 
 /* Complete facts->registration, which has its keys, and check the names in the event. */
 govern_step data_sets_gather;
 /* Call it after the registration and its licence are stored, and before its contents are. */
 govern_const_step data_sets_change;
 /* From feature level 7 on, let the shared keys of the event's data set refer to its findings and
- * to those of other data sets, so that a status proof holds each finding once. Call it for any
+ * to those of other data sets, so that a status proof holds each finding once, and tell the test sets of a new stop. Call it for any
  * event, after findings were added and ended. */
-govern_const_step data_sets_store_apart;
+govern_const_step data_sets_follow_findings;
 /* From feature level 6 on, a listed file also becomes a shared key when an evaluation has its
  * SHA-256 as the test digest. Any other digest changes nothing. */
 TALLY_NODISCARD enum tally_err data_sets_share_file(const struct entries *entries,

@@ -6,12 +6,6 @@
 #include "formats/event/event.h"
 #include "governance/state/content.h"
 #include "governance/state/data_files.h"
-#include "governance/state/test_sets.h"
-
-static bool is_stop(const struct finding *finding)
-{
-    return finding->kind == FINDING_QUARANTINE || finding->kind == FINDING_WITHDRAWAL;
-}
 
 static bool is_data_set(const char *path)
 {
@@ -46,12 +40,11 @@ static enum tally_err add_stop(struct arena *arena, struct test_set_stops *stops
 
 /* If a list does not take the stop, neither do those of the sets that are derived from it. */
 enum tally_err test_set_stops_attach(const struct entries *entries,
-                                     const struct tally_hash *key,
-                                     const struct finding *finding)
+                                     const struct tally_hash *key, uint64_t index)
 {
-    const struct test_set_stop stop = {.index = finding->index, .key = *key};
+    const struct test_set_stop stop = {.index = index, .key = *key};
     struct names sets = {.count = 0};
-    enum tally_err err = is_stop(finding) ? watchers_append(entries, key, &sets) : TALLY_OK;
+    enum tally_err err = watchers_append(entries, key, &sets);
 
     for (uint32_t i = 0; i < sets.count && err == TALLY_OK; i++) {
         struct test_set_stops stops;
@@ -71,9 +64,16 @@ enum tally_err test_set_stops_overlap(const struct entries *entries, const char 
                                       const struct tally_hash *key)
 {
     struct test_set_stops stops;
-    const enum tally_err err = test_set_stops_get(entries, path, &stops);
+    struct content content = {.first = ""};
+    enum tally_err err = test_set_stops_get(entries, path, &stops);
 
-    return err == TALLY_OK && stops.is_complete ? watchers_add(entries, key, path) : err;
+    if (err != TALLY_OK || !stops.is_complete) return err;
+    err = watchers_add(entries, key, path);
+    if (err == TALLY_OK) err = content_get(entries, key, &content);
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++)
+        if (test_set_is_stopped_by(&content.findings.items[i]))
+            err = test_set_stops_attach(entries, key, content.findings.items[i].index);
+    return err;
 }
 
 /* ---- the start of watching ---- */
@@ -122,7 +122,7 @@ static enum tally_err watch_key(const struct entries *entries, const char *path,
     enum tally_err err = content_get(entries, key, &content);
 
     for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++)
-        if (is_stop(&content.findings.items[i]))
+        if (test_set_is_stopped_by(&content.findings.items[i]))
             err = add_stop(entries->arena, stops,
                            (struct test_set_stop){content.findings.items[i].index, *key});
     return err == TALLY_OK ? watchers_add(entries, key, path) : err;

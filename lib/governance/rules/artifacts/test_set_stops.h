@@ -11,16 +11,16 @@
 #ifndef ARTIFACTS_TEST_SET_STOPS_H
 #define ARTIFACTS_TEST_SET_STOPS_H
 
-#include "governance/state/finding.h"
+#include "governance/state/test_sets.h"
 
 /* Watch a registered data set and its sources, unless they are watched already. */
 TALLY_NODISCARD enum tally_err test_set_stops_watch(const struct entries *entries,
                                                     const char *path);
-/* The finding, of any kind, is now stored under this content key. */
+/* The quarantine or withdrawal of this record is now stored under this content key. */
 TALLY_NODISCARD enum tally_err test_set_stops_attach(const struct entries *entries,
                                                      const struct tally_hash *key,
-                                                     const struct finding *finding);
-/* The findings under this key, which has none yet, now concern the data set. */
+                                                     uint64_t index);
+/* The findings under this key now concern the data set. */
 TALLY_NODISCARD enum tally_err test_set_stops_overlap(const struct entries *entries,
                                                       const char *path,
                                                       const struct tally_hash *key);
