@@ -143,6 +143,7 @@ tally_test(conformance/verifiers_wording 60 ONCE COMMAND node ${here}/unit/verif
 # Every failure names the seed that repeats it. 500 seeds are twice as many as the hardest mutant needs.
 tally_test(sim/sample 300 COMMAND sim --first-seed=100001 --seeds=30 --seconds=60)
 tally_test(eligibility/sample 300 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
+tally_test(eligibility/many_versions 300 ONCE COMMAND ${here}/eligibility/many_versions)
 tally_test(eligibility/histories 1800 THOROUGH FIRST COMMAND ${here}/eligibility/run)
 if(TALLY_OTHER_BUILDS)
   tally_test(sim/seeds 900 FIRST COMMAND ${release}/bin/sim --seeds=500 --seconds=200 --jobs=${processors})

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from applications import Applications
+from candidate_lists import CandidateLists
 from history import ENDPOINTS
 from lineage import Subject, are_twins, has_same_behaviour
 from monitoring import Breach
 from state import Record
 
 
-class Adverse(Applications):
+class Adverse(CandidateLists):
     def bearers(self, version: Subject) -> list[Subject]:
         """Return the version and, for an application, the weights that it runs on."""
         return [version, *self.lineage.carriers(version)]

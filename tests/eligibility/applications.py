@@ -99,7 +99,7 @@ class Applications(Model):
         return self.answer_for_any(question, deployed)
 
     def deployed_versions(self, endpoint: str, question: Question) -> list[Subject]:
-        return [each for each in self.candidates(question) if self.deployed_model(endpoint, each.root) == each.model]
+        raise NotImplementedError  # candidate_lists.py
 
     def answer_without_candidates(self, question: Question) -> Answer:
         """The documentation says only that this is a no."""

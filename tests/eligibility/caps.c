@@ -3,8 +3,10 @@
 
 #include "eligibility/driver.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/state/application.h"
 #include "governance/state/cap.h"
 #include "governance/state/serving.h"
+#include "governance/state/shortlist.h"
 #include "governance/state/test_sets.h"
 
 #define PUT_CAP(name) printf(" %s=%u", #name, (unsigned)(name))
@@ -14,5 +16,8 @@ void caps_put(void)
     printf("%s", caps_are_small() ? "small" : "real");
     PUT_CAP(PROVENANCE_INPUTS_MAX);
     PUT_CAP(TEST_SET_STOPS_MAX);
+    PUT_CAP(SHORTLIST_MAX);
+    PUT_CAP(HOSTED_VERSIONS_MAX);
+    PUT_CAP(SIBLINGS_RECENT_MAX);
     PUT_CAP(OBSERVATIONS_MAX);
 }

@@ -19,7 +19,7 @@
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
 
-enum { PEOPLE_MAX = 64, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };
+enum { PEOPLE_MAX = 64, ROLES_MAX = 8, STEPS_MAX = 16384, NAME_SIZE = 16, HEX_SIZE = 65 };
 
 static struct person {
     char name[NAME_SIZE];

@@ -16,6 +16,7 @@
  *   try STEP NAME,... JSON         as `dry`, but reply "refused" if no node would record it
  *   effects STEP NAME,... JSON     the same, but list the immediate effects as `status` does
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
+ *   entries Q                      the number of entries in the status proof for a question
  *   impact SUBJECT                 list the versions that use it
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade

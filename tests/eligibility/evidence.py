@@ -276,8 +276,11 @@ class Evidence(State):
         """A clause without thresholds counts no result that has too few samples for another one."""
         return not clause.limits and any(self.has_too_few(each, step) for each in thresholds_for(clauses, step))
 
+    def is_listed(self, version: Subject, environment: str) -> bool:
+        raise NotImplementedError  # candidate_lists.py
+
     def serves(self, version: Subject, environment: str) -> bool:
-        observable = (version.name, environment) in self.approvals or self.lineage.first[version.root] is version
+        observable = self.is_listed(version, environment) or self.lineage.first[version.root] is version
         if self.level >= 7 and version.name in self.ended:
             observable = False
         return any(

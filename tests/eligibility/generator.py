@@ -136,6 +136,16 @@ class Generator(ApplicationRegistrations):
             self.deploy(other, environment)
         self.pick((self.block_version, self.fail_test))(self.pick((version, other)).name)
 
+    def release_series(self) -> None:
+        """Release the same files, or other prompts of a hosted model, often enough to fill a list with a small cap."""
+        version, environment = self.approved()
+        for _ in range(3):
+            if version.hosted and self.chance(0.6):
+                self.approve(self.register_hosted(version.hosted), environment)
+            else:
+                name, first = self.fresh(version.model + "/version/v"), self.model.records[version.index].step
+                self.approve(self.add_version(name, first.word, self.artifact_of(version), first.names), environment)
+
     def quantise(self) -> None:
         source, name = self.subject("version"), self.fresh(self.pick(MODELS) + "/version/v")
         copy = self.add_version(name, "quantised", self.new_artifact(), (source.named[0].name, source.name))
@@ -431,6 +441,7 @@ class Generator(ApplicationRegistrations):
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
             self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3, self.past_incident: 1,
+            self.release_series: 6 if self.session.driver.has_small_caps else 0,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -372,6 +372,9 @@ class Model(Evidence, Monitoring):
             if each.root == question.root and question.model in ("", each.model) and question.version in ("", each.name)
         ]
 
+    def judged(self, question: Question) -> list[Subject]:
+        raise NotImplementedError  # candidate_lists.py
+
     def answer_for(self, version: Subject, question: Question) -> Answer:
         reasons, warnings, valid_until = self.judge(version, question.environment)
         if question.base_root not in ("", (version.runs_on or version.named[0]).root):
@@ -397,7 +400,7 @@ class Model(Evidence, Monitoring):
         return min(reasons, key=REASONS.index, default="unknown")
 
     def answer(self, question: Question, endpoint: str = "") -> Answer:
-        answers = [self.answer_for(each, question) for each in self.candidates(question)]
+        answers = [self.answer_for(each, question) for each in self.judged(question)]
         if answers:  # the first yes, or else the first version that is not retired
             return min(answers, key=lambda each: (each.reason != "", each.version in self.ended))
         return self.answer_without_candidates(question)
@@ -420,12 +423,17 @@ class Model(Evidence, Monitoring):
     def is_deployed(self, endpoint: str, question: Question) -> bool:
         return bool(self.deployed_model(endpoint, question.root))
 
+    def expects_deployments(self, endpoint: str) -> bool:
+        """Level 7 takes the earlier retirement of an observed artifact for a deployment."""
+        retired = (each.step.subject for each in self.all("deploy retire") if each.level < 7 <= self.level)
+        return endpoint in self.ever_deployed or endpoint in retired
+
     def answer_at(self, endpoint: str, question: Question) -> Answer:
         """Return the answer to a question that names an endpoint of its environment."""
         deployed = self.deployed_model(endpoint, question.root)
         limited = question if question.model or question.version else question._replace(model=deployed)
         answer = self.answer(limited, endpoint)
-        if answer.reason or self.is_deployed(endpoint, question) or endpoint not in self.ever_deployed:
+        if answer.reason or self.is_deployed(endpoint, question) or not self.expects_deployments(endpoint):
             return answer
         if question.strict:
             return Answer("warning", answer.version)

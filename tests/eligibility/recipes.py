@@ -132,11 +132,10 @@ class Recipes(Adverse, Delegations):
     def has_stopped_sibling(self, version: Subject) -> bool:
         """Does another application of the model, on the same weights, have an open finding, or one of a copy?"""
         weights = version.runs_on.own if version.is_application and version.runs_on else frozenset()
-        applications = (each for each in self.lineage.subjects.values() if each.is_application and each is not version)
+        applications = {each for key in weights for each in self.siblings.get((version.model, key), ())} - {version}
         return any(
             concern.finding.subject is each or (concern.binding and concern.finding.weights & each.own)
             for each in applications
-            if each.model == version.model and (each.runs_on or each.named[0]).own & weights
             for approval in (None, *(one for (name, _), one in self.approvals.items() if name == each.name))
             if not (approval and approval.withdrawn)
             for concern in self.concerns(each, approval)

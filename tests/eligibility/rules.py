@@ -335,6 +335,7 @@ class Rules(Approvals):
                 self.serve(record, "alias", self.lineage.subjects[step.other].root, step.other)
         elif step.command.startswith(("deploy", "observe")):
             self.change_endpoint(record)
+        self.update_lists(record)
 
     def change_endpoint(self, record: Record) -> None:
         step, endpoint = record.step, record.step.subject

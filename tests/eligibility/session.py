@@ -303,7 +303,10 @@ class Session:
         for each, question in model.status():
             root = events.digest(each.root)
             item = " ".join((each.place, each.how, each.environment, each.version, root, each.replica))
-            expected[item] = self.expect_answer("status", step, question, model.answer(question))
+            answer = model.answer(question)
+            if preview and each.how == "observed" and each.place not in model.ever_deployed:
+                answer = model.answer_at(each.place, question)  # the upgrade can add `not_deployed`
+            expected[item] = self.expect_answer("status", step, question, answer)
 
         def compare(reply: str) -> None:
             items = [item.split("|") for item in reply.split(";")[:-1]]

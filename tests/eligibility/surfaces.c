@@ -110,7 +110,7 @@ static void ask_node(struct driver *driver, const struct asked *asked)
 /* Prove the answer by the newest checkpoint, as a node does; end another one if that is too
  * old. The proof is made without the base and `strict`, because it must serve every choice of
  * them. */
-static struct bytes prove(struct driver *driver, const struct asked *asked)
+static struct proof_extra prove(struct driver *driver, const struct asked *asked)
 {
     struct ledger_run *run = &driver->run;
     const struct tally_question question = {.check = asked->public.check,
@@ -126,14 +126,20 @@ static struct bytes prove(struct driver *driver, const struct asked *asked)
                                asked->internal.time_ms, &answer, &shown, &driver->diag);
     }
     driver_must(driver, err);
-    return status_run_file(run, &shown);
+    return shown;
+}
+
+static void count_entries(struct driver *driver, const struct asked *asked)
+{
+    printf("%u", (unsigned)prove(driver, asked).shown_count);
 }
 
 /* What a verifier concludes offline. It must refuse a yes from the moment at which that
  * ends. */
 static void ask_verifier(struct driver *driver, const struct asked *asked)
 {
-    const struct bytes proof = prove(driver, asked);
+    struct proof_extra shown = prove(driver, asked);
+    const struct bytes proof = status_run_file(&driver->run, &shown);
     struct tally_status *status = NULL, *later = NULL;
 
     if (driver->trust.size == 0) driver->trust = paper_trust_of(&driver->run.fixture, 0);
@@ -221,6 +227,7 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
     } surfaces[] = {{"answer", ask_function},
                     {"check", ask_node},
                     {"proof", ask_verifier},
+                    {"entries", count_entries},
                     {"replay", ask_replay}};
     struct asked asked;
 

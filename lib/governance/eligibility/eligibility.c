@@ -1,7 +1,7 @@
 /* Answers whether an artifact may run in an environment (eligibility.h). Nodes and the
  * verifier of status proofs run this same code, on the state and on a proof's entries.
  *
- * An artifact can be registered as several versions. Each that was approved there gets a
+ * An artifact can be registered as several versions. Each that is listed there gets a
  * verdict, and a yes is preferred. What the caller adds to the question (a base, a hosted
  * model, strictness, further weight digests) can only turn a yes into a no. Every record that
  * the answer rests on is noted in the inquiry.
@@ -20,6 +20,7 @@
 #include "governance/eligibility/candidate.h"
 #include "governance/eligibility/hosted.h"
 #include "governance/eligibility/legacy/bridge.h"
+#include "governance/eligibility/shortlisted.h"
 #include "governance/eligibility/warnings.h"
 
 /* ---- weight digests that were not registered ------------------------------------------- */
@@ -325,20 +326,14 @@ enum tally_err candidate_qualify(struct inquiry *inquiry,
     return TALLY_OK;
 }
 
-/* `environment` is empty for a version that does not fit the question: its approvals must not
- * count. */
-static enum tally_err judge_version(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    const char *version, struct bytes environment,
-                                    struct candidate *ret_candidate)
+/* Derives the rest of a candidate from its verdict. */
+static enum tally_err complete_candidate(struct inquiry *inquiry,
+                                         const struct eligibility_question *question,
+                                         struct candidate *candidate)
 {
-    struct candidate *candidate = ret_candidate;
-    struct verdict *verdict = &candidate->verdict;
-    enum tally_err err;
+    const struct verdict *verdict = &candidate->verdict;
+    const enum tally_err err = put_approval(inquiry, verdict, &candidate->check);
 
-    *candidate = (struct candidate){.fits = environment.size > 0};
-    err = verdict_find(inquiry, version, environment, verdict);
-    if (err == TALLY_OK) err = put_approval(inquiry, verdict, &candidate->check);
     if (err != TALLY_OK) return err;
     candidate->reason = reason_first(verdict->reasons);
     candidate->why = verdict_text(inquiry, verdict, candidate->reason);
@@ -346,12 +341,26 @@ static enum tally_err judge_version(struct inquiry *inquiry,
         candidate->why = inquiry_text(
             inquiry,
             "not approved for this environment as %s; the artifact is registered as %s",
-            question->version != NULL ? question->version : question->model, version);
+            question->version != NULL ? question->version : question->model, verdict->version);
     if (candidate->reason != REASON_NONE) return TALLY_OK;
     ASSERT(verdict->reasons == 0 && candidate->fits);
     warnings_of_recovery(inquiry, &candidate->warnings);
     warnings_of_findings(inquiry, verdict, &candidate->warnings);
     return candidate_qualify(inquiry, question, candidate);
+}
+
+/* `environment` is empty for a version that does not fit the question: its approvals must not
+ * count. */
+static enum tally_err judge_version(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    const char *version, struct bytes environment,
+                                    struct candidate *ret_candidate)
+{
+    *ret_candidate = (struct candidate){.fits = environment.size > 0};
+    const enum tally_err err =
+        verdict_find(inquiry, version, environment, &ret_candidate->verdict);
+
+    return err == TALLY_OK ? complete_candidate(inquiry, question, ret_candidate) : err;
 }
 
 /* ---- the choice among versions --------------------------------------------------------- */
@@ -418,12 +427,17 @@ static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
     return TALLY_OK;
 }
 
+static void prefer(struct candidate *best, const struct candidate *next)
+{
+    if (best->verdict.version == NULL || rank(next) > rank(best)) *best = *next;
+}
+
 /* Every version is judged, also after a yes, so that the entries that are read do not depend on
- * the caller's conditions. `relatives` may be NULL. */
+ * the caller's conditions. */
 static enum tally_err judge_each(struct inquiry *inquiry,
                                  const struct eligibility_question *question,
-                                 const struct names *versions,
-                                 struct hosted_relatives *relatives, struct candidate *best)
+                                 const struct names *versions, struct verdicts *verdicts,
+                                 struct candidate *best)
 {
     enum tally_err err = TALLY_OK;
 
@@ -433,12 +447,89 @@ static enum tally_err judge_each(struct inquiry *inquiry,
         if (!eligibility_accepts(question, versions->items[i])) continue;
         err =
             judge_version(inquiry, question, versions->items[i], question->environment, &next);
-        if (err == TALLY_OK && relatives != NULL)
-            err = ARENA_APPEND(inquiry->entries->arena, relatives->verdicts,
-                               relatives->verdicts_count, next.verdict);
-        if (best->verdict.version == NULL || rank(&next) > rank(best)) *best = next;
+        if (err == TALLY_OK)
+            err = ARENA_APPEND(inquiry->entries->arena, verdicts->items, verdicts->count,
+                               next.verdict);
+        prefer(best, &next);
     }
     return err;
+}
+
+/* The same for any prompt from feature level 7 on. Whatever the caller's conditions are, no
+ * version is chosen after a yes without warnings on the same base. Such a version needs only
+ * its verdict, and not the results from which its warnings would follow. */
+static enum tally_err judge_prompts(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    const struct names *versions, struct verdicts *verdicts,
+                                    struct candidate *best)
+{
+    struct arena *arena = inquiry->entries->arena;
+    struct eligibility_question plain = *question;
+    struct hashes settled = {.count = 0}; /* the bases that have such a yes */
+
+    plain.strict = false;
+    plain.base_root = NULL;
+    for (uint32_t i = 0; i < versions->count; i++) {
+        struct candidate next = {.fits = true};
+
+        if (!eligibility_accepts(question, versions->items[i])) continue;
+        enum tally_err err =
+            verdict_find(inquiry, versions->items[i], question->environment, &next.verdict);
+
+        if (err == TALLY_OK)
+            err = ARENA_APPEND(arena, verdicts->items, verdicts->count, next.verdict);
+        if (err != TALLY_OK) return err;
+        const struct provenance_item *base = base_of(&next.verdict);
+
+        if (base != NULL && hashes_have(&settled, &base->registration.root)) continue;
+        err = complete_candidate(inquiry, &plain, &next);
+        if (err == TALLY_OK && base != NULL && next.reason == REASON_NONE &&
+            next.warnings.count == 0)
+            err = hashes_add(arena, &settled, &base->registration.root);
+        if (err != TALLY_OK) return err;
+        apply_conditions(inquiry, question, &next);
+        prefer(best, &next);
+    }
+    return TALLY_OK;
+}
+
+/* Chooses the first version that may run among all of the artifact, if there is one. */
+static enum tally_err search_all(struct inquiry *inquiry,
+                                 const struct eligibility_question *question,
+                                 struct candidate *best)
+{
+    struct names all;
+    enum tally_err err =
+        verdict_versions(inquiry->entries, &question->root, question->environment, &all);
+
+    for (uint32_t i = 0; i < all.count && err == TALLY_OK && best->verdict.reasons != 0; i++) {
+        struct candidate next;
+
+        if (!eligibility_accepts(question, all.items[i])) continue;
+        err = judge_version(inquiry, question, all.items[i], question->environment, &next);
+        if (err == TALLY_OK && next.verdict.reasons == 0) *best = next;
+    }
+    return err;
+}
+
+static enum tally_err choose_approved(struct inquiry *inquiry,
+                                      const struct eligibility_question *question,
+                                      struct candidate *best)
+{
+    const struct entries *entries = inquiry->entries;
+    struct shortlist list = {.is_stored = false};
+    struct verdicts verdicts = {.count = 0};
+    enum tally_err err =
+        inquiry_at_level_7(inquiry)
+            ? shortlisted_versions(entries, &question->root, question->environment,
+                                   question->version, &list)
+            : verdict_versions(entries, &question->root, question->environment, &list.versions);
+
+    if (err == TALLY_OK) err = judge_each(inquiry, question, &list.versions, &verdicts, best);
+    if (err != TALLY_OK || question->version != NULL ||
+        !shortlisted_needs_others(&list, &verdicts, inquiry->time_ms))
+        return err;
+    return search_all(inquiry, question, best);
 }
 
 static enum tally_err choose_hosted(struct inquiry *inquiry,
@@ -448,12 +539,19 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
     struct hosted_relatives relatives;
     enum tally_err err = hosted_relatives(inquiry, question, &relatives);
 
-    if (err == TALLY_OK)
-        err = judge_each(inquiry, question, &relatives.versions, &relatives, best);
+    if (err != TALLY_OK) return err;
+    err = inquiry_at_level_7(inquiry)
+              ? judge_prompts(inquiry, question, &relatives.versions, &relatives.verdicts, best)
+              : judge_each(inquiry, question, &relatives.versions, &relatives.verdicts, best);
     if (err != TALLY_OK) return err;
     if (best->reason == REASON_NONE || best->reason == REASON_WARNING) {
         hosted_warn_stopped(inquiry, &relatives, &best->warnings);
         apply_conditions(inquiry, question, best);
+    } else if (relatives.is_partial) {
+        best->why = inquiry_text(inquiry,
+                                 "%s; only recent approvals of this hosted model were "
+                                 "considered, so name an older version to ask about it",
+                                 best->why);
     }
     if (best->verdict.version != NULL) return TALLY_OK;
     best->why = relatives.why;
@@ -464,7 +562,6 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
                                 const struct eligibility_question *question,
                                 struct candidate *ret_best)
 {
-    struct names approved = {.count = 0};
     struct content artifact;
     enum tally_err err = content_get(inquiry->entries, &question->root, &artifact);
 
@@ -475,8 +572,7 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
         return choose_hosted(inquiry, question, ret_best);
     if (err != TALLY_OK || artifact.first[0] == '\0') return err;
     if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
-    err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
-    if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, NULL, ret_best);
+    err = choose_approved(inquiry, question, ret_best);
     if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
     return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
 }

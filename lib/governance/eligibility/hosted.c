@@ -2,6 +2,8 @@
 
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
+#include "governance/eligibility/legacy/hosted.h"
+#include "governance/eligibility/shortlisted.h"
 #include "governance/state/application.h"
 
 struct eligibility_question hosted_question(const struct eligibility_question *question)
@@ -16,6 +18,11 @@ struct eligibility_question hosted_question(const struct eligibility_question *q
     read.weights += HOSTED_ASKS_WEIGHTS;
     read.weights_count -= HOSTED_ASKS_WEIGHTS;
     return read;
+}
+
+bool hosted_is_proven_alone(uint32_t level, const struct eligibility_question *question)
+{
+    return level >= LEVEL_AGEING && hosted_question(question).any_prompt;
 }
 
 /* Finds the newest of the versions that has the question's identifier; NULL if none has. */
@@ -60,30 +67,119 @@ static const char *why_unknown(struct inquiry *inquiry,
                             : "not with these prompts and settings");
 }
 
-enum tally_err hosted_deployed(const struct entries *entries,
+/* ---- the versions at an endpoint ------------------------------------------------------- */
+
+/* Versions in the order of their latest approvals, the newest first. */
+struct ordered {
+    struct names names;
+    uint32_t count;
+    uint64_t *indexes; /* of those approvals */
+};
+
+/* Adds a version if it has the question's identifier and the question accepts it. */
+static enum tally_err add_ordered(const struct entries *entries,
+                                  const struct eligibility_question *question, const char *name,
+                                  struct ordered *list)
+{
+    struct registration version;
+    struct stage stage;
+
+    if (!eligibility_accepts(question, name) || names_have(&list->names, name)) return TALLY_OK;
+    if (strlen(name) > VERSION_SIZE_MAX) return entry_damaged(entries, "name of a version");
+    enum tally_err err = registration_get(entries, name, &version);
+
+    if (err != TALLY_OK || !hosted_is_answered(question->hosted, version.hosted)) return err;
+    err = stage_get(entries, name, question->environment, &stage);
+    if (err == TALLY_OK) err = names_add(entries->arena, &list->names, name);
+    if (err == TALLY_OK)
+        err = ARENA_APPEND(entries->arena, list->indexes, list->count, stage.index);
+    if (err != TALLY_OK) return err;
+    uint32_t at = list->count - 1;
+
+    for (; at > 0 && list->indexes[at - 1] < stage.index; at--) {
+        list->indexes[at] = list->indexes[at - 1];
+        list->names.items[at] = list->names.items[at - 1];
+    }
+    list->indexes[at] = stage.index;
+    list->names.items[at] = name;
+    return TALLY_OK;
+}
+
+/* If the artifact of a version is still deployed as the version's model, adds the version and
+ * the others of that model with this artifact. */
+static enum tally_err add_deployed(const struct entries *entries,
+                                   const struct eligibility_question *question,
+                                   const char *name, struct ordered *list)
+{
+    struct registration version;
+    struct shortlist same;
+    const char *model = NULL;
+    enum tally_err err = registration_get(entries, name, &version);
+
+    if (err == TALLY_OK)
+        err = endpoint_index_model(entries, question->endpoint, &version.root, &model);
+    if (err != TALLY_OK || model == NULL || !subject_same_top(model, name)) return err;
+    err = shortlisted_versions(entries, &version.root, question->environment, question->version,
+                               &same);
+    for (uint32_t i = 0; err == TALLY_OK && i < same.versions.count; i++)
+        if (subject_same_top(model, same.versions.items[i]))
+            err = add_ordered(entries, question, same.versions.items[i], list);
+    return err == TALLY_OK ? add_ordered(entries, question, name, list) : err;
+}
+
+/* The version or the model to which the question is limited, or NULL. */
+static const char *scope_of(const struct eligibility_question *question)
+{
+    return question->version != NULL ? question->version : question->model;
+}
+
+enum tally_err hosted_deployed(const struct entries *entries, uint32_t level,
                                const struct eligibility_question *question,
                                struct names *ret_versions)
 {
-    const struct tally_hash *digest = &question->hosted[HOSTED_ASKS_DIGEST];
-    struct names known, started = {.count = 0};
-    enum tally_err err = hosted_index_get(entries, digest, question->environment, &known);
+    enum endpoint_past past = ENDPOINT_PAST_UNKNOWN;
+    const char *scope = scope_of(question);
+    struct ordered found = {.count = 0};
+    struct names listed;
+    enum tally_err err = TALLY_OK;
 
-    *ret_versions = (struct names){.count = 0};
-    if (err == TALLY_OK)
-        err = hosted_index_get(entries, digest, text_bytes(question->endpoint), &started);
-    for (uint32_t i = 0; i < known.count + started.count && err == TALLY_OK; i++) {
-        const char *model = NULL, *name = i < known.count ? known.items[known.count - 1 - i]
-                                                          : started.items[i - known.count];
-        struct registration version;
-
-        err = registration_get(entries, name, &version);
-        if (err == TALLY_OK)
-            err = endpoint_index_model(entries, question->endpoint, &version.root, &model);
-        if (model != NULL && eligibility_accepts(question, name) &&
-            subject_same_top(model, name))
-            err = names_add(entries->arena, ret_versions, name);
-    }
+    *ret_versions = found.names;
+    if (level >= LEVEL_AGEING) err = endpoint_index_past(entries, question->endpoint, &past);
+    if (err != TALLY_OK) return err;
+    if (past == ENDPOINT_PAST_UNKNOWN)
+        return legacy_hosted_at_endpoint(entries, question, ret_versions);
+    err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
+                           text_bytes(question->endpoint), &listed);
+    for (uint32_t i = 0; err == TALLY_OK && i < listed.count; i++)
+        if (scope == NULL || subject_same_top(scope, listed.items[i]))
+            err = add_deployed(entries, question, listed.items[i], &found);
+    *ret_versions = found.names;
     return err;
+}
+
+/* ---- the versions in an environment ---------------------------------------------------- */
+
+/* Lists the approved versions that may answer the question, the newest approval last. A model
+ * without a list of its own has lost no version at level 7, and keeps its answers of level 6. */
+static enum tally_err find_approved(const struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct names *ret_versions)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct tally_hash *digest = &question->hosted[HOSTED_ASKS_DIGEST];
+    struct registration named;
+    bool has_own_list = false;
+
+    if (scope_of(question) == NULL || !inquiry_at_level_7(inquiry))
+        return hosted_index_get(entries, digest, question->environment, ret_versions);
+    enum tally_err err =
+        hosted_model_index_get(entries, digest, question->environment, scope_of(question),
+                               ret_versions, &has_own_list);
+
+    if (err != TALLY_OK || question->version == NULL || !has_own_list) return err;
+    err = registration_get(entries, question->version, &named);
+    if (err != TALLY_OK || !hosted_is_answered(question->hosted, named.hosted)) return err;
+    return names_add(entries->arena, ret_versions, question->version);
 }
 
 enum tally_err hosted_relatives(struct inquiry *inquiry,
@@ -105,11 +201,12 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
         .first = weights.first, .why = why_unknown(inquiry, question, named, &weights)};
     if (!question->any_prompt || !inquiry_at_level_5(inquiry)) return TALLY_OK;
     if (question->endpoint != NULL && inquiry_at_level_6(inquiry))
-        err = hosted_deployed(entries, question, versions);
+        err = hosted_deployed(entries, inquiry->governance.level, question, versions);
     ret_relatives->deployed = versions->count > 0;
     if (err != TALLY_OK || ret_relatives->deployed) return err;
-    err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
-                           question->environment, &approved);
+    err = find_approved(inquiry, question, &approved);
+    ret_relatives->is_partial = inquiry_at_level_7(inquiry) && question->version == NULL &&
+                                approved.count >= HOSTED_VERSIONS_MAX;
     for (uint32_t i = approved.count; i > 0 && err == TALLY_OK; i--)
         err = names_add(entries->arena, versions, approved.items[i - 1]);
     /* It explains the no if nothing is approved. */
@@ -117,11 +214,13 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     return err;
 }
 
+/* ---- warnings -------------------------------------------------------------------------- */
+
 static bool may_run(const struct hosted_relatives *relatives, const struct tally_hash *root)
 {
-    for (uint32_t i = 0; i < relatives->verdicts_count; i++)
-        if (relatives->verdicts[i].reasons == 0 &&
-            hash_equal(&relatives->verdicts[i].registration.root, root))
+    for (uint32_t i = 0; i < relatives->verdicts.count; i++)
+        if (relatives->verdicts.items[i].reasons == 0 &&
+            hash_equal(&relatives->verdicts.items[i].registration.root, root))
             return true;
     return false;
 }
@@ -129,8 +228,8 @@ static bool may_run(const struct hosted_relatives *relatives, const struct tally
 void hosted_warn_stopped(struct inquiry *inquiry, const struct hosted_relatives *relatives,
                          struct warnings *warnings)
 {
-    for (uint32_t i = 0; i < relatives->verdicts_count && inquiry_at_level_6(inquiry); i++) {
-        const struct verdict *verdict = &relatives->verdicts[i];
+    for (uint32_t i = 0; i < relatives->verdicts.count && inquiry_at_level_6(inquiry); i++) {
+        const struct verdict *verdict = &relatives->verdicts.items[i];
         uint32_t reasons = verdict->reasons;
 
         /* An ordinary end matters only for a deployed artifact that no version lets run. */

@@ -12,14 +12,18 @@
 /* Returns the question with `hosted` and `any_prompt` set, if its digests say so. */
 struct eligibility_question hosted_question(const struct eligibility_question *question);
 
+/* Does a status proof answer only this question, and not the one without its endpoint or model?
+ * That one would read the applications of other teams. */
+bool hosted_is_proven_alone(uint32_t level, const struct eligibility_question *question);
+
 /* What is known about the identifier if no version has the question's root. */
 struct hosted_relatives {
-    struct names versions;   /* those that can answer, the preferred one first */
-    const char *first;       /* the first subject with its weight digest, or "" */
-    const char *why;         /* the text of the reason `unknown` */
-    bool deployed;           /* `versions` are those at the question's endpoint */
-    uint32_t verdicts_count; /* the caller adds one for each version that it judges */
-    struct verdict *verdicts;
+    struct names versions;    /* those that can answer, the preferred one first */
+    const char *first;        /* the first subject with its weight digest, or "" */
+    const char *why;          /* the text of the reason `unknown` */
+    bool deployed;            /* `versions` are those at the question's endpoint */
+    bool is_partial;          /* from feature level 7 on: `versions` come from a full list */
+    struct verdicts verdicts; /* the caller adds one for each version that it judges */
 };
 TALLY_NODISCARD enum tally_err hosted_relatives(struct inquiry *inquiry,
                                                 const struct eligibility_question *question,
@@ -27,7 +31,7 @@ TALLY_NODISCARD enum tally_err hosted_relatives(struct inquiry *inquiry,
 
 /* The accepted versions with the question's identifier that are live or being rolled out at its
  * endpoint, the preferred one first. From feature level 6 on. */
-TALLY_NODISCARD enum tally_err hosted_deployed(const struct entries *entries,
+TALLY_NODISCARD enum tally_err hosted_deployed(const struct entries *entries, uint32_t level,
                                                const struct eligibility_question *question,
                                                struct names *ret_versions);
 /* A question about any prompt cannot tell applications apart. Adds the warning that its yes

@@ -1,10 +1,12 @@
 #include "governance/eligibility/mismatch.h"
 
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/hosted.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
+#include "governance/state/subject.h"
 
 bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const struct served *item)
 {
@@ -36,7 +38,7 @@ enum tally_err mismatch_would_be(const struct entries *entries,
     if (read.any_prompt && governance.level >= LEVEL_APPLICATIONS) {
         struct names deployed;
 
-        err = hosted_deployed(entries, &read, &deployed);
+        err = hosted_deployed(entries, governance.level, &read, &deployed);
         *ret_mismatch = err == TALLY_OK && deployed.count == 0;
         return err;
     }
@@ -45,6 +47,36 @@ enum tally_err mismatch_would_be(const struct entries *entries,
                           : endpoint_index_model(entries, read.endpoint, &read.root, &model);
     *ret_mismatch = err == TALLY_OK && model == NULL;
     return err;
+}
+
+bool mismatch_head_has_moved(const struct subject_state *endpoint)
+{
+    return !hash_equal(&endpoint->head, &endpoint->registration);
+}
+
+enum tally_err mismatch_is_possible(const struct entries *entries, const char *endpoint,
+                                    bool *ret_possible)
+{
+    struct subject_state state;
+    enum endpoint_past past;
+    enum tally_err err = endpoint_index_past(entries, endpoint, &past);
+
+    *ret_possible = err == TALLY_OK && past == ENDPOINT_DEPLOYED;
+    if (err != TALLY_OK || past != ENDPOINT_PAST_UNKNOWN) return err;
+    err = subject_state_of(entries, endpoint, &state);
+    *ret_possible = err == TALLY_OK && mismatch_head_has_moved(&state);
+    return err;
+}
+
+enum tally_err mismatch_judge(const struct entries *entries,
+                              const struct eligibility_question *question,
+                              struct tally_answer *answer)
+{
+    bool mismatch = false;
+    enum tally_err err = mismatch_would_be(entries, question, &mismatch);
+
+    if (mismatch) err = mismatch_is_possible(entries, question->endpoint, &mismatch);
+    return mismatch ? mismatch_warn(question->endpoint, NULL, entries->arena, answer) : err;
 }
 
 enum tally_err mismatch_warn(const char *endpoint, const struct served *item,

@@ -25,6 +25,19 @@ TALLY_NODISCARD enum tally_err mismatch_would_be(const struct entries *entries,
                                                  const struct eligibility_question *question,
                                                  bool *ret_mismatch);
 
+/* From feature level 7 on, a status proof shows whether a deployment was ever started at an
+ * endpoint. Errors: those of the entries. */
+TALLY_NODISCARD enum tally_err mismatch_is_possible(const struct entries *entries,
+                                                    const char *endpoint, bool *ret_possible);
+/* For an endpoint from before the upgrade, its head tells: only deployment events move it. The
+ * retirement of an artifact that was only observed is one too, which errs towards a warning. */
+bool mismatch_head_has_moved(const struct subject_state *endpoint);
+/* From level 7 on, add the warning to the answer to a resolved question if both conditions
+ * hold. Errors: those of the entries. */
+TALLY_NODISCARD enum tally_err mismatch_judge(const struct entries *entries,
+                                              const struct eligibility_question *question,
+                                              struct tally_answer *answer);
+
 /* The type of the warning about a mismatch, and its text after the endpoint's name. */
 #define MISMATCH_WARNING "not_deployed"
 #define MISMATCH_TEXT    " serves this artifact, but it is not deployed there"

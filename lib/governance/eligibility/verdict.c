@@ -17,8 +17,7 @@
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/state/application.h"
-
-enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
+#include "governance/state/shortlist.h"
 
 /* ---- findings -------------------------------------------------------------------------- */
 

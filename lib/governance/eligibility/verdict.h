@@ -32,6 +32,11 @@ struct verdict {
     uint64_t valid_until_ms; /* 0: no end is known */
 };
 
+struct verdicts {
+    uint32_t count;
+    struct verdict *items;
+};
+
 /* The version must be registered. An empty environment means a new approval: every finding
  * counts, and REASON_NOT_APPROVED is among the reasons. */
 TALLY_NODISCARD enum tally_err verdict_find(struct inquiry *inquiry, const char *version,

@@ -12,6 +12,7 @@
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "crypto/verified.h"
+#include "formats/event/level.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "governance/eligibility/mismatch.h"
@@ -196,14 +197,15 @@ static enum tally_err not_covered(const struct entries *entries,
                 "environment, endpoint, model or version");
 }
 
-/* The marker is only the prover's statement, so the entries must confirm it. */
-static enum tally_err warn_of_mismatch(struct entries entries,
+/* Below feature level 7, the marker is only the prover's statement, so the entries must confirm it. */
+static enum tally_err warn_of_mismatch(struct entries entries, uint32_t level,
                                        const struct eligibility_question *question,
                                        struct tally_answer *answer)
 {
     bool mismatch = false;
 
     if (question->endpoint == NULL) return TALLY_OK;
+    if (level >= LEVEL_AGEING) return mismatch_judge(&entries, question, answer);
     entries.diag = NULL;
     enum tally_err err = endpoint_index_read_marker(&entries, question->endpoint);
 
@@ -241,7 +243,9 @@ static enum tally_err compute_answer(struct checked *checked,
     if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
     if (err == TALLY_OK) err = status_resolve(&entries, &question);
     if (err == TALLY_OK) err = status_find(&entries, &question, found);
-    if (err == TALLY_OK) err = warn_of_mismatch(entries, &question, &found->eligibility.answer);
+    if (err == TALLY_OK)
+        err =
+            warn_of_mismatch(entries, governance.level, &question, &found->eligibility.answer);
     if (err == TALLY_E_PROOF) return not_covered(&entries, question);
     if (err == TALLY_OK) err = check_not_ended(&entries, question, found, now_ms);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;

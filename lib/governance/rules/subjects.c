@@ -340,7 +340,10 @@ static enum tally_err describe(const struct event *event, struct facts *facts,
     case EVENT_ENDPOINT_REGISTERED:
         about->environment = text_bytes(event->environment);
         if (facts->governance.level < LEVEL_ENDPOINTS) return TALLY_OK;
-        return endpoint_index_register(facts->entries, event->subject, event->environment);
+        return endpoint_index_register(facts->entries, event->subject, event->environment,
+                                       facts->governance.level < LEVEL_AGEING
+                                           ? ENDPOINT_PAST_UNKNOWN
+                                           : ENDPOINT_NEVER_DEPLOYED);
     case EVENT_RUN_STARTED:
     case EVENT_VERSION_REGISTERED:
         about->authors_count = 0;

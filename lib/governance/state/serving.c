@@ -168,11 +168,49 @@ static enum tally_err index_set(const struct entries *entries, const char *endpo
     return entry_put(entries, &key, bytes_of(text, strlen(text) + 1));
 }
 
+struct summary {
+    const char *environment; /* "": the endpoint is not registered */
+    enum endpoint_past past;
+};
+
+static void code_summary(struct codec *codec, void *value)
+{
+    struct summary *summary = value;
+
+    value_string(codec, &summary->environment);
+    if (!value_continues(codec, summary->past != ENDPOINT_PAST_UNKNOWN)) return;
+    VALUE_NUMBER(codec, summary->past, 1);
+    value_check(codec,
+                summary->past == ENDPOINT_NEVER_DEPLOYED || summary->past == ENDPOINT_DEPLOYED);
+}
+
+static enum tally_err summary_get(const struct entries *entries, const char *endpoint,
+                                  struct summary *ret_summary)
+{
+    struct entry_key key;
+
+    *ret_summary = (struct summary){.environment = ""};
+    if (!key_of_index(endpoint, NULL, &key)) return TALLY_OK;
+    return value_get(entries, &key, "index of an endpoint", code_summary, ret_summary);
+}
+
+enum tally_err endpoint_index_past(const struct entries *entries, const char *endpoint,
+                                   enum endpoint_past *ret_past)
+{
+    struct summary summary;
+    const enum tally_err err = summary_get(entries, endpoint, &summary);
+
+    *ret_past = summary.past;
+    return err;
+}
+
 enum tally_err endpoint_index_environment(const struct entries *entries, const char *endpoint,
                                           const char **ret_environment)
 {
-    const enum tally_err err = index_get(entries, endpoint, NULL, ret_environment);
+    struct summary summary;
+    const enum tally_err err = summary_get(entries, endpoint, &summary);
 
+    *ret_environment = summary.environment;
     if (err != TALLY_OK || (*ret_environment)[0] != '\0') return err;
     return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", endpoint);
 }
@@ -200,9 +238,14 @@ void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret
 }
 
 enum tally_err endpoint_index_register(const struct entries *entries, const char *endpoint,
-                                       const char *environment)
+                                       const char *environment, enum endpoint_past past)
 {
-    return index_set(entries, endpoint, NULL, environment);
+    const struct summary summary = {environment, past};
+    struct entry_key key;
+
+    if (!key_of_index(endpoint, NULL, &key))
+        return entry_damaged(entries, "path of an endpoint");
+    return value_put(entries, &key, code_summary, &summary);
 }
 
 enum tally_err endpoint_index_update(const struct entries *entries, const char *endpoint,

@@ -86,13 +86,23 @@ TALLY_NODISCARD enum tally_err service_put(const struct entries *entries,
  * in entries that are small enough for a status proof (entry.h).
  *
  *   key                             value
- *   'E' endpoint                    string: the name of its environment
+ *   'E' endpoint                    string: the name of its environment; from feature
+ *                                   level 7 on also enum endpoint_past u8
  *   'E' endpoint, 0, manifest root  string: endpoint_model() of this artifact, or ""
  *
  * The entries repeat parts of struct about (subject.h) and struct endpoint (serving.h). They
  * exist only from LEVEL_ENDPOINTS on, and must not be read or written below it. An `endpoint`
  * is a subject's path, endpoint/<name>. */
 
+/* Was a deployment ever started at an endpoint? The values are stored. */
+enum endpoint_past {
+    ENDPOINT_PAST_UNKNOWN, /* the entry was last written below feature level 7 */
+    ENDPOINT_NEVER_DEPLOYED,
+    ENDPOINT_DEPLOYED,
+};
+TALLY_NODISCARD enum tally_err endpoint_index_past(const struct entries *entries,
+                                                   const char *endpoint,
+                                                   enum endpoint_past *ret_past);
 /* Look up an endpoint's environment. TALLY_E_NOT_FOUND: the endpoint is not registered. */
 TALLY_NODISCARD enum tally_err endpoint_index_environment(const struct entries *entries,
                                                           const char *endpoint,
@@ -102,8 +112,8 @@ TALLY_NODISCARD enum tally_err endpoint_index_model(const struct entries *entrie
                                                     const char *endpoint,
                                                     const struct tally_hash *root,
                                                     const char **ret_model);
-/* Read the entry of the root of zeros, which is the marker of a mismatch in a status proof. The
- * state tree does not say whether a deployment was ever started at an endpoint, so a prover
+/* Read the entry of the root of zeros, which is the marker of a mismatch in a status proof. Below
+ * level 7 the state tree does not say whether a deployment was ever started at an endpoint, so a prover
  * states that by including this entry. Earlier verifiers ignore it. */
 TALLY_NODISCARD enum tally_err endpoint_index_read_marker(const struct entries *entries,
                                                           const char *endpoint);
@@ -112,7 +122,8 @@ void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret
 
 TALLY_NODISCARD enum tally_err endpoint_index_register(const struct entries *entries,
                                                        const char *endpoint,
-                                                       const char *environment);
+                                                       const char *environment,
+                                                       enum endpoint_past past);
 /* Update the entry of an item that the endpoint has gained or lost. `next` is its new state. */
 TALLY_NODISCARD enum tally_err endpoint_index_update(const struct entries *entries,
                                                      const char *endpoint,

@@ -11,6 +11,7 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/hosted.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/state/entry.h"
@@ -265,6 +266,7 @@ static enum tally_err warn_of_mismatch(struct store *store, const struct entries
     enum tally_err err = governance_get(entries, &governance);
 
     if (err != TALLY_OK) return err;
+    if (governance.level >= LEVEL_AGEING) return mismatch_judge(provable, question, answer);
     const bool indexed = governance.level >= LEVEL_ENDPOINTS;
 
     err = mismatch_would_be(indexed ? provable : entries, question, &mismatch);
@@ -346,6 +348,7 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     const struct entries noted = status_entries(&proving->notes, stored->arena, stored->diag);
     struct eligibility_question question;
     struct status_answer unlimited;
+    struct governance governance;
 
     proving->applied_ms = applied->time_ms;
     proving->notes = (struct status_notes){.from = stored, .limit = proving->notes.limit};
@@ -358,7 +361,9 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     /* A verifier that asks about the environment does not know what is deployed at
      * the endpoint, so the proof must also answer the question without it. */
     if (text_or_null(proving->asked->check.model) == NULL) question.model = NULL;
-    if (err == TALLY_OK && question.endpoint != NULL) {
+    if (err == TALLY_OK) err = governance_get(&noted, &governance);
+    if (err == TALLY_OK && question.endpoint != NULL &&
+        !hosted_is_proven_alone(governance.level, &question)) {
         question.endpoint = NULL;
         err = status_find(&noted, &question, &unlimited);
     }

@@ -16,6 +16,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
+#include "governance/eligibility/hosted.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/state/member.h"
@@ -432,6 +433,7 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     const struct entries stored = entries_stored(replay->store, arena, diag);
     struct eligibility_question now = *question;
     struct status_answer answer;
+    struct governance governance;
     enum tally_err err = notes == NULL ? TALLY_E_NO_MEMORY : begin_proof(replay, diag);
 
     if (err != TALLY_OK) return err;
@@ -441,9 +443,14 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     const struct entries entries = status_entries(notes, arena, diag);
     err = status_resolve(&entries, &now);
     if (err == TALLY_OK) err = status_find(&entries, &now, &answer);
-    if (err == TALLY_OK) err = mark_mismatch(replay->store, &entries, &now);
+    if (err == TALLY_OK) err = governance_get(&entries, &governance);
+    if (err != TALLY_OK) return err;
+    err = governance.level < LEVEL_AGEING
+              ? mark_mismatch(replay->store, &entries, &now)
+              : mismatch_judge(&entries, &now, &answer.eligibility.answer);
     /* A verifier may not know the endpoint, or the model that is deployed there. */
-    if (err == TALLY_OK && (now.model != NULL || now.endpoint != NULL) && now.version == NULL) {
+    if (err == TALLY_OK && (now.model != NULL || now.endpoint != NULL) && now.version == NULL &&
+        !hosted_is_proven_alone(governance.level, &now)) {
         now.model = now.endpoint = NULL;
         err = status_find(&entries, &now, &answer);
     }

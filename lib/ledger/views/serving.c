@@ -22,6 +22,7 @@
 #include "base/fail.h"
 #include "base/text/decimal.h"
 #include "base/text/text.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/state/entry.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
@@ -117,6 +118,24 @@ struct listing {
 
 /* ---- one item ---- */
 
+/* The upgrade to level 7 brings the warning about a mismatch to an endpoint at which an observed
+ * artifact was retired, although no deployment was started. */
+static enum tally_err announce_mismatch(const struct listing *listing, const char *endpoint,
+                                        struct tally_answer *answer)
+{
+    const struct entries *scratch = &listing->item;
+    bool possible = false, ever_deployed = false;
+    enum endpoint_past past;
+    enum tally_err err = endpoint_index_past(scratch, endpoint, &past);
+
+    if (err == TALLY_OK && past == ENDPOINT_PAST_UNKNOWN)
+        err = mismatch_is_possible(scratch, endpoint, &possible);
+    if (!possible) return err;
+    err = check_ever_deployed(listing->store, scratch, endpoint, &ever_deployed);
+    if (err != TALLY_OK || ever_deployed) return err;
+    return mismatch_warn(endpoint, NULL, scratch->arena, answer);
+}
+
 static enum tally_err add_answers(struct listing *listing, struct eligibility_question question,
                                   struct tally_serving *item)
 {
@@ -134,6 +153,8 @@ static enum tally_err add_answers(struct listing *listing, struct eligibility_qu
     if (err == TALLY_OK && listing->query->next_level) {
         question.next_level = true;
         err = check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
+        if (err == TALLY_OK && item->how == TALLY_SERVING_OBSERVED)
+            err = announce_mismatch(listing, item->subject, &answer);
         if (err == TALLY_OK) item->next_answer = answer_copy(&listing->result, &answer);
     }
     listing->answers_size += arena_used(listing->result.arena) - used;

@@ -296,6 +296,57 @@ START_TEST(a_node_cannot_change_the_entries)
 }
 END_TEST
 
+/* A valid proof of the answer about roots[1], without the entries that only a mismatch needs. */
+static struct bytes prove_without_mismatch(void)
+{
+    struct arena *arena = run.run.fixture.arena;
+    const struct entries stored = entries_stored(run.run.store, arena, NULL);
+    struct status_notes notes = {.from = &stored};
+    const struct entries noted = status_entries(&notes, arena, NULL);
+    struct eligibility_question question = {
+        .root = roots[1], .endpoint = endpoints[0], .time_ms = run.run.result.time_ms};
+    struct proof_extra extra = {.shown_count = 0};
+    struct status_answer answer;
+
+    ck_assert_int_eq(status_resolve(&noted, &question), TALLY_OK);
+    ck_assert_int_eq(status_find(&noted, &question, &answer), TALLY_OK);
+    ck_assert_int_eq(ledger_prove_notes(ledger_state_tree(run.run.ledger), run.run.result.size,
+                                        &notes, arena, &extra, NULL),
+                     TALLY_OK);
+    return status_run_file(&run.run, &extra);
+}
+
+/* The node and a replay warn about roots[1]. It ends a checkpoint. */
+static void expect_honest_warning(void)
+{
+    const struct eligibility_question question = {.root = roots[1], .endpoint = endpoints[0]};
+    struct proof_extra extra = {.shown_count = 0};
+
+    ck_assert(warns(prove(at(0, 1)), at(0, 1)));
+    struct ledger_replay *replay = ledger_run_replay(&run.run);
+
+    ck_assert_int_eq(
+        replay_prove_answer(replay, &question, run.run.fixture.arena, &extra, NULL), TALLY_OK);
+    ck_assert(warns(status_run_file(&run.run, &extra), at(0, 1)));
+    replay_close(replay);
+}
+
+START_TEST(from_level_7_on_a_node_cannot_hide_a_mismatch)
+{
+    open_level(LEVEL_APPLICATIONS);
+    ck_assert(start(0, 0));
+    expect_honest_warning();
+    ck_assert(!warns(prove_without_mismatch(), at(0, 1)));
+    policy_run_upgrade(&run.run, LEVEL_AGEING);
+    expect_honest_warning();
+    REFUSED(prove_without_mismatch(), at(0, 1), TALLY_E_MISMATCH);
+    ck_assert(observe(0, &roots[0])); /* it converts the endpoint's entry */
+    expect_honest_warning();
+    ck_assert(warns(prove_without_mismatch(), at(0, 1)));
+    stage_run_close(&run);
+}
+END_TEST
+
 START_TEST(a_lower_level_is_reported)
 {
     struct proof_extra extra = {.shown_count = 0};
@@ -473,6 +524,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, naming_a_model_or_version_does_not_hide_a_mismatch);
     tcase_add_test(tcase, a_proof_answers_for_no_other_endpoint);
     tcase_add_test(tcase, a_node_cannot_change_the_entries);
+    tcase_add_test(tcase, from_level_7_on_a_node_cannot_hide_a_mismatch);
     tcase_add_loop_test(tcase, a_lower_level_is_reported, LEVEL_STATUS_PROOFS, LEVEL_ENDPOINTS);
     tcase_add_test(tcase, a_verifier_refuses_a_level_that_it_does_not_know);
     tcase_add_loop_test(tcase, node_proof_and_replay_agree, 0, SEEDS);

@@ -61,6 +61,32 @@ enum tally_err legacy_hosted_deployed(const struct entries *entries,
     return err;
 }
 
+enum tally_err legacy_hosted_at_endpoint(const struct entries *entries,
+                                         const struct eligibility_question *question,
+                                         struct names *ret_versions)
+{
+    const struct tally_hash *digest = &question->hosted[HOSTED_ASKS_DIGEST];
+    struct names known, started = {.count = 0};
+    enum tally_err err = hosted_index_get(entries, digest, question->environment, &known);
+
+    *ret_versions = (struct names){.count = 0};
+    if (err == TALLY_OK)
+        err = hosted_index_get(entries, digest, text_bytes(question->endpoint), &started);
+    for (uint32_t i = 0; i < known.count + started.count && err == TALLY_OK; i++) {
+        const char *model = NULL, *name = i < known.count ? known.items[known.count - 1 - i]
+                                                          : started.items[i - known.count];
+        struct registration version;
+
+        err = registration_get(entries, name, &version);
+        if (err == TALLY_OK)
+            err = endpoint_index_model(entries, question->endpoint, &version.root, &model);
+        if (model != NULL && eligibility_accepts(question, name) &&
+            subject_same_top(model, name))
+            err = names_add(entries->arena, ret_versions, name);
+    }
+    return err;
+}
+
 enum tally_err legacy_hosted_base(const struct entries *entries, const char *identifier,
                                   struct bytes environment, const char **ret_base)
 {

@@ -29,4 +29,10 @@ TALLY_NODISCARD enum tally_err legacy_hosted_base(const struct entries *entries,
                                                   struct bytes environment,
                                                   const char **ret_base);
 
+/* hosted_deployed() at level 6, and for an endpoint whose index was last written at that level.
+ * It searches only the newest approvals and deployments. */
+TALLY_NODISCARD enum tally_err legacy_hosted_at_endpoint(
+    const struct entries *entries, const struct eligibility_question *question,
+    struct names *ret_versions);
+
 #endif

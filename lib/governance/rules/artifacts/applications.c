@@ -3,6 +3,7 @@
 #include "formats/event/prompts.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
+#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/application.h"
@@ -164,6 +165,28 @@ static enum tally_err check_sibling(struct inquiry *inquiry, const char *sibling
     return err;
 }
 
+/* The list has no limit, so the memory of each check is reused for the next. */
+static enum tally_err check_siblings(struct inquiry *inquiry, const char *version,
+                                     const struct names *siblings, const char **ret_text)
+{
+    struct entries scratch = *inquiry->entries;
+    enum tally_err err = arena_open(0, &scratch.arena);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < siblings->count && err == TALLY_OK && *ret_text == NULL; i++) {
+        struct inquiry apart = inquiry_of(&scratch, &inquiry->governance, inquiry->time_ms);
+        const char *text = NULL;
+
+        if (strcmp(siblings->items[i], version) != 0)
+            err = check_sibling(&apart, siblings->items[i], &text);
+        if (text != NULL) *ret_text = inquiry_text(inquiry, "%s", text);
+        inquiry->out_of_memory |= apart.out_of_memory;
+        arena_reset(scratch.arena, 0);
+    }
+    arena_close(scratch.arena);
+    return err;
+}
+
 enum tally_err applications_faulted(struct inquiry *inquiry, const char *version,
                                     const struct registration *registration,
                                     const char **ret_text)
@@ -173,53 +196,121 @@ enum tally_err applications_faulted(struct inquiry *inquiry, const char *version
 
     *ret_text = NULL;
     for (uint32_t i = 0; i < weights.count && err == TALLY_OK && *ret_text == NULL; i++) {
-        struct names siblings;
+        struct siblings siblings;
 
         err = siblings_get(inquiry->entries, version, &weights.items[i], &siblings);
-        if (siblings.count > SIBLINGS_MAX)
+        if (siblings.has_overflowed)
             *ret_text = inquiry_text(
-                inquiry, "%d applications of the model on these weights have had findings",
-                SIBLINGS_MAX);
-        for (uint32_t k = 0; k < siblings.count && err == TALLY_OK && *ret_text == NULL; k++)
-            if (strcmp(siblings.items[k], version) != 0)
-                err = check_sibling(inquiry, siblings.items[k], ret_text);
+                inquiry, "%d applications of the model on these weights have had findings%s",
+                SIBLINGS_MAX,
+                inquiry_at_level_7(inquiry)
+                    ? ", and feature level 6 lost track of later ones; recipes apply again "
+                      "once people have approved one application for production"
+                    : "");
+        else if (err == TALLY_OK)
+            err = check_siblings(inquiry, version, &siblings.applications, ret_text);
     }
     return err;
 }
 
 /* ---- state changes --------------------------------------------------------------------- */
 
-/* In a full list, the application displaces the oldest one that never had a finding. */
-static enum tally_err add_sibling(const struct entries *entries, const char *application,
-                                  const struct tally_hash *weights)
+/* An ended finding can count again, for example after a retraction or a key compromise, so an
+ * application that ever had one stays. */
+static enum tally_err drop_if_clean(const struct entries *entries, struct names *all,
+                                    uint32_t position)
 {
-    struct names all;
-    enum tally_err err = siblings_get(entries, application, weights, &all);
+    struct registration other;
+    struct findings stops;
+    const enum tally_err err = find_stops(entries, all->items[position], &other, &stops);
 
-    if (err != TALLY_OK || all.count > SIBLINGS_MAX || names_have(&all, application))
-        return err;
-    for (uint32_t i = 0; err == TALLY_OK && all.count == SIBLINGS_MAX && i < all.count; i++) {
-        struct registration other;
-        struct findings stops;
-
-        err = find_stops(entries, all.items[i], &other, &stops);
-        if (stops.count > 0) continue;
-        all.count--;
-        memmove(&all.items[i], &all.items[i + 1], (all.count - i) * sizeof *all.items);
-    }
-    if (err == TALLY_OK) err = names_add(entries->arena, &all, application);
-    return err == TALLY_OK ? siblings_put(entries, application, weights, &all) : err;
+    if (err != TALLY_OK || stops.count > 0) return err;
+    all->count--;
+    memmove(&all->items[position], &all->items[position + 1],
+            (all->count - position) * sizeof *all->items);
+    return TALLY_OK;
 }
 
-static enum tally_err put_sibling(const struct entries *entries, const char *subject)
+/* At feature level 6 the whole list has a limit. From level 7 on, only the applications that never
+ * had a finding are limited, to the recent ones. */
+static enum tally_err add_sibling(const struct facts *facts, const char *application,
+                                  const struct tally_hash *weights)
+{
+    const struct entries *entries = facts->entries;
+    struct siblings siblings;
+    struct names *all = &siblings.applications;
+    enum tally_err err = siblings_get(entries, application, weights, &siblings);
+
+    if (err != TALLY_OK || names_have(all, application)) return err;
+    if (facts->governance.level < LEVEL_AGEING) {
+        if (siblings.has_overflowed) return TALLY_OK;
+        for (uint32_t i = 0; err == TALLY_OK && all->count == SIBLINGS_MAX && i < all->count;
+             i++)
+            err = drop_if_clean(entries, all, i);
+        siblings.has_overflowed = all->count == SIBLINGS_MAX;
+    } else if (all->count >= SIBLINGS_RECENT_MAX) {
+        err = drop_if_clean(entries, all, all->count - SIBLINGS_RECENT_MAX);
+    }
+    if (err == TALLY_OK) err = names_add(entries->arena, all, application);
+    return err == TALLY_OK ? siblings_put(entries, application, weights, &siblings) : err;
+}
+
+static enum tally_err put_sibling(const struct facts *facts, const char *subject)
 {
     struct registration version;
     struct hashes weights = {.count = 0};
-    enum tally_err err = registration_get(entries, subject, &version);
+    enum tally_err err = registration_get(facts->entries, subject, &version);
 
-    if (err == TALLY_OK) err = find_weights(entries, &version, &weights);
+    if (err == TALLY_OK) err = find_weights(facts->entries, &version, &weights);
     for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++)
-        err = add_sibling(entries, subject, &weights.items[i]);
+        err = add_sibling(facts, subject, &weights.items[i]);
+    return err;
+}
+
+/* Add the applications on these weights that the model ever had approved in the environment. */
+static enum tally_err add_approved(const struct entries *entries, const struct event *event,
+                                   const struct tally_hash *weights, struct names *all)
+{
+    const char *other = "";
+
+    for (;;) {
+        struct registration version;
+        struct hashes keys;
+        enum tally_err err = in_use_next(entries, IN_USE_APPROVED, event->subject,
+                                         text_bytes(event->environment), &other);
+
+        if (err != TALLY_OK || other[0] == '\0') return err;
+        err = registration_get(entries, other, &version);
+        if (err == TALLY_OK) err = find_weights(entries, &version, &keys);
+        if (err == TALLY_OK && hashes_have(&keys, weights))
+            err = names_add(entries->arena, all, other);
+        if (err != TALLY_OK) return err;
+    }
+}
+
+/* A list that overflowed at level 6 lacks later applications, and only the approved ones can be
+ * found again. While it is marked, no recipe can promote an application, so people made this
+ * promotion. It ends the overflow if it is for production. */
+static enum tally_err end_overflow(const struct entries *entries, const struct event *event,
+                                   const struct registration *version)
+{
+    enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
+    struct hashes weights;
+    enum tally_err err = find_weights(entries, version, &weights);
+
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++) {
+        struct siblings siblings;
+        uint8_t kind = 0;
+
+        err = siblings_get(entries, event->subject, &weights.items[i], &siblings);
+        if (err != TALLY_OK || !siblings.has_overflowed) continue;
+        err = corrected_kind_of(entries, text_bytes(event->environment), &kind);
+        if (err != TALLY_OK || kind != KIND_PRODUCTION) return err;
+        siblings.has_overflowed = false;
+        err = add_approved(entries, event, &weights.items[i], &siblings.applications);
+        if (err == TALLY_OK)
+            err = siblings_put(entries, event->subject, &weights.items[i], &siblings);
+    }
     return err;
 }
 
@@ -255,13 +346,17 @@ enum tally_err applications_change(const struct event *event, const struct facts
     if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
     if (event->type == EVENT_BASE_MODEL_REGISTERED && event_is_hosted(event))
         return put_base(facts->entries, event, &facts->registration);
-    if (event->type == EVENT_STAGE_TRANSITIONED)
-        return put_location(facts->entries, event,
-                            &facts->usage.provenance.items[0].registration);
+    if (event->type == EVENT_STAGE_TRANSITIONED) {
+        const struct registration *version = &facts->usage.provenance.items[0].registration;
+        const enum tally_err err = put_location(facts->entries, event, version);
+
+        if (err != TALLY_OK || facts->governance.level < LEVEL_AGEING) return err;
+        return end_overflow(facts->entries, event, version);
+    }
     /* A finding brings back an application that newer ones have displaced. */
     if ((event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application) ||
         event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
         (evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED))
-        return put_sibling(facts->entries, event->subject);
+        return put_sibling(facts, event->subject);
     return TALLY_OK;
 }

@@ -470,7 +470,8 @@ enum tally_err approval_terms_put(const struct event *event, const struct facts 
     if (!terms.complete) return legacy_terms_index(entries, event, &terms);
     const struct registration *version = &facts->usage.provenance.items[0].registration;
 
-    err = hosted_index_add(entries, version->hosted, environment, event->subject);
+    if (facts->governance.level < LEVEL_AGEING)
+        err = hosted_index_add(entries, version->hosted, environment, event->subject);
     if (err != TALLY_OK) return err;
     return approved_artifacts_add(entries, event->subject, version, event->environment);
 }

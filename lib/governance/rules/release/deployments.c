@@ -157,11 +157,13 @@ static enum tally_err gather_deployment(const struct event *event, struct facts 
 
 /* ---- the verdict ---- */
 
+enum { RANK_SAME_MODEL = 1, RANK_ELIGIBLE = 2 };
+
 /* An eligible version comes first, and among those one of the model that is being replaced. */
 static int rank_for_rollback(const struct verdict *verdict, const struct facts *facts)
 {
-    return (verdict_against_rollback(verdict) == 0 ? 2 : 0) +
-           (subject_same_top(verdict->version, facts->deployed.version) ? 1 : 0);
+    return (verdict_against_rollback(verdict) == 0 ? RANK_ELIGIBLE : 0) +
+           (subject_same_top(verdict->version, facts->deployed.version) ? RANK_SAME_MODEL : 0);
 }
 
 /* ret_best->version is NULL if the artifact was never approved there. */
@@ -179,6 +181,7 @@ static enum tally_err find_rollback(struct inquiry *inquiry, const struct tally_
         err = verdict_find(inquiry, versions.items[i], facts->environment, &next);
         if (i == 0 || rank_for_rollback(&next, facts) > rank_for_rollback(ret_best, facts))
             *ret_best = next;
+        if (rank_for_rollback(ret_best, facts) == RANK_ELIGIBLE + RANK_SAME_MODEL) break;
     }
     return err;
 }

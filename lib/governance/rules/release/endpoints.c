@@ -12,7 +12,10 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/mismatch.h"
+#include "governance/eligibility/shortlisted.h"
 #include "governance/eligibility/verdict.h"
+#include "governance/rules/release/candidate_lists.h"
 #include "governance/state/application.h"
 #include "governance/state/content.h"
 #include "governance/state/in_use.h"
@@ -26,8 +29,9 @@ static enum tally_err mark_versions(const struct entries *entries,
                                     bool serves)
 {
     struct content content;
-    struct names versions;
-    enum tally_err err = verdict_versions(entries, root, environment, &versions);
+    struct shortlist shortlist;
+    enum tally_err err = shortlisted_versions(entries, root, environment, NULL, &shortlist);
+    struct names versions = shortlist.versions;
 
     if (err == TALLY_OK) err = content_get(entries, root, &content);
     if (err == TALLY_OK && content.first[0] != '\0' &&
@@ -133,7 +137,7 @@ enum tally_err endpoints_build(const struct entries *entries, const char *path)
     struct difference all = {path, about.environment, &empty, &stored, {.time_ms = 0}};
 
     if (environment == NULL) return TALLY_E_NO_MEMORY;
-    err = endpoint_index_register(entries, path, environment);
+    err = endpoint_index_register(entries, path, environment, ENDPOINT_PAST_UNKNOWN);
     if (err == TALLY_OK) err = endpoint_get(entries, path, &stored);
     return err == TALLY_OK ? follow(entries, &all) : err;
 }
@@ -410,6 +414,32 @@ static enum tally_err index_hosted(const struct entries *entries, const struct e
     return hosted_index_add(entries, registration.hosted, text_bytes(event->subject), version);
 }
 
+/* The same from feature level 7 on, where the index also says whether a deployment was ever
+ * started. The first event after the upgrade lists everything that is deployed. */
+static enum tally_err index_deployed(const struct facts *facts, const struct event *event)
+{
+    const struct entries *entries = facts->entries;
+    const char *path = event->subject, *environment = NULL;
+    bool has_deployed = event->type == EVENT_DEPLOYMENT_STARTED;
+    enum endpoint_past past;
+    enum tally_err err = endpoint_index_past(entries, path, &past);
+
+    for (uint32_t i = 0; i < facts->endpoint.count && err == TALLY_OK; i++) {
+        const struct served *item = &facts->endpoint.items[i];
+
+        if (past == ENDPOINT_PAST_UNKNOWN || item->index == facts->govern->index)
+            err = candidate_lists_deploy(facts, path, item);
+    }
+    if (err != TALLY_OK || past == ENDPOINT_DEPLOYED ||
+        (past == ENDPOINT_NEVER_DEPLOYED && !has_deployed))
+        return err;
+    has_deployed |= mismatch_head_has_moved(&facts->facts.subject); /* before this event */
+    err = endpoint_index_environment(entries, path, &environment);
+    if (err != TALLY_OK) return err;
+    return endpoint_index_register(entries, path, environment,
+                                   has_deployed ? ENDPOINT_DEPLOYED : ENDPOINT_NEVER_DEPLOYED);
+}
+
 /* Add an observation to the turnover, unless the endpoint has had its artifact since the stated
  * time. Periodic observations thus do not use up the turnovers that an incident can undo. */
 static enum tally_err note_observed(struct arena *arena, const struct event_deployment *payload,
@@ -447,7 +477,9 @@ static enum tally_err change_indexed(struct facts *facts, const struct event *ev
         err = note_observed(entries->arena, &event->deployment, &difference);
     if (err == TALLY_OK)
         err = turnover_add(entries, event->subject, &facts->endpoint, &difference.turnover);
-    return err == TALLY_OK ? index_hosted(entries, event, facts->version) : err;
+    if (err != TALLY_OK) return err;
+    return facts->governance.level < LEVEL_AGEING ? index_hosted(entries, event, facts->version)
+                                                  : index_deployed(facts, event);
 }
 
 enum tally_err endpoints_change(const struct event *event, struct facts *facts)

@@ -7,6 +7,7 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
+#include "governance/rules/release/candidate_lists.h"
 #include "governance/rules/release/requests.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/in_use.h"
@@ -382,8 +383,11 @@ static enum tally_err approve(const struct event *event, struct facts *facts)
     facts->stage.policy = facts->in_force->version;
     facts->stage.request = legacy ? event->transition.request : (struct tally_hash){{0}};
     if (err == TALLY_OK) err = stage_put(entries, event->subject, environment, &facts->stage);
-    if (err != TALLY_OK || !first) return err;
-    return approved_put(entries, &event->transition.manifest_root, environment, event->subject);
+    if (err == TALLY_OK && first)
+        err = approved_put(entries, &event->transition.manifest_root, environment,
+                           event->subject);
+    if (err != TALLY_OK || facts->governance.level < LEVEL_AGEING) return err;
+    return candidate_lists_approve(event, facts);
 }
 
 static enum tally_err end_approval(const struct facts *facts, const char *version,
