@@ -333,6 +333,30 @@ class Generator(ApplicationRegistrations):
             self.approve(self.add_version(name, "adapter", self.new_artifact(), inputs), self.environment())
             self.pick((self.block_data, self.register_export, self.incident))()
 
+    def clean_data(self) -> None:
+        """Withdraw data, exempt a cleaned edition, and train on the edition after that."""
+        data = self.subject("dataset")
+        withdrawal = self.do("dataset withdraw", data.name, time=self.model.now)
+        cleaned = self.register_edition(data)
+        if withdrawal:
+            self.do("set aside", data.name, count=2, target=withdrawal, word="for", other=cleaned.name)
+        inputs = (self.subject("base").name, self.register_edition(cleaned, self.pick((None, data))).name)
+        name = self.fresh(self.pick(MODELS) + "/version/v")
+        self.approve(self.add_version(name, "adapter", self.new_artifact(), inputs), self.environment())
+
+    def stop_test_data(self) -> None:
+        """Evaluate on an edition, then stop and release data that may be related to it."""
+        version, source = self.approved()[0], self.subject("dataset")
+        edition = self.register_edition(source, self.pick((None, self.subject("dataset"))))
+        test = TESTS[0]._replace(digest=edition.root)
+        self.do("evaluate", version.name, word="passed", test=test, tested_on=(edition.name,))
+        for _ in range(self.pick((1, 2, 3))):
+            data = self.pick((source, edition))
+            if self.chance(0.4):
+                data = self.register_edition(self.subject("dataset"), data)
+            if self.do("dataset quarantine", data.name) and self.chance(0.7):
+                self.release()
+
     def end_version(self) -> None:
         command, cause = self.pick((("retire", ""), ("retire", ""), ("retire", "replaced"), *[("deprecate", "")] * 2))
         self.do(command, self.subject("version").name, word=cause)
@@ -442,6 +466,7 @@ class Generator(ApplicationRegistrations):
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
             self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3, self.past_incident: 1,
             self.release_series: 6 if self.session.driver.has_small_caps else 0,
+            self.clean_data: 1, self.stop_test_data: 1,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

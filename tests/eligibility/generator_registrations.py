@@ -163,6 +163,21 @@ class Registrations:
         names = (source.name,) if self.chance(0.8) else ()
         return name if self.do("dataset register", name, artifact=artifact, names=names) else ""
 
+    def register_edition(self, source: Subject, other: Subject | None = None) -> Subject:
+        """Register an edition that keeps most files of its source, and is related to the other data set."""
+        files = {self.fresh("file"), *(each for each in sorted(source.files - source.own) if self.chance(0.7))}
+        names, shares, name = {source.name}, [], self.fresh("dataset/d")
+        if other and self.chance(0.4):
+            shares.append(other.name)
+        elif other and self.chance(0.7):
+            files.add(self.pick(sorted(other.files)))
+        elif other:
+            names.add(other.name)
+        artifact = self.new_artifact()._replace(files=frozenset(files))
+        if not self.do("dataset register", name, artifact=artifact, names=tuple(sorted(names)), shares=tuple(shares)):
+            raise NothingToChoose
+        return self.model.lineage.subjects[name]
+
     def some_inputs(self) -> list[str]:
         known = self.subjects("dataset")
         data = [each.name for each in known if self.chance(min(0.5, 1.5 / len(known)))]

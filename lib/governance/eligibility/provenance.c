@@ -1,5 +1,7 @@
 #include "governance/eligibility/provenance.h"
 
+#include <stdio.h>
+
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -308,22 +310,42 @@ const struct provenance_item *provenance_find(const struct provenance *provenanc
     return position == NULL ? NULL : &provenance->items[*position];
 }
 
-struct provenance_use provenance_use_at(const struct provenance *provenance, uint32_t level)
+uint32_t provenance_counted(const struct provenance *provenance, uint32_t level)
 {
-    if (level >= LEVEL_AGEING)
-        return (struct provenance_use){provenance->established_count - 1,
-                                       PROVENANCE_INPUTS_MAX};
-    return (struct provenance_use){provenance->declared_count - 1, PROVENANCE_DECLARED_MAX};
+    return (level >= LEVEL_AGEING ? provenance->established_count
+                                  : provenance->declared_count) -
+           1;
+}
+
+static uint32_t limit_at(uint32_t level)
+{
+    return level >= LEVEL_AGEING ? PROVENANCE_INPUTS_MAX : PROVENANCE_DECLARED_MAX;
+}
+
+bool provenance_advice(uint32_t inputs_count, uint32_t level,
+                       char ret_text[PROVENANCE_ADVICE_SIZE])
+{
+    const uint32_t limit = limit_at(level);
+
+    if (inputs_count < limit - limit / 4) return false;
+    (void)snprintf(
+        ret_text, PROVENANCE_ADVICE_SIZE,
+        "has %u of at most %u inputs, counting the inputs of its inputs; before the limit is "
+        "reached, %s",
+        inputs_count, limit,
+        level < LEVEL_AGEING
+            ? "an admin must raise it with 'tally cluster upgrade'"
+            : "start a new lineage: train from a base instead of the last version, and export "
+              "the data again instead of deriving them from the last edition");
+    return true;
 }
 
 /* The inputs that a subject names itself must all fit into the claims about its weights, or a
  * copy of those weights would lose some. */
 bool provenance_too_long(const struct provenance *provenance, uint32_t level)
 {
-    const struct provenance_use use = provenance_use_at(provenance, level);
-
     _Static_assert((int)PROVENANCE_DECLARED_MAX <= (int)CONTENT_CLAIMS_MAX, "claims fit");
-    return use.count > use.limit ||
+    return provenance_counted(provenance, level) > limit_at(level) ||
            provenance->items[0].registration.inputs.count > PROVENANCE_DECLARED_MAX;
 }
 

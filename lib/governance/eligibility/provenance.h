@@ -61,11 +61,13 @@ struct provenance {
 const struct provenance_item *provenance_find(const struct provenance *provenance,
                                               const char *subject);
 
-/* The inputs that count against the limit of a feature level, and that limit. */
-struct provenance_use {
-    uint32_t count, limit;
-};
-struct provenance_use provenance_use_at(const struct provenance *provenance, uint32_t level);
+/* The number of inputs that count against the limit of a feature level. */
+uint32_t provenance_counted(const struct provenance *provenance, uint32_t level);
+/* From three quarters of the limit on, write a text that says so and how to go on, and
+ * return true. The text continues a sentence that begins with the subject. */
+enum { PROVENANCE_ADVICE_SIZE = 384 };
+bool provenance_advice(uint32_t inputs_count, uint32_t level,
+                       char ret_text[PROVENANCE_ADVICE_SIZE]);
 /* Does the subject have more inputs than a new one may have? */
 bool provenance_too_long(const struct provenance *provenance, uint32_t level);
 

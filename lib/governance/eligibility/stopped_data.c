@@ -43,17 +43,16 @@ static enum tally_err select_stoppable(const struct inquiry *inquiry, const stru
 
 /* Findings that took effect after `result` are ignored, unless that is NULL. */
 static enum tally_err find(struct inquiry *inquiry, const char *version,
-                           const struct names *all_sets, bool for_warning,
+                           const struct names *sets, bool for_warning,
                            const struct result *result, struct stopped_data *ret_stop)
 {
-    struct names sets;
-    enum tally_err err = select_stoppable(inquiry, all_sets, &sets);
+    enum tally_err err = TALLY_OK;
 
     *ret_stop = (struct stopped_data){.finding = NULL};
-    for (uint32_t i = 0; i < sets.count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < sets->count && err == TALLY_OK; i++) {
         struct concerns concerns;
 
-        err = concerns_of_test_data(inquiry, sets.items[i], &concerns);
+        err = concerns_of_test_data(inquiry, sets->items[i], &concerns);
         for (uint32_t k = 0; k < concerns.count && err == TALLY_OK; k++) {
             const struct concern *concern = &concerns.items[k];
             bool exempt = false;
@@ -69,7 +68,7 @@ static enum tally_err find(struct inquiry *inquiry, const char *version,
             err =
                 inquiry_ended(inquiry, concern->finding, ENDING_FOR_VERSION, version, &exempt);
             if (exempt) continue;
-            *ret_stop = (struct stopped_data){sets.items[i], concern->finding};
+            *ret_stop = (struct stopped_data){sets->items[i], concern->finding};
             return err;
         }
     }
@@ -90,11 +89,20 @@ enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
 enum tally_err stopped_data_warning(struct inquiry *inquiry, const char *version,
                                     const struct names *sets, struct stopped_data *ret_stop)
 {
-    return find(inquiry, version, sets, true, NULL, ret_stop);
+    struct names stoppable;
+    const enum tally_err err = select_stoppable(inquiry, sets, &stoppable);
+
+    *ret_stop = (struct stopped_data){.finding = NULL};
+    return err == TALLY_OK ? find(inquiry, version, &stoppable, true, NULL, ret_stop) : err;
 }
 
 enum tally_err stopped_data_before(struct inquiry *inquiry, const char *version,
                                    const struct pass *pass, struct stopped_data *ret_stop)
 {
-    return find(inquiry, version, &pass->data.sets, false, &pass->result, ret_stop);
+    struct names stoppable;
+    const enum tally_err err = select_stoppable(inquiry, &pass->data.sets, &stoppable);
+
+    *ret_stop = (struct stopped_data){.finding = NULL};
+    return err == TALLY_OK ? find(inquiry, version, &stoppable, false, &pass->result, ret_stop)
+                           : err;
 }

@@ -250,9 +250,12 @@ static const struct rule_info rules[] = {
      .text = "a new run or version is built on a deprecated base",
      .remedy = "use another base"},
     {RULE_LINEAGE_LIMIT, "lineage_limit", PRECONDITION,
-     .text = "the run, version or data set has more than 256 declared inputs; or, from "
-             "feature level 6 on, the subject would have more than 1,024 digests, including "
-             "inherited ones"},
+     .text = "the run, version or data set has more than 2,048 established inputs, or names "
+             "more than 256 itself; below feature level 7, it has more than 256 declared "
+             "inputs; or, from level 6 on, the subject would have more than 1,024 digests, "
+             "including inherited ones",
+     .remedy = "below feature level 7, run 'tally cluster upgrade'; otherwise train from a "
+               "base instead of the last version, or export the data again"},
     {RULE_QUARANTINE_OTHER, "quarantine_other", PRECONDITION,
      .text = "the release from quarantine does not name the subject's current quarantine",
      .remedy = "run 'tally log --subject=SUBJECT' to find the current quarantine"},

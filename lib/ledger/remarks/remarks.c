@@ -386,6 +386,16 @@ static void tell_inherited(struct remarks *remarks, const struct concerns *conce
                 line);
 }
 
+static void tell_if_long(struct remarks *remarks, const struct provenance *provenance)
+{
+    const uint32_t level = remarks->facts->governance.level;
+    char advice[PROVENANCE_ADVICE_SIZE];
+
+    if (level >= LEVEL_ELIGIBILITY &&
+        provenance_advice(provenance_counted(provenance, level), level, advice))
+        remarks_add(remarks, "%s %s", remarks->event->subject, advice);
+}
+
 /* The findings that a new data set or version inherits from its inputs. */
 static enum tally_err remarks_of_data_set(struct remarks *remarks)
 {
@@ -395,6 +405,7 @@ static enum tally_err remarks_of_data_set(struct remarks *remarks)
     enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
 
     if (err == TALLY_OK) err = concerns_find(&inquiry, subject, NULL, &concerns);
+    if (err == TALLY_OK) tell_if_long(remarks, &concerns.provenance);
     for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++)
         if (version_inputs_inherited(&concerns, i))
             tell_inherited(remarks, &concerns, &concerns.items[i]);
@@ -589,7 +600,11 @@ static enum tally_err judge_outcome(struct remarks *remarks)
         return remarks_of_review(remarks);
     case EVENT_DATASET_REGISTERED:
         return remarks_of_data_set(remarks);
+    case EVENT_RUN_STARTED:
+        tell_if_long(remarks, &remarks->facts->usage.provenance);
+        return TALLY_OK;
     case EVENT_VERSION_REGISTERED:
+        tell_if_long(remarks, &remarks->facts->usage.provenance);
         return remarks_of_version(remarks);
     case EVENT_BASE_MODEL_STATUS:
         return event->bytes_changed.status == STATUS_REVOKED ? remarks_of_stop(remarks)

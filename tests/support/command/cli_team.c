@@ -136,15 +136,34 @@ void team_answer(const char *folder, const char *expected)
                      answer.check.answer);
 }
 
-bool team_proof_has(const char *folder, const char *text)
+static struct tally_status *prove(const char *folder)
 {
     struct tally_check_query query = {.environment = "production"};
     struct tally_manifest manifest = {0};
-    bool found = false;
 
     ck_assert_int_eq(tally_manifest_read_model(folder, NULL, NULL, &manifest, NULL), TALLY_OK);
     query.manifest_root = manifest.root.bytes;
     struct tally_status *status = status_run_verify(run, &query);
+
+    tally_manifest_free(&manifest);
+    return status;
+}
+
+struct team_reads team_reads_of(const char *folder)
+{
+    struct tally_status *status = prove(folder);
+    const struct proof_extra *proof = receipt_extra(status->receipt);
+    struct team_reads reads = {.count = proof->shown_count};
+
+    for (uint32_t i = 0; i < proof->shown_count; i++) reads.size += proof->shown[i].part.size;
+    tally_status_free(status);
+    return reads;
+}
+
+bool team_proof_has(const char *folder, const char *text)
+{
+    struct tally_status *status = prove(folder);
+    bool found = false;
     const struct proof_extra *proof = receipt_extra(status->receipt);
 
     for (uint32_t i = 0; i < proof->shown_count && !found; i++) {
@@ -153,7 +172,6 @@ bool team_proof_has(const char *folder, const char *text)
         found = value.size > 0 && memmem(value.data, value.size, text, strlen(text)) != NULL;
     }
     tally_status_free(status);
-    tally_manifest_free(&manifest);
     return found;
 }
 

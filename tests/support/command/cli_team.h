@@ -42,6 +42,11 @@ void team_deploy(const char *version, const char *folder);
 /* The answer about this folder in production must be "yes", or the reason of a no, followed by
  * the types of its warnings: "yes outside_finding". A status proof must give the same. */
 void team_answer(const char *folder, const char *expected);
+/* The number of entries in that status proof, and the bytes of their values. */
+struct team_reads {
+    uint64_t count, size;
+};
+struct team_reads team_reads_of(const char *folder);
 /* Does a value in that status proof contain this text? */
 bool team_proof_has(const char *folder, const char *text);
 

@@ -10,6 +10,7 @@
 #include "client/read/catalog.h"
 #include "client/read/demands.h"
 #include "command/options.h"
+#include "governance/eligibility/provenance.h"
 #include "review/dossier.h"
 #include "review/dossier_print.h"
 #include "status/answer.h"
@@ -21,6 +22,7 @@ struct show {
     struct tally_diag diag;
     char version[LIMIT_SUBJECT_SIZE + 1];
     json_t *model;
+    uint32_t inputs_count; /* the declared inputs of the version */
 };
 
 /* ---- what to do next ---- */
@@ -90,11 +92,23 @@ static enum tally_err add_answer(struct show *show, const char *environment, jso
     enum tally_err err =
         gate_check(show->cli->cluster, &show->gate, &question, NULL, &result, &show->diag);
 
+    if (err == TALLY_OK) show->inputs_count = (uint32_t)result->answer->inputs_count;
     if (err == TALLY_OK) err = catalog_put_answer(state, result->answer);
     if (err == TALLY_OK && json_object_set_new(state, "answer", answer_json(result, NULL)) != 0)
         err = TALLY_E_NO_MEMORY;
     tally_gate_result_free(result);
     return err == TALLY_OK ? add_next(show, environment, state) : err;
+}
+
+static enum tally_err add_lineage_warning(struct show *show, json_t *row)
+{
+    char advice[PROVENANCE_ADVICE_SIZE];
+    uint32_t level = 0;
+    const enum tally_err err = cluster_level(show->cli->cluster, &level, &show->diag);
+
+    if (err == TALLY_OK && provenance_advice(show->inputs_count, level, advice))
+        out_putf(row, "lineage_warning", "the version %s", advice);
+    return err;
 }
 
 static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
@@ -119,7 +133,7 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     (void)json_object_del(show->model, "versions");
     (void)json_object_set(*ret_row, "model", show->model);
     out_put(*ret_row, "facts", facts);
-    return err;
+    return err == TALLY_OK ? add_lineage_warning(show, *ret_row) : err;
 }
 
 /* ---- printing ---- */
@@ -165,6 +179,8 @@ static void print(struct cli *cli, const json_t *row)
     cli_line(cli, "  model", "%s, %s risk, owned by %s", out_text_in(model, "state"),
              out_text_in(model, "tier"), out_text_in(model, "owner"));
     dossier_print_origin(cli->output, facts);
+    if (!out_is(row, "lineage_warning", ""))
+        cli_line(cli, "  warning", "%s", out_text_in(row, "lineage_warning"));
     dossier_print_results(cli->output, facts, false);
     json_object_foreach(states, environment, state)
         print_state(cli->output, environment, state);

@@ -1,0 +1,108 @@
+"""Short histories about editions of data sets and the length of lineages (see pinned.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import caps
+from generator import TESTS
+from history import START, Artifact, Policy, Question
+from pinned import A1, A2, Script
+from session import Failure
+
+FIRST, SECOND = Question("files", "production"), Question("second", "production")
+
+
+def add_data(script: Script, name: str, *files: str, **related: Any) -> str:
+    artifact = Artifact(name, frozenset([name + " rows"]), files=frozenset(files))
+    script.do("dataset register", "dataset/" + name, artifact=artifact, **related)
+    return "dataset/" + name
+
+
+def approve_trained_on(script: Script, data: str) -> None:
+    script.do("register", A2, word="adapter", artifact=Artifact("second"), names=("base/b1", data))
+    script.approve(A2)
+
+
+def exemption_from_the_upgrade_to_a_compromise(script: Script) -> None:
+    script.set_up()
+    jan = add_data(script, "jan", "kept", "removed")
+    feb = add_data(script, "feb", "kept", "cleaned", names=(jan,))
+    approve_trained_on(script, add_data(script, "mar", "kept", "cleaned", "new", names=(feb,)))
+    withdrawal = script.do("dataset withdraw", jan, time=START)
+    override = script.do("set aside", jan, ("gus", "val"), target=withdrawal, word="for", other=feb)
+    script.expect(SECOND, "data_withdrawn")
+    script.generator.upgrade(7)
+    script.expect(SECOND, "")
+    script.administer("key revoke", "principal/gus", target=override)
+    script.expect(SECOND, "data_withdrawn")
+
+
+def editions_that_do_not_inherit(script: Script) -> None:
+    script.set_up()
+    jan = add_data(script, "jan", "kept", "removed")
+    feb = add_data(script, "feb", "kept", "cleaned", names=(jan,))
+    withdrawal = script.do("dataset withdraw", jan, time=START)
+    script.do("set aside", jan, ("gus", "val"), target=withdrawal, word="for", other=feb)
+    for data in (
+        add_data(script, "restored", "kept", "removed", names=(feb,)),
+        add_data(script, "naming", "kept", names=(feb,), shares=(jan,)),
+        add_data(script, "mixed", "kept", names=("dataset/d1", feb)),
+        add_data(script, "underived", "kept"),
+    ):
+        name = data.removeprefix("dataset/") + "-weights"
+        version = "model/a/version/" + name
+        script.do("register", version, word="adapter", artifact=Artifact(name), names=("base/b1", data))
+        script.expect(Question(name, "production"), "data_withdrawn")
+
+
+def split_beside_a_set_that_names_the_same_source(script: Script) -> None:
+    """Both test sets name the download, but only one is a split of it."""
+    script.set_up()
+    download = add_data(script, "download", "one", "two")
+    approve_trained_on(script, add_data(script, "converted", "three", names=(download,)))
+    split = add_data(script, "split", "four", names=(download,), shares=(download,))
+    loose = add_data(script, "loose", "five", shares=(download,))
+    script.do("evaluate", A2, word="passed", test=TESTS[0], tested_on=(split,))
+    script.expect(SECOND, "")
+    script.do("evaluate", A2, word="passed", test=TESTS[0], tested_on=(loose, split))
+    script.expect(SECOND, "", "tested_on_training_data")
+
+
+@caps.small
+def more_stops_than_a_test_set_lists(script: Script) -> None:
+    script.set_up()
+    script.approve(A1)
+    source = add_data(script, "source", "one")
+    edition = add_data(script, "edition", "two", names=(source,))
+    script.do("evaluate", A1, word="passed", test=TESTS[0], tested_on=(edition,))
+    stops = 0
+    while not caps.is_reached("TEST_SET_STOPS_MAX", stops):
+        script.do("dataset release", edition, ("gus", "gail"), target=script.do("dataset quarantine", edition))
+        stops += 1
+    script.expect(FIRST, "")
+    script.do("dataset quarantine", source)
+    script.expect(FIRST, "", "tested_on_stopped_data")
+
+
+@caps.small
+def longest_lineage(script: Script) -> None:
+    script.set_up()
+    chain = ["dataset/d1"]
+    for number in range(caps.value("PROVENANCE_INPUTS_MAX")):
+        chain.append(add_data(script, f"e{number}", names=(chain[-1],)))
+    if script.generator.do("dataset register", "dataset/x", by=("gail",), artifact=Artifact("x"), names=(chain[-1],)):
+        raise Failure("pinned", "a data set has too many inputs")
+    approve_trained_on(script, chain[-3])
+    script.do("dataset withdraw", chain[0], time=START)
+    script.expect(SECOND, "data_withdrawn")
+
+
+PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
+    (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
+    (7, Policy(), editions_that_do_not_inherit),
+    (7, Policy(), split_beside_a_set_that_names_the_same_source),
+    (7, Policy(), more_stops_than_a_test_set_lists),
+    (7, Policy(), longest_lineage),
+]
