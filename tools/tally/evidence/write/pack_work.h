@@ -42,6 +42,13 @@ struct pack_work {
     struct tally_diag diag;
 };
 
+/* ---- pack_needs.c ---- */
+
+/* As in struct report_kind. */
+void pack_needs(struct report *report, struct needs *needs);
+
+/* ---- pack_write.c ---- */
+
 /* Return the version or the environment that the pack is for. */
 const char *pack_subject_of(const struct report *report);
 /* Add the chain of membership changes, with which a verifier follows an older trust file.
