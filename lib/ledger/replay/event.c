@@ -5,6 +5,9 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/outcome.h"
+#include "governance/policy/policy_monitor.h"
+#include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/ingress.h"
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
@@ -245,6 +248,19 @@ static enum tally_err judge_cut(struct ledger_replay *replay, const struct batch
                            : err;
 }
 
+/* Is this allowed event a failure or a breach, by its own outcome or by a threshold? */
+static bool is_adverse(const struct event *event, const struct facts *facts)
+{
+    const struct decide_governed *governed = &facts->facts.governed;
+
+    if (event->type == EVENT_EVALUATION_RECORDED || event->type == EVENT_ATTESTATION_ATTACHED)
+        return evidence_verdict(event, facts) == POLICY_VERDICT_FAILED;
+    if (event->type != EVENT_MONITORING_REPORTED) return false;
+    return event->monitoring.outcome == OUTCOME_BREACH ||
+           (governed->policy != NULL &&
+            policy_monitor(governed->policy, governed->view, NULL) == POLICY_REPORT_BREACH);
+}
+
 static enum tally_err judge(struct ledger_replay *replay, const struct batch *batch,
                             struct tally_diag *diag)
 {
@@ -270,6 +286,9 @@ static enum tally_err judge(struct ledger_replay *replay, const struct batch *ba
         err = apply_event(&apply, batch, 0, i, &record, &replay->facts, &verdict);
         if (err == TALLY_OK && !hash_equal(&replay->ledger->leaf, &item->hash))
             err = explain(&item->record, &verdict, diag);
+        if (err == TALLY_OK && replay->sink.adverse != NULL && verdict.allowed &&
+            is_adverse(&item->event, &replay->facts))
+            err = replay->sink.adverse(replay->sink.context, item);
     }
     return err;
 }

@@ -79,6 +79,10 @@ struct replay_sink {
     /* Receives the decision on record `asked`, before the event takes effect. May be NULL. */
     enum tally_err (*decision)(void *context, const struct replay_decision *decision);
     uint64_t asked;
+    /* Receives each allowed result that the rules count as a failure, and each monitoring
+     * report that they count as a breach, in order. A record does not show a missed threshold,
+     * and the state forgets old findings, so only a replay can list them all. May be NULL. */
+    enum tally_err (*adverse)(void *context, const struct replay_item *item);
 };
 
 /* An empty, temporary replay: genesis comes first. State beyond the memory budget

@@ -4,6 +4,13 @@
 
 #include "base/allocated.h"
 
+bool needs_type_listed(const enum event_type *types, enum event_type type)
+{
+    for (size_t i = 0; types != NULL && types[i] != 0; i++)
+        if (types[i] == type) return true;
+    return false;
+}
+
 void needs_open(struct mirror_reader *reader, uint64_t size, struct tally_diag *diag,
                 struct needs *ret_needs)
 {
@@ -47,6 +54,12 @@ void needs_record(struct needs *needs, uint64_t index, needs_visit *visit, void 
     if (visit != NULL) needs_walk(needs, index, index + 1, visit, context);
 }
 
+static bool is_skipped(const struct needs *needs, const struct mirror_match *match)
+{
+    return match->allowed && (match->index < needs->from || match->index >= needs->to) &&
+           needs_type_listed(needs->interval_types, match->type);
+}
+
 void needs_each(struct needs *needs, struct mirror_query query, needs_visit *visit,
                 void *context)
 {
@@ -54,7 +67,8 @@ void needs_each(struct needs *needs, struct mirror_query query, needs_visit *vis
     const struct mirror_matches matches = needs_find(needs, query, arena);
 
     for (size_t i = 0; i < matches.count; i++)
-        needs_record(needs, matches.items[i].index, visit, context);
+        if (!is_skipped(needs, &matches.items[i]))
+            needs_record(needs, matches.items[i].index, visit, context);
     arena_close(arena);
 }
 

@@ -15,9 +15,15 @@ struct needs {
     uint64_t size;     /* the report covers so many records */
     uint64_t from, to; /* the records in the report's interval: from <= index < to */
     uint8_t *bits;     /* one for each record */
+    /* needs_query() and needs_each() skip the allowed events of these types outside the
+     * interval. NULL: they skip nothing. */
+    const enum event_type *interval_types;
     enum tally_err err;
     struct tally_diag *diag;
 };
+
+/* Is the type in this list, which ends with 0? NULL is an empty list. */
+bool needs_type_listed(const enum event_type *types, enum event_type type);
 
 /* Starts an empty set. Close it even after an error. */
 void needs_open(struct mirror_reader *reader, uint64_t size, struct tally_diag *diag,

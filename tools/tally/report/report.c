@@ -190,6 +190,22 @@ bool report_allowed(const struct replay_item *item)
     return item->record.kind == RECORD_EVENT && item->record.event.decision.allowed;
 }
 
+static int compare_with_match(const void *key, const void *match)
+{
+    const uint64_t one = *(const uint64_t *)key;
+    const uint64_t other = ((const struct mirror_match *)match)->index;
+
+    return (one > other) - (one < other);
+}
+
+bool report_is_adverse(const struct report *report, uint64_t index)
+{
+    const struct mirror_matches *list = &report->adverse;
+
+    return list->count > 0 && bsearch(&index, list->items, list->count, sizeof *list->items,
+                                      compare_with_match) != NULL;
+}
+
 /* ---- kept records ---- */
 
 enum tally_err report_keep(struct report *report, const struct replay_item *item)

@@ -20,6 +20,7 @@
 #include "ledger/replay/replay.h"
 #include "ledger/views/incidents.h"
 #include "ledger/views/naming.h"
+#include "log/mirror/mirror.h"
 #include "output/output.h"
 #include "report/spool.h"
 #include "report/table.h"
@@ -118,7 +119,8 @@ struct report {
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
     struct report_documents documents;
-    struct pack_work *work; /* of `report pack` */
+    struct mirror_matches adverse; /* see `lists_adverse`; only the indexes are set */
+    struct pack_work *work;        /* of `report pack` */
 };
 
 struct report_kind {
@@ -129,10 +131,17 @@ struct report_kind {
     bool uncut;                 /* rows are not filtered by scope or interval */
     bool needs_mirror;          /* without --state, it reads a temporary one */
     size_t state_size;          /* report_open() sets report->state to so many zero bytes */
+    /* Before `state`, report->adverse lists the log's failures and breaches. */
+    bool lists_adverse;
+    /* Allowed events of these types, which end with 0, matter only inside the interval. The
+     * others reach no scope, and are not read from a mirror. Or NULL. */
+    const enum event_type *interval_types;
     /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);
     /* `record` receives only the allowed events of these types, which end with 0; or NULL. */
     const enum event_type *types;
+    /* Refuses the report by the indexes of a mirror, before the pass; or NULL. */
+    void (*precheck)(struct report *report, struct needs *needs);
     /* Selects the records that `record` must receive from a mirror. NULL: those of `types`. */
     void (*needs)(struct report *report, struct needs *needs);
     /* Errors, here and below: TALLY_E_NO_MEMORY, or others with a text in `refusal`. */
@@ -198,6 +207,8 @@ uint64_t report_now(const struct report *report);
 TALLY_NODISCARD enum tally_err report_continues(struct report *report);
 bool report_inside(const struct report *report, uint64_t time_ms);
 bool report_allowed(const struct replay_item *item); /* is it an event that was allowed? */
+/* Is this record in report->adverse? */
+bool report_is_adverse(const struct report *report, uint64_t index);
 
 /* The columns of an event, and a new row with them; the caller may add to it. NULL without
  * memory. */

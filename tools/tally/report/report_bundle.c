@@ -217,7 +217,7 @@ static bool deploys(const struct tally_hash *root, const struct event *event)
             hash_equal(&event->deployment.to_root, root));
 }
 
-/* A failure of the same weights under another name also belongs to the version. Only the state
+/* A failure of the same weights under another name also belongs to the version. Only the replay
  * tells whether a result with metrics is one. */
 static bool may_fail(const struct event *event)
 {
@@ -321,14 +321,13 @@ static enum tally_err has_weights_of(struct report *report, const char *other, b
 
 static enum tally_err find_failures(struct report *report, const struct replay_item *item)
 {
-    struct judgement judgement;
     bool concerns = false;
-    enum tally_err err = TALLY_OK;
 
-    if (may_fail(&item->event)) err = has_weights_of(report, item->event.subject, &concerns);
-    if (err != TALLY_OK || !concerns) return err;
-    err = judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
-    if (err == TALLY_OK && judgement.adverse) add_record(report->state, item->record.index);
+    if (!may_fail(&item->event) || !report_is_adverse(report, item->record.index))
+        return TALLY_OK;
+    const enum tally_err err = has_weights_of(report, item->event.subject, &concerns);
+
+    if (err == TALLY_OK && concerns) add_record(report->state, item->record.index);
     return err;
 }
 
@@ -648,6 +647,7 @@ static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "miss
 const struct report_kind report_bundle = {.command = "report bundle",
                                           .columns = bundle_columns,
                                           .head = REPORT_EVENT_HEAD,
+                                          .lists_adverse = true,
                                           .needs = bundle_needs,
                                           .record = bundle_record,
                                           .state = bundle_state};

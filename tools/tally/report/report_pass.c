@@ -9,10 +9,17 @@
 
 static bool is_for_kind(const struct report_kind *kind, const struct replay_item *item)
 {
-    if (kind->types == NULL) return true;
-    for (size_t i = 0; kind->types[i] != 0 && report_allowed(item); i++)
-        if (kind->types[i] == item->event.type) return true;
-    return false;
+    return kind->types == NULL ||
+           (report_allowed(item) && needs_type_listed(kind->types, item->event.type));
+}
+
+static enum tally_err take_adverse(void *context, const struct replay_item *item)
+{
+    struct report *report = context;
+
+    if (!report->kind->lists_adverse) return TALLY_OK;
+    return ARENA_APPEND(report->arena, report->adverse.items, report->adverse.count,
+                        (struct mirror_match){.index = item->record.index});
 }
 
 static enum tally_err take_record(void *context, const struct replay_item *item)
@@ -54,7 +61,8 @@ enum tally_err report_pass_audit(struct report *report, uint32_t threads,
     const struct audit_sink sink = {.context = report,
                                     .record = take_record,
                                     .state = take_state,
-                                    .state_ms = state_ms(report)};
+                                    .state_ms = state_ms(report),
+                                    .adverse = take_adverse};
     const struct audit_options options = {
         .output = report->output, .source = report->source, .threads = threads, .sink = &sink};
     const enum tally_err err = audit_run(&options, ret_result);
@@ -85,6 +93,11 @@ static void select_records(struct report *report, struct needs *needs)
 {
     const struct report_kind *kind = report->kind;
 
+    needs->interval_types = kind->interval_types;
+    if (kind->precheck != NULL) kind->precheck(report, needs);
+    if (kind->lists_adverse)
+        report->adverse =
+            needs_find(needs, (struct mirror_query){.index = MIRROR_ADVERSE}, report->arena);
     report_scope_needs(report, needs); /* first, because it reads the whole set */
     needs_types(needs, report_learn_types, needs->size);
     if (report->documents.wanted) needs_types(needs, naming_types, needs->size);

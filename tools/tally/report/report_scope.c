@@ -118,6 +118,9 @@ static void learn_record(struct arena *arena, struct report_scope *scope,
 static void learn_all(struct report *report, const struct replay_item *item,
                       struct needs *needs)
 {
+    if (report_allowed(item) && !report_inside(report, item->record.time_ms) &&
+        needs_type_listed(report->kind->interval_types, item->event.type))
+        return;
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0' && item->record.kind == RECORD_EVENT)
             learn_record(report->arena, &report->scopes[i], item, needs);

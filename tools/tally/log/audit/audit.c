@@ -424,6 +424,15 @@ static enum tally_err pass_decision(void *context, const struct replay_decision 
     return audit->options->sink->decision(audit->options->sink->context, decision);
 }
 
+static enum tally_err pass_adverse(void *context, const struct replay_item *item)
+{
+    const struct audit *audit = context;
+    const struct audit_sink *sink = audit->options->sink;
+
+    return sink == NULL || sink->adverse == NULL ? TALLY_OK
+                                                 : sink->adverse(sink->context, item);
+}
+
 static void count_record(struct audit_result *result, const struct record *record)
 {
     result->size++;
@@ -628,7 +637,8 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
     const struct replay_sink sink = {.context = audit,
                                      .signature = queue_signature,
                                      .decision = explains ? pass_decision : NULL,
-                                     .asked = explains ? options->sink->asked : 0};
+                                     .asked = explains ? options->sink->asked : 0,
+                                     .adverse = pass_adverse};
     enum tally_err err = sign_init();
 
     for (uint32_t i = 0; i < WINDOWS; i++) audit->windows[i].arena = arena_or_stop();

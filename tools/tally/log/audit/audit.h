@@ -34,6 +34,8 @@ struct audit_sink {
      * the final state after all checks have passed. */
     enum tally_err (*state)(void *context, struct ledger_replay *replay);
     uint64_t state_ms;
+    /* Optional, as in struct replay_sink. It is called when the record's batch is complete. */
+    enum tally_err (*adverse)(void *context, const struct replay_item *item);
 };
 
 struct audit_options {

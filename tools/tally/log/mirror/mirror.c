@@ -55,6 +55,13 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     return terms_add(&mirror->terms, item, store_of(mirror), &mirror->result.diag);
 }
 
+static enum tally_err take_adverse(void *context, const struct replay_item *item)
+{
+    struct mirror *mirror = context;
+
+    return terms_add_adverse(&mirror->terms, item);
+}
+
 /* Makes a note visible. An empty one hides everything, and ends the readers' generation. */
 static enum tally_err show(struct mirror *mirror, struct bytes note)
 {
@@ -266,7 +273,8 @@ enum tally_err mirror_open(const struct mirror_options *options, struct mirror *
     }
     mirror->source.arena = arena_or_stop();
     mirror->source.directory = tile_folder_directory(mirror->folder);
-    mirror->sink = (struct audit_sink){.context = mirror, .record = take_record};
+    mirror->sink =
+        (struct audit_sink){.context = mirror, .record = take_record, .adverse = take_adverse};
     mirror->options = (struct audit_options){
         .output = mirror->output,
         .source = &mirror->source,

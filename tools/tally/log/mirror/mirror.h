@@ -114,7 +114,8 @@ enum mirror_index {
     /* `hash` is that of a document that it names (formats/event/event_documents.h), or that it
      * lists as an erasure. */
     MIRROR_DOCUMENT,
-    MIRROR_KEY, /* it is allowed, and introduces the key whose id is `hash` */
+    MIRROR_KEY,     /* it is allowed, and introduces the key whose id is `hash` */
+    MIRROR_ADVERSE, /* it was a failure or a breach (struct replay_sink); there is no term */
 };
 
 /* Set `index` and the term that it needs. The other members may be zero. */

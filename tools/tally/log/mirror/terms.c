@@ -99,6 +99,14 @@ enum tally_err terms_add(struct terms *terms, const struct replay_item *item,
     return terms_write(terms, store, diag);
 }
 
+enum tally_err terms_add_adverse(struct terms *terms, const struct replay_item *item)
+{
+    if (terms->arena == NULL) terms->arena = arena_or_stop();
+    terms->item = item;
+    add(terms, MIRROR_ADVERSE, "", 0);
+    return terms->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 /* ---- writing ---- */
 
 static int compare_matches(const void *a, const void *b)
@@ -231,7 +239,7 @@ enum tally_err terms_find(struct store *store, const struct mirror_query *query,
         bytes_put_text(&writer, query->text);
     else if (query->index == MIRROR_TYPE)
         bytes_put_u16(&writer, (uint16_t)query->type);
-    else
+    else if (query->index != MIRROR_ADVERSE)
         bytes_put(&writer, query->hash, TALLY_HASH_BYTES);
     if (search.ordered) bytes_put_u8(&writer, 0);
     const struct bytes prefix = bytes_of(key, writer.at);

@@ -9,7 +9,7 @@
 #include "log/mirror/mirror.h"
 
 /* Raise it when the rows change, which causes a replay from genesis. */
-enum { TERMS_VERSION = 1 };
+enum { TERMS_VERSION = 2 };
 
 /* The terms that are not written yet. Start with a zeroed struct. One thread at a time. */
 struct terms {
@@ -24,6 +24,9 @@ struct terms {
  * store_put(). */
 TALLY_NODISCARD enum tally_err terms_add(struct terms *terms, const struct replay_item *item,
                                          struct store *store, struct tally_diag *diag);
+/* Adds the next record of MIRROR_ADVERSE. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err terms_add_adverse(struct terms *terms,
+                                                 const struct replay_item *item);
 TALLY_NODISCARD enum tally_err terms_write(struct terms *terms, struct store *store,
                                            struct tally_diag *diag);
 /* Discards what was not written, and leaves a zeroed struct. */
