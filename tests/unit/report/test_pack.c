@@ -11,6 +11,7 @@
 #include "base/text/out_values.h"
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_archive.h"
+#include "evidence/write/pack_work.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
@@ -259,7 +260,7 @@ START_TEST(newer_edition)
     char *text = strdup(page());
 
     ck_assert_ptr_nonnull(text);
-    strstr(text, "tally-pack v4")[strlen("tally-pack v")] = '9';
+    strstr(text, "tally-pack v5")[strlen("tally-pack v")] = '9';
     cli_run_write_text("pack/evidence.html", text);
     free(text);
     expect(TALLY_E_LEVEL, "verify it with a newer tally");
@@ -314,36 +315,11 @@ START_TEST(live_in_the_interval)
 }
 END_TEST
 
-START_TEST(too_many)
-{
-    enum { BATCH = PACK_RECORDS_MAX / 5 };
-    const struct fixture_spec spec = {
-        .type = EVENT_MONITORING_REPORTED, .who = FIXTURE_EVERYONE, .subject = "endpoint/e"};
-    struct bytes events[BATCH], batch;
-
-    setup_level(LEVEL_STATUS_PROOFS);
-    for (uint32_t i = 0; i < 5; i++) {
-        run.run.chain.time_ms += 1000;
-        for (uint32_t k = 0; k < BATCH; k++) events[k] = fixture_event(&run.run.fixture, &spec);
-        batch = fixture_batch(&run.run.fixture, FIXTURE_EVERYONE, events, BATCH);
-        ledger_run_batches(&run.run, &batch, 1, false);
-    }
-    export_log();
-    ck_assert_int_eq(cli_run(PACK "--environment=production"), TALLY_E_TOO_LARGE);
-    ck_assert_ptr_nonnull(
-        strstr(cli_run_err, "choose a shorter interval with --from and --to"));
-    ck_assert(!cli_run_exists("pack"));
-    make("--environment=production --to=2023-11-14T22:13:22");
-    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
-    teardown();
-}
-END_TEST
-
 /* Older notes give way, but an even older revocation does not, and the page does not claim that
  * their subject is complete. */
 START_TEST(too_many_notes)
 {
-    enum { BATCH = PACK_RECORDS_MAX / 5 };
+    enum { BATCH = PACK_CLASS_MAX / 5 };
     const char *const subject = (const char *[]){"model/m", "model/m/version/1"}[_i];
     const struct fixture_spec spec = {
         .type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_EVERYONE, .subject = subject};
@@ -393,7 +369,7 @@ static uint64_t monitor(const char *endpoint, uint8_t artifact, const char *outc
                                       .who = FIXTURE_EVERYONE,
                                       .subject = endpoint,
                                       .payload = payload};
-    struct bytes events[PACK_RECORDS_MAX / 5];
+    struct bytes events[PACK_CLASS_MAX / 5];
 
     snprintf(payload, sizeof payload,
              "{\"monitoring_reported\": {\"manifest_root\": \"%s\", \"report_digest\": \"%s\", "
@@ -417,7 +393,7 @@ START_TEST(monitoring_reports)
                    oldest = monitor("endpoint/e", 1, "WITHIN", 1);
 
     for (int i = 0; many && i < 5; i++)
-        (void)monitor("endpoint/e", 1, "WITHIN", PACK_RECORDS_MAX / 5);
+        (void)monitor("endpoint/e", 1, "WITHIN", PACK_CLASS_MAX / 5);
     const uint64_t newest = monitor("endpoint/e", 1, "WITHIN", 1),
                    other = monitor("endpoint/e", 2, "WITHIN", 1);
 
@@ -432,31 +408,23 @@ START_TEST(monitoring_reports)
 }
 END_TEST
 
-/* The reports alone fit into the pack, but not with the registrations of their endpoints. */
-START_TEST(reports_of_many_endpoints)
+/* No breach may be omitted. The refusal names a remedy, which works. */
+START_TEST(too_many)
 {
-    enum { ENDPOINTS = 200 };
-    char name[32];
+    enum { BATCH = PACK_CLASS_MAX / 5 };
 
     setup_level(LEVEL_STATUS_PROOFS);
-    for (int i = 0; i < ENDPOINTS; i++) {
-        snprintf(name, sizeof name, "endpoint/e%d", i);
-        const struct fixture_spec spec = {.type = EVENT_ENDPOINT_REGISTERED,
-                                          .who = FIXTURE_EVERYONE,
-                                          .subject = name,
-                                          .parent = "production"};
-        const struct bytes event = fixture_event(&run.run.fixture, &spec);
-        const struct bytes batch = fixture_batch(&run.run.fixture, FIXTURE_EVERYONE, &event, 1);
-
-        ledger_run_batches(&run.run, &batch, 1, false);
-        (void)monitor(name, 1, "WITHIN", PACK_RECORDS_MAX / ENDPOINTS - 1);
-    }
-    const uint64_t breach = monitor("endpoint/e", 1, "BREACH", 1);
-
+    run.run.chain.time_ms += 60000;
+    for (uint32_t i = 0; i < PACK_RECORDS_MAX / BATCH; i++)
+        (void)monitor("endpoint/e", 1, "BREACH", BATCH);
     export_log();
-    make(VERSION);
-    ck_assert_msg(strstr(cli_run_err, "the pack omits 4800") != NULL, "%s", cli_run_err);
-    ck_assert(has_record(breach));
+    ck_assert_int_eq(cli_run(PACK "--environment=production --state=mirror"), TALLY_E_TOO_LARGE);
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "choose a shorter interval with --from and --to"));
+    ck_assert_int_eq(cli_run(PACK VERSION " --state=mirror"), TALLY_E_TOO_LARGE);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "choose a shorter interval"));
+    ck_assert(!cli_run_exists("pack"));
+    make("--environment=production --state=mirror --to=2023-11-14T22:14");
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     teardown();
 }
@@ -542,7 +510,6 @@ static Suite *make_suite(void)
     tcase_add_test(own, old_level);
     tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
-    tcase_add_test(own, reports_of_many_endpoints);
     tcase_add_loop_test(own, monitoring_reports, 0, 3);
     tcase_add_loop_test(own, too_many_notes, 0, 2);
     tcase_add_test(own, signed_together);

@@ -94,10 +94,10 @@ static void select_records(struct report *report, struct needs *needs)
     const struct report_kind *kind = report->kind;
 
     needs->interval_types = kind->interval_types;
-    if (kind->precheck != NULL) kind->precheck(report, needs);
     if (kind->lists_adverse)
         report->adverse =
             needs_find(needs, (struct mirror_query){.index = MIRROR_ADVERSE}, report->arena);
+    if (kind->precheck != NULL) kind->precheck(report, needs);
     report_scope_needs(report, needs); /* first, because it reads the whole set */
     needs_types(needs, report_learn_types, needs->size);
     if (report->documents.wanted) needs_types(needs, naming_types, needs->size);

@@ -378,7 +378,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "a file is missing, no checkpoint has been published, or the log has "
                         "no event about the subject"},
     {TALLY_E_TOO_LARGE,
-     "a record exceeds a size limit, or an evidence pack would contain more than 5000 records"},
+     "a record exceeds a size limit, or an evidence pack would need more than 60000 records"},
 };
 
 #define PASS                                                                                   \
@@ -445,7 +445,9 @@ REPORT(command_report_pack, "pack", pack_options,
        "directory also has the documents that the records name, except erased ones, and the "
        "proofs of each statement on the page. 'tally verify' checks all of these files. With "
        "--from and --to, the pack covers the records in that "
-       "interval and every record that they depend on.",
+       "interval and those that they and the verdicts depend on. Where routine records such as "
+       "passed evaluations are too many, the pack omits older ones and says so. It omits no "
+       "failure, breach or stop of the interval.",
        " credit-scorer/7 --out=scorer-evidence");
 REPORT(command_report_derived, "derived", derived_options,
        "list every version that uses a base, a data set, code or a version",

@@ -397,6 +397,7 @@ static enum tally_err learn_complete(struct reader *reader, struct tally_diag *d
             continue;
         err = tally_story_verify(pack->trust.data, pack->trust.size, reader->newest.data,
                                  reader->newest.size, subject->name, &story, NULL, diag);
+        if (err == TALLY_OK) subject->ledger_records = story.records;
         subject->complete = err == TALLY_OK && story.records == subject->story.records &&
                             memcmp(story.chain, subject->story.chain, sizeof story.chain) == 0;
     }

@@ -8,7 +8,7 @@
  * that its records name. From edition 3 on, it has the records of all recoveries, and of the
  * versions that were in use when its version was approved. From edition 4 on, it has a diff
  * file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
- * was written.
+ * was written. From edition 5 on, it may omit routine records, and its page says so.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -41,8 +41,8 @@ enum {
     /* The edition of the page generator, which each page states. Any change to the output for
      * the same records needs a new edition. Older editions must stay, because packs are kept
      * for years. */
-    PACK_EDITION = 4,
-    PACK_RECORDS_MAX = 5000,
+    PACK_EDITION = 5,
+    PACK_RECORDS_MAX = 60000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
     PACK_PATH_SIZE = sizeof PACK_STATUS + 3 * (LIMIT_NAME_SIZE + 1) + sizeof ".tlog-proof",
@@ -56,16 +56,21 @@ struct pack_question {
     uint64_t from_ms, to_ms; /* from_ms <= time < to_ms; supporting records may be older */
 };
 
+/* What a verdict makes of a result, in ascending order of precedence. */
+enum pack_use { PACK_UNUSED, PACK_RELIED_ON, PACK_ENDED_FAILURE, PACK_FAILURE };
+
 struct pack_record {
     uint64_t index;
     struct bytes leaf;
     const struct replay_item *item; /* decoded, once all receipts are verified */
+    enum pack_use use;              /* the highest one, from edition 3 and feature level 4 on */
 };
 
 struct pack_subject {
     const char *name;
     struct tally_story story; /* computed over the records in the pack */
     bool complete;            /* proven: the pack has all its records */
+    uint64_t ledger_records;  /* proven: the ledger had so many about it; 0: unknown */
     /* Of a version whose registration is in the pack, or NULL. The two differ if the version
      * is more than its files. */
     const uint8_t *root, *files_root;
@@ -82,12 +87,8 @@ struct pack_verdict {
     bool expired; /* a yes that has ended by this machine's clock; the page must not use it */
     /* From edition 3 and feature level 4 on: how the ledger judges the version's results. */
     uint8_t tier; /* RiskTier of its approval, or as inherited; 0: the proof does not tell */
-    uint32_t ancestors_count, ancestor_kinds, results_count;
+    uint32_t ancestors_count, ancestor_kinds;
     const char *const *ancestors; /* as in struct policy_view */
-    const struct pack_result {
-        uint64_t index;
-        enum pack_use { PACK_UNUSED, PACK_RELIED_ON, PACK_ENDED_FAILURE, PACK_FAILURE } use;
-    } *results;
 };
 
 struct pack {
@@ -133,6 +134,13 @@ int pack_compare_numbers(const void *a, const void *b);
  * them. */
 bool pack_provable(const char *subject);
 
+/* Return how many records about a subject the pack is proven to lack. */
+static inline uint64_t pack_count_omitted(const struct pack_subject *subject)
+{
+    return subject->ledger_records > subject->story.records
+               ? subject->ledger_records - subject->story.records
+               : 0;
+}
 /* Return the number of subjects that are proven complete. */
 uint32_t pack_count_complete(const struct pack *pack);
 /* Summarise whether the pack is proven complete. The text is part of the evidence page, so

@@ -17,6 +17,7 @@
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/proof/status_members.h"
+#include "governance/state/subject.h"
 #include "ledger/views/serving.h"
 
 #define SUFFIX ".tlog-proof"
@@ -42,35 +43,38 @@ bool pack_asks(const struct pack *pack, const char *version, const char *environ
 
 /* ---- how the ledger judges the results --------------------------------------------------- */
 
-static enum tally_err take_uses(const struct verdict *verdict, struct arena *arena,
-                                struct pack_verdict *to)
+/* The index is the first member of a record. */
+static struct pack_record *find_record(const struct pack *pack, uint64_t index)
+{
+    if (pack->count == 0) return NULL;
+    return bsearch(&index, pack->records, pack->count, sizeof *pack->records,
+                   pack_compare_numbers);
+}
+
+static void raise_use(const struct pack *pack, uint64_t index, enum pack_use use)
+{
+    struct pack_record *record = find_record(pack, index);
+
+    if (record != NULL && use > record->use) record->use = use;
+}
+
+static void take_uses(const struct pack *pack, const struct verdict *verdict)
 {
     const struct concerns *concerns = &verdict->concerns;
     const struct provenance_item *own = concerns->provenance.items;
-    struct pack_result *items = NULL;
-    enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; verdict->stage.approved && i < verdict->terms.passes_count; i++)
-        if (err == TALLY_OK)
-            err = ARENA_APPEND(
-                arena, items, to->results_count,
-                (struct pack_result){verdict->terms.passes[i].index, PACK_RELIED_ON});
+        raise_use(pack, verdict->terms.passes[i].index, PACK_RELIED_ON);
     for (uint32_t i = 0; i < own->registration.keys.count; i++) {
         const struct findings *findings = &own->contents[i].findings;
 
-        for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
+        for (uint32_t k = 0; k < findings->count; k++)
             if (findings->items[k].kind == FINDING_FAILURE)
-                err = ARENA_APPEND(
-                    arena, items, to->results_count,
-                    (struct pack_result){findings->items[k].index, PACK_ENDED_FAILURE});
+                raise_use(pack, findings->items[k].index, PACK_ENDED_FAILURE);
     }
-    for (uint32_t i = 0; i < concerns->count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < concerns->count; i++)
         if (concerns->items[i].reason == REASON_EVALUATION_FAILED)
-            err = ARENA_APPEND(
-                arena, items, to->results_count,
-                (struct pack_result){concerns->items[i].finding->index, PACK_FAILURE});
-    to->results = items;
-    return err;
+            raise_use(pack, concerns->items[i].finding->index, PACK_FAILURE);
 }
 
 static enum tally_err take_ancestors(const struct inquiry *inquiry,
@@ -92,8 +96,8 @@ static enum tally_err take_ancestors(const struct inquiry *inquiry,
     return ancestry_tier(inquiry, &verdict->concerns, &to->tier);
 }
 
-/* Sets the tier, the ancestors and the results of a verdict from its proof. */
-static enum tally_err take_results(struct tally_status *status, struct arena *arena,
+/* Sets the tier and the ancestors of a verdict, and the uses of the records, from its proof. */
+static enum tally_err take_results(struct tally_status *status, const struct pack *pack,
                                    struct pack_verdict *verdict)
 {
     struct tally_diag diag;
@@ -107,32 +111,37 @@ static enum tally_err take_results(struct tally_status *status, struct arena *ar
     if (err == TALLY_OK)
         err =
             verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
-    if (err == TALLY_OK) err = take_uses(&found, arena, verdict);
-    if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, arena, verdict);
+    if (err == TALLY_OK) take_uses(pack, &found);
+    if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->arena, verdict);
     /* A proof has only the entries that its answer needed. */
     return err == TALLY_E_PROOF ? TALLY_OK : err;
 }
 
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index)
 {
-    enum pack_use use = PACK_UNUSED;
+    const struct pack_record *record = find_record(pack, index);
 
-    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
-        const struct pack_verdict *verdict = &pack->verdicts[i];
+    return record == NULL ? PACK_UNUSED : record->use;
+}
 
-        for (uint32_t k = 0; k < verdict->results_count; k++)
-            if (verdict->results[k].index == index && verdict->results[k].use > use)
-                use = verdict->results[k].use;
-    }
-    return use;
+/* Learns the number of the version's records, if the answer has read it. */
+static enum tally_err take_count(struct tally_status *status, struct pack_subject *version)
+{
+    struct tally_diag diag;
+    const struct entries entries = status_proven_entries(status, &diag);
+    struct subject_state state;
+    const enum tally_err err = subject_state_of(&entries, version->name, &state);
+
+    if (err == TALLY_OK) version->ledger_records = state.records;
+    return err == TALLY_E_PROOF ? TALLY_OK : err;
 }
 
 /* ---- the answers ------------------------------------------------------------------------- */
 
-/* Fills the question from the file's name, and returns the version's root. Returns NULL if the
+/* Fills the question from the file's name, and returns the version. Returns NULL if the
  * name is not that of a question about a version in the pack. */
-static const uint8_t *take_name(const struct pack *pack, const char *name,
-                                struct pack_verdict *verdict)
+static struct pack_subject *take_name(const struct pack *pack, const char *name,
+                                      struct pack_verdict *verdict)
 {
     const char *at = strrchr(name, '@'), *end = strrchr(name, '.');
     char path[PACK_PATH_SIZE];
@@ -141,7 +150,7 @@ static const uint8_t *take_name(const struct pack *pack, const char *name,
     verdict->environment = arena_printf(pack->arena, "%.*s", (int)(end - at - 1), at + 1);
     if (verdict->environment == NULL || !event_segment_valid(verdict->environment)) return NULL;
     for (uint32_t i = 0; i < pack->subjects_count; i++) {
-        const struct pack_subject *subject = &pack->subjects[i];
+        struct pack_subject *subject = &pack->subjects[i];
 
         if (subject->root == NULL || !pack_asks(pack, subject->name, verdict->environment))
             continue;
@@ -149,7 +158,7 @@ static const uint8_t *take_name(const struct pack *pack, const char *name,
         if (strcmp(path, name) != 0) continue;
         verdict->version = subject->name;
         verdict->file = allocated(arena_strdup(pack->arena, path));
-        return subject->root;
+        return subject;
     }
     return NULL;
 }
@@ -165,10 +174,10 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
     return copier.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static enum tally_err read_verdict(const struct pack *pack, const uint8_t *root,
+static enum tally_err read_verdict(const struct pack *pack, struct pack_subject *version,
                                    struct pack_verdict *verdict)
 {
-    const struct tally_question question = {.check = {.manifest_root = root,
+    const struct tally_question question = {.check = {.manifest_root = version->root,
                                                       .environment = verdict->environment,
                                                       .version = verdict->version}};
     const char *path = PACK_FILE(pack->directory, verdict->file);
@@ -193,7 +202,8 @@ static enum tally_err read_verdict(const struct pack *pack, const uint8_t *root,
         err = tally_status_verify_at(pack->trust.data, pack->trust.size, file.data, file.size,
                                      &question, pack->time_ms, &status, &diag);
     if (err == TALLY_OK) err = take_answer(status->details, pack->arena, verdict);
-    if (err == TALLY_OK && pack->edition >= 3) err = take_results(status, pack->arena, verdict);
+    if (err == TALLY_OK && pack->edition >= 3) err = take_results(status, pack, verdict);
+    if (err == TALLY_OK && pack->edition >= 5) err = take_count(status, version);
     tally_status_free(status);
     return err == TALLY_OK ? err : pack_refused(pack, verdict->file, err, &diag);
 }
@@ -208,11 +218,11 @@ static enum tally_err add_verdict(void *context, const char *path)
 {
     struct pack *pack = context;
     struct pack_verdict verdict = {0};
-    const uint8_t *root = take_name(pack, path, &verdict);
+    struct pack_subject *version = take_name(pack, path, &verdict);
 
-    if (root == NULL || pack->verdicts_count == PACK_RECORDS_MAX)
+    if (version == NULL || pack->verdicts_count == PACK_RECORDS_MAX)
         return pack_foreign(pack, path);
-    const enum tally_err err = read_verdict(pack, root, &verdict);
+    const enum tally_err err = read_verdict(pack, version, &verdict);
 
     if (err != TALLY_OK) return err;
     return ARENA_APPEND(pack->arena, pack->verdicts, pack->verdicts_count, verdict);

@@ -382,6 +382,28 @@ static void print_documents(const struct check *check)
         out_line(check->output, "absent", "%u more, which --json lists", absent - LISTED_MAX);
 }
 
+static json_t *omitted_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->subjects_count; i++)
+        if (pack_count_omitted(&pack->subjects[i]) > 0)
+            out_push_pack(list, "{s:s, s:o}", "subject", pack->subjects[i].name, "records",
+                          out_json_number(pack_count_omitted(&pack->subjects[i])));
+    return list;
+}
+
+static void print_omitted(const struct check *check)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < check->pack.subjects_count; i++)
+        count += pack_count_omitted(&check->pack.subjects[i]);
+    if (count > 0)
+        out_line(check->output, "omitted", "at least %llu of the records about its subjects",
+                 (unsigned long long)count);
+}
+
 static json_t *result_json(const struct check *check, enum tally_err err)
 {
     const struct pack *pack = &check->pack;
@@ -392,12 +414,13 @@ static json_t *result_json(const struct check *check, enum tally_err err)
     for (uint32_t i = 0; err == TALLY_OK && i < pack->subjects_count; i++)
         if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
     return json_pack(
-        "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O}", "ok", err == TALLY_OK,
-        "pack", check->pack.directory, "subject", pack->question.subject, "records",
-        (int)pack->count, "size", out_json_number(pack->size), "as_of",
+        "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O, s:o}", "ok",
+        err == TALLY_OK, "pack", check->pack.directory, "subject", pack->question.subject,
+        "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
         out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts, "documents",
         err == TALLY_OK ? documents_json(pack) : json_array(), "faults", check->pack.faults,
-        "recoveries", check->recoveries, "matches", check->matches);
+        "recoveries", check->recoveries, "matches", check->matches, "omitted",
+        err == TALLY_OK ? omitted_json(pack) : json_array());
 }
 
 static void print_verdict(struct output *output, const struct pack_verdict *verdict)
@@ -431,6 +454,7 @@ static void print_text(const struct check *check)
     for (uint32_t i = 0; i < pack->verdicts_count; i++)
         print_verdict(check->output, &pack->verdicts[i]);
     out_line(check->output, "complete", "%s", pack_tell_complete(pack, complete));
+    print_omitted(check);
     recoveries_print(check->output->out, check->recoveries);
     out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
     print_documents(check);

@@ -201,7 +201,7 @@ static void put_signers(struct page *page, const struct page_event *event)
         page_put(page, " \xc2\xb7 on behalf of ");
         page_actor(page, item->event.on_behalf_of);
     }
-    const struct page_event *delegated = page_delegation_of(page, event);
+    const struct page_event *delegated = page_delegation_of(event);
     if (delegated != NULL) {
         page_put(page, " \xc2\xb7 within a delegation by ");
         page_actor(page, delegated->delegation->actor);
@@ -337,6 +337,7 @@ static void write_page(struct page *page)
     page_put(page, "</section>\n");
     page_requirements(page);
     put_complete(page);
+    page_omissions(page);
     put_checkpoint(page);
     page_put(page, "</body>\n</html>\n");
 }

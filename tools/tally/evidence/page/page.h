@@ -201,10 +201,11 @@ struct page_event {
     const char *recipe;             /* of an automatic stage.transitioned: recipe/<name> */
     uint32_t kind;                  /* AttestationKind, or EnvironmentKind */
     const struct event *delegation; /* of a delegation.granted that was allowed */
-    uint64_t revoked_by;            /* of such a delegation: the record that revoked it, or 0 */
-    enum page_part part;            /* set by the summary */
-    bool publishes;                 /* it puts a policy into force; also set in edition 1 */
-    bool retracted;                 /* a later record retracted it */
+    const struct page_event *last_delegation; /* the newest earlier one; or NULL */
+    uint64_t revoked_by;   /* of such a delegation: the record that revoked it, or 0 */
+    enum page_part part;   /* set by the summary */
+    bool publishes;        /* it puts a policy into force; also set in edition 1 */
+    bool retracted;        /* a later record retracted it */
     bool refuted;          /* of an attestation.attached: its signature did not verify */
     bool withdrawn;        /* of a stage.transitioned: a later record withdrew this approval */
     bool corrects_licence; /* of a correction.recorded that was allowed */
@@ -225,7 +226,8 @@ struct page {
     struct json_t
         *compromised;      /* key id -> position of the event that reports it compromised */
     struct json_t *people; /* principal -> name */
-    uint32_t level;        /* feature level of the record that is being read */
+    const struct page_event *last_delegation; /* among the records that were read */
+    uint32_t level; /* feature level of the record that is being read */
     /* An error discards the page. TALLY_E_NOT_FOUND discards only the current comparison. */
     enum tally_err err;
 
@@ -269,8 +271,7 @@ void page_scalar(struct page *page, enum event_type type, const struct event_val
 /* Fill the fields of edition 2, for each record in order. */
 void page_learn_meaning(struct page *page, const struct event *event, struct page_event *to);
 /* Return the newest delegation that covers a record which a service signed alone, or NULL. */
-const struct page_event *page_delegation_of(const struct page *page,
-                                            const struct page_event *entry);
+const struct page_event *page_delegation_of(const struct page_event *entry);
 /* Return whether `subject` is another version whose weights the pack's version contains. */
 bool page_shares_weights(const struct page *page, const char *subject);
 
@@ -324,14 +325,16 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 /* ---- the parts of the page ---- */
 
-void page_opening(struct page *page);      /* page_opening.c */
-void page_recoveries(struct page *page);   /* page_opening.c */
-void page_changes(struct page *page);      /* page_changes.c */
-void page_documents(struct page *page);    /* page_documents.c */
-void page_results(struct page *page);      /* page_results.c */
-void page_decisions(struct page *page);    /* page_decisions.c */
-void page_lineage(struct page *page);      /* page_lineage.c */
-void page_timeline(struct page *page);     /* page_timeline.c */
-void page_requirements(struct page *page); /* page_requirements.c */
+void page_opening(struct page *page);        /* page_opening.c */
+void page_recoveries(struct page *page);     /* page_opening.c */
+void page_changes(struct page *page);        /* page_changes.c */
+void page_documents(struct page *page);      /* page_documents.c */
+void page_results(struct page *page);        /* page_results.c */
+void page_decisions(struct page *page);      /* page_decisions.c */
+void page_lineage(struct page *page);        /* page_lineage.c */
+void page_timeline(struct page *page);       /* page_timeline.c */
+void page_omissions(struct page *page);      /* page_omissions.c */
+void page_omissions_hint(struct page *page); /* page_omissions.c */
+void page_requirements(struct page *page);   /* page_requirements.c */
 
 #endif

@@ -23,7 +23,10 @@
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
 
-enum { INPUTS_MAX = 512, KEYS_MAX = 100 };
+enum {
+    INPUTS_MAX = 512, /* up to edition 4; later editions compare all inputs */
+    KEYS_MAX = 100,
+};
 
 void page_pair(FILE *to, const char *old, const char *new, const char *absent)
 {
@@ -87,7 +90,7 @@ struct input {
 
 struct inputs {
     const struct event *version;
-    struct input items[INPUTS_MAX];
+    struct input *items; /* in the scratch arena */
     uint32_t count;
 };
 
@@ -106,11 +109,14 @@ static void add_input(struct page *page, struct inputs *inputs, const char *subj
                                  : kind == SUBJECT_BASE  ? EVENT_BASE_MODEL_REGISTERED
                                                          : EVENT_VERSION_REGISTERED;
 
-    if ((type != EVENT_VERSION_REGISTERED || kind == SUBJECT_VERSION) &&
-        inputs->count < INPUTS_MAX && find_input(inputs, subject) == NULL &&
-        strcmp(subject, inputs->version->subject) != 0)
-        inputs->items[inputs->count++] =
-            (struct input){subject, through, type, required(page, subject, type)};
+    if ((type == EVENT_VERSION_REGISTERED && kind != SUBJECT_VERSION) ||
+        (page->pack->edition < 5 && inputs->count == INPUTS_MAX) ||
+        find_input(inputs, subject) != NULL || strcmp(subject, inputs->version->subject) == 0)
+        return;
+    const struct input input = {subject, through, type, required(page, subject, type)};
+
+    if (ARENA_APPEND(page->scratch, inputs->items, inputs->count, input) != TALLY_OK)
+        page->err = TALLY_E_NO_MEMORY;
 }
 
 static void add_referred(struct page *page, struct inputs *inputs, const struct event *event,
@@ -145,8 +151,8 @@ static void add_named(struct page *page, struct inputs *inputs, const struct eve
  * sets are then moved to the end. */
 static void find_inputs(struct page *page, const struct event *version, struct inputs *inputs)
 {
-    inputs->version = version;
-    inputs->count = 0;
+    *inputs = (struct inputs){.version = version};
+    inputs->items = arena_list(page->scratch, 0, sizeof *inputs->items);
     if (version != NULL) add_named(page, inputs, version, NULL);
     for (uint32_t i = 0; i < inputs->count; i++)
         if (inputs->items[i].registered != NULL)
@@ -213,7 +219,7 @@ static void put_inputs(struct page *page, const struct inputs *old, const struct
                      ". The version may still depend on it: ");
         html_between(to, "", doubt_about(input, old, new, doubt), ".</dd>\n");
     }
-    if (page->pack->edition >= 4 && max_u64(old->count, new->count) == INPUTS_MAX)
+    if (page->pack->edition == 4 && max_u64(old->count, new->count) == INPUTS_MAX)
         (void)fprintf(
             to,
             "<dd class=denied>Only the first %d inputs of each version are compared.</dd>\n",

@@ -168,14 +168,30 @@ static bool is_for_diff(const struct page *page, const struct pack_document *doc
             strcmp(document->role, CONTENTS_TENSORS) == 0);
 }
 
+/* Returns the number of documents that belong to the records before this position. */
+static uint32_t documents_before(const struct pack *pack, uint32_t position)
+{
+    uint32_t low = 0, high = pack->documents_count;
+
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+
+        if (pack->documents[middle].position < position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 void page_quotes(struct page *page, const struct page_event *event)
 {
     const struct pack *pack = page->pack;
+    const uint32_t position = (uint32_t)(event - page->events);
+    const uint32_t end = documents_before(pack, position + 1);
 
-    for (uint32_t i = 0; i < pack->documents_count; i++)
-        if (&page->events[pack->documents[i].position] == event &&
-            !is_for_diff(page, &pack->documents[i]))
-            put_quote(page, &pack->documents[i]);
+    for (uint32_t i = documents_before(pack, position); i < end; i++)
+        if (!is_for_diff(page, &pack->documents[i])) put_quote(page, &pack->documents[i]);
 }
 
 /* ---- the section ------------------------------------------------------------------------- */

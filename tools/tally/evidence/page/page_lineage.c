@@ -222,6 +222,10 @@ void page_lineage(struct page *page)
 {
     struct picture picture = {.deployed = json_object(), .page = page};
 
+    /* A long lineage must not displace the pack's own version. */
+    PAGE_EACH (page, event)
+        if (page->pack->edition >= 5 && (event->part == PART_OWN || event->part == PART_RUN))
+            add_event(&picture, &event->item->event);
     PAGE_EACH (page, event)
         if (event->allowed) add_event(&picture, &event->item->event);
     if (picture.nodes.map.count > 0) {

@@ -178,17 +178,15 @@ static bool decides(const struct event *event, enum meaning meaning)
     }
 }
 
-const struct page_event *page_delegation_of(const struct page *page,
-                                            const struct page_event *entry)
+const struct page_event *page_delegation_of(const struct page_event *entry)
 {
     const struct replay_item *item = entry->item;
     const struct record *record = &item->record;
 
     if (!record->event.decision.allowed || record->event.signers_count != 1) return NULL;
-    for (uint32_t i = (uint32_t)(entry - page->events); i-- > 0;) {
-        const struct page_event *event = &page->events[i];
-
-        if (event->delegation == NULL || strcmp(event->subject, item->event.actor) != 0 ||
+    for (const struct page_event *event = entry->last_delegation; event != NULL;
+         event = event->last_delegation) {
+        if (strcmp(event->subject, item->event.actor) != 0 ||
             (event->revoked_by != 0 && event->revoked_by < record->index))
             continue;
         const struct event_delegation *terms = &event->delegation->delegation_granted;
@@ -219,7 +217,11 @@ void page_learn_meaning(struct page *page, const struct event *event, struct pag
     }
     if (event->type == EVENT_ENVIRONMENT_REGISTERED)
         to->kind = event->environment_registered.kind;
-    if (event->type == EVENT_DELEGATION_GRANTED) to->delegation = event;
+    to->last_delegation = page->last_delegation;
+    if (event->type == EVENT_DELEGATION_GRANTED) {
+        to->delegation = event;
+        page->last_delegation = to;
+    }
     if (event->type == EVENT_DELEGATION_REVOKED) {
         struct page_event *granted = page_entry(page, &event->delegation_revoked.delegation);
 
@@ -245,6 +247,8 @@ static const struct event_artifact *artifact_of(const struct page *page, const c
 bool page_shares_weights(const struct page *page, const char *subject)
 {
     const char *asked = page->pack->question.subject;
+
+    if (event_subject_kind(asked, NULL) != SUBJECT_VERSION) return false;
     const struct event_artifact *own = artifact_of(page, asked);
     const struct event_artifact *other = artifact_of(page, subject);
 

@@ -555,7 +555,12 @@ static void put_interval(const struct page *page)
     (void)fprintf(to, "<dt>%s</dt><dd>records", page->edition->texts.period);
     if (question->has_from) (void)fprintf(to, " from %s", PAGE_TIME(question->from_ms));
     if (question->has_to) (void)fprintf(to, " to before %s", PAGE_TIME(question->to_ms));
-    (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
+    if (page->pack->edition >= 5)
+        (void)fputs(" UTC, and the records that they and the verdicts depend on "
+                    "(<a href=\"#omitted\">what is left out</a>)</dd>\n",
+                    to);
+    else
+        (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
 }
 
 /* The facts about the pack itself. */

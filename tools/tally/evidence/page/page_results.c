@@ -496,6 +496,7 @@ void page_results(struct page *page)
     if (event_subject_kind(version, NULL) != SUBJECT_VERSION) return;
     find_gates(&results);
     page_put(page, "<section id=results>\n<h2>Evaluations</h2>\n");
+    page_omissions_hint(page);
     PAGE_EACH (page, event) {
         if (event->type != EVENT_EVALUATION_RECORDED || !event->allowed ||
             (strcmp(event->subject, version) != 0 &&

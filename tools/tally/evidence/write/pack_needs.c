@@ -2,6 +2,7 @@
  * supporting records later, through the prover. */
 #include <string.h>
 
+#include "base/allocated.h"
 #include "evidence/write/pack_work.h"
 #include "governance/state/subject.h"
 #include "report/needs.h"
@@ -92,13 +93,81 @@ static void need_uses(struct report *report, struct needs *needs)
 
 void pack_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type always[] = {
-        EVENT_ENVIRONMENT_REGISTERED, EVENT_LEDGER_UPGRADED,  EVENT_ERASURE_REQUESTED,
-        EVENT_ERASURE_EXECUTED,       EVENT_POLICY_PUBLISHED, 0};
+    static const enum event_type always[] = {EVENT_ENVIRONMENT_REGISTERED,
+                                             EVENT_LEDGER_UPGRADED,
+                                             EVENT_ERASURE_REQUESTED,
+                                             EVENT_ERASURE_EXECUTED,
+                                             EVENT_POLICY_PUBLISHED,
+                                             EVENT_INCIDENT_OPENED,
+                                             0};
 
     needs_types(needs, always, needs->size);
     if (report->subject == NULL) return; /* the scope has selected the rest */
     report_bundle.needs(report, needs);
     need_changes(report, needs);
     need_uses(report, needs);
+}
+
+/* ---- an early refusal -------------------------------------------------------------------- */
+
+/* Counts the matches in the interval that a pack must not omit. */
+static uint64_t count_required(const struct report *report, struct needs *needs,
+                               struct mirror_query query)
+{
+    struct arena *arena = arena_or_stop();
+    uint64_t count = 0;
+
+    query.from = needs->from;
+    query.to = needs->to;
+    const struct mirror_matches matches = needs_find(needs, query, arena);
+
+    for (size_t i = 0; i < matches.count; i++)
+        count += !pack_is_routine(matches.items[i].type, matches.items[i].allowed) ||
+                 report_is_adverse(report, matches.items[i].index);
+    arena_close(arena);
+    return count;
+}
+
+struct estimate {
+    struct report *report;
+    text_set subjects; /* those that were counted */
+    uint64_t count;
+};
+
+static void count_subject(struct estimate *estimate, const char *subject)
+{
+    struct report *report = estimate->report;
+
+    if (!text_set_add(report->arena, &estimate->subjects, subject)) return;
+    estimate->count += count_required(report, report->needs,
+                                      (struct mirror_query){MIRROR_SUBJECT, .text = subject});
+    if (estimate->count > PACK_RECORDS_MAX)
+        (void)needs_ok(report->needs, pack_refuse_size(report));
+}
+
+static void count_member(void *context, const struct replay_item *item)
+{
+    struct estimate *estimate = context;
+    const char *environment = strchr(pack_subject_of(estimate->report), '/') + 1;
+
+    if (strcmp(item->event.environment, environment) == 0)
+        count_subject(estimate, item->event.subject);
+}
+
+/* The count is a lower bound. For an environment, it covers the endpoints and the versions that
+ * were approved in the interval. */
+void pack_precheck(struct report *report, struct needs *needs)
+{
+    struct estimate estimate = {.report = report};
+    struct mirror_query query = {MIRROR_INPUT_SUBJECT, .text = pack_subject_of(report),
+                                 .type = EVENT_ENDPOINT_REGISTERED, .allowed = true};
+
+    if (needs->to - needs->from <= PACK_RECORDS_MAX) return;
+    count_subject(&estimate, pack_subject_of(report));
+    if (report->subject != NULL) return;
+    needs_each(needs, query, count_member, &estimate);
+    query.type = EVENT_STAGE_TRANSITIONED;
+    query.from = needs->from;
+    query.to = needs->to;
+    needs_each(needs, query, count_member, &estimate);
 }

@@ -1,5 +1,9 @@
-/* pack_work - Holds the records that `tally report pack` has selected so far, for
- * report_pack.c, which selects them, and pack_write.c, which writes them. One thread. */
+/* pack_work - Holds the records that `tally report pack` has selected so far; private to this
+ * folder.
+ *
+ * A function that returns no error keeps the first one in work->err, with its text in
+ * work->diag, and does nothing after it. Everything lives until the report is closed. One
+ * thread. */
 #ifndef WRITE_PACK_WORK_H
 #define WRITE_PACK_WORK_H
 
@@ -12,28 +16,53 @@
 
 enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
 
+enum { PACK_CLASS_MAX = 5000 }; /* a class with so many optional records is shortened */
+
+/* A question of `tally check` that the pack answers. */
+struct pack_asked {
+    const char *version, *environment;
+    struct tally_hash root;
+};
+
+/* What was live at an endpoint, or behind an alias, when the interval began. */
+struct pack_live {
+    uint32_t count;
+    struct pack_live_item {
+        uint64_t index; /* of the record that made it live */
+        struct tally_hash root;
+    } *items;
+};
+
 struct pack_work {
     struct report *report;
     struct prover *prover;
-    uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
+    uint64_t records[PACK_RECORDS_MAX];  /* in the order in which they were found */
+    const char *about[PACK_RECORDS_MAX]; /* their subjects, once their support is chosen */
     uint32_t count;
-    uint64_t certain;          /* records so far that a version's pack is certain to contain */
-    MAP_OF(uint64_t) subjects; /* subject -> how many of them are about it */
-    text_set environments;     /* the names of all of them */
-    uint64_t *upgrades;        /* a list of the records that set the feature level */
+    uint64_t from, to;        /* the records of the interval: from <= index < to */
+    bool has_interval_record; /* one of them concerns the pack */
+    uint64_t certain;         /* records so far that a version's pack is certain to contain */
+    text_set environments;    /* the names of all of them */
+    uint64_t *upgrades;       /* a list of the records that set the feature level */
     /* The records of the newest policy, which may not be in force yet, and of the one before
      * it; 0 is the genesis. */
     uint64_t policies[2];
-    text_set expanded; /* subjects whose describing records were selected */
-    uint8_t *notes;    /* for each record of the log, its enum note */
-    uint64_t notes_omitted;
+    text_set expanded;    /* subjects whose describing records were selected */
+    uint16_t *marks;      /* for each record of the log; see pack_choice.c */
     uint64_t *recoveries; /* the indexes of recoveries and their acknowledgements */
     uint64_t changes[PACK_CHANGES_MAX]; /* the model's latest change requests */
     uint32_t upgrades_count, recoveries_count, changes_count;
-    bool changes_used;           /* another version was registered after them */
-    bool registered;             /* the pack's version was registered */
-    struct tally_hash root;      /* its manifest root from then on */
-    MAP_OF(struct bytes) proofs; /* status file -> its content; empty without a proof */
+    bool changes_used;               /* another version was registered after them */
+    bool registered;                 /* the pack's version was registered */
+    struct tally_hash root;          /* its manifest root from then on */
+    MAP_OF(struct pack_live) live;   /* by endpoint or alias */
+    MAP_OF(struct pack_asked) asked; /* by status file */
+    struct spool proofs; /* the status files, numbered by their position in `proof_names` */
+    const char **proof_names;
+    uint32_t proofs_count;
+    MAP_OF(const char *) incidents; /* opened in the interval -> the subject that it is about */
+    bool has_links;
+    struct links links; /* the changes of membership, once they were read */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
     struct arena *item, *other;
@@ -45,7 +74,54 @@ struct pack_work {
 /* ---- pack_needs.c ---- */
 
 /* As in struct report_kind. */
+void pack_precheck(struct report *report, struct needs *needs);
 void pack_needs(struct report *report, struct needs *needs);
+
+/* ---- pack_choice.c ---- */
+
+/* Keep `err` if it is the first error. Returns whether there was none so far. */
+bool pack_work_ok(struct pack_work *work, enum tally_err err);
+/* Read a record into `arena`, which it resets. Returns false after any error. */
+bool pack_work_read(struct pack_work *work, uint64_t index, struct arena *arena,
+                    struct replay_item *ret_item);
+/* Put the remedy into report->refusal. Returns TALLY_E_TOO_LARGE. */
+enum tally_err pack_refuse_size(struct report *report);
+
+/* Is such a record of the interval optional, unless it is a failure or a breach? */
+bool pack_is_routine(enum event_type type, bool allowed);
+bool pack_is_chosen(const struct pack_work *work, uint64_t index);
+/* Add records, unless they are chosen already. Errors: TALLY_E_TOO_LARGE. */
+void pack_choose(struct pack_work *work, uint64_t index);
+void pack_choose_listed(struct pack_work *work, const uint64_t *indexes, size_t count);
+/* Add a record about `subject` that concerns the pack if it is required, or else put it into
+ * its class. Outside the interval, call it only after the pass. */
+void pack_offer(struct pack_work *work, const char *subject, struct mirror_match record);
+/* Add a record that an answer has read. An evaluation is only put into a class. */
+void pack_cite(struct pack_work *work, uint64_t index);
+/* Add the records that describe a subject. If it is the pack's version, or any version in an
+ * environment's pack, offer all its other records, because none may refer to a failure. */
+void pack_choose_subject(struct pack_work *work, const char *subject);
+/* Add the failures and breaches among the offered records of the interval. */
+void pack_choose_adverse(struct pack_work *work);
+/* Add the offered records of the interval that end a series, or follow a failure in it. */
+void pack_choose_series(struct pack_work *work);
+/* Add the optional records. `support` must add whatever the records from a position on refer
+ * to. Nothing may be chosen afterwards. */
+void pack_choose_optional(struct pack_work *work,
+                          void (*support)(struct pack_work *work, uint32_t first));
+/* Tell the user how many optional records were left out. */
+void pack_note_omitted(const struct pack_work *work);
+
+/* ---- pack_answers.c ---- */
+
+/* Take the allowed events of the pack's environment before the interval, in order. */
+void pack_learn_live(struct pack_work *work, const struct replay_item *item);
+/* Add the records that had made an artifact live when the interval began. */
+void pack_choose_live(struct pack_work *work);
+/* Find the pack's questions, and add the records on which their answers depend. */
+void pack_choose_answers(struct pack_work *work);
+/* Keep a status proof of each answer, if the ledger can give one. */
+void pack_prove_answers(struct pack_work *work);
 
 /* ---- pack_write.c ---- */
 
@@ -57,7 +133,7 @@ TALLY_NODISCARD enum tally_err pack_add_chain(struct pack_work *work,
                                               struct proof_extra *extra);
 /* Create the folder with the receipts and the status proofs. Errors: TALLY_E_IO and those of
  * prover_receipt(), with a text in work->diag. */
-TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work, const char *out);
+TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work);
 /* Add the other files to that folder, and the rows to the report. Errors: those of pack_read()
  * and documents_get(), with a text in report->refusal. */
 TALLY_NODISCARD enum tally_err pack_write_page(struct report *report, const char *out);

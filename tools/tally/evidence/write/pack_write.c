@@ -54,15 +54,16 @@ static enum tally_err write_receipt(struct pack_work *work, const char *out, uin
 enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
 {
     struct report *report = work->report;
-    struct links links = {0};
+    struct links *links = &work->links;
     enum tally_err err = TALLY_OK;
 
-    if (report->source != NULL)
-        err = source_read_links(report->source, &links, &work->diag);
-    else
-        links = mirror_links(report->reader, report->arena);
-    extra->chain_count = proof_extra_chain_fits(links.list, links.count);
-    if (links.count > 0) extra->chain = links.list + links.count - extra->chain_count;
+    if (!work->has_links && report->source != NULL)
+        err = source_read_links(report->source, links, &work->diag);
+    else if (!work->has_links)
+        *links = mirror_links(report->reader, report->arena);
+    work->has_links = true;
+    extra->chain_count = proof_extra_chain_fits(links->list, links->count);
+    if (links->count > 0) extra->chain = links->list + links->count - extra->chain_count;
     return err;
 }
 
@@ -86,17 +87,21 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
     return err;
 }
 
-enum tally_err pack_write_files(struct pack_work *work, const char *out)
+static enum tally_err write_proof(void *context, uint64_t number, struct bytes proof)
 {
-    const char *path = PACK_FILE(out, PACK_STATUS);
+    struct pack_work *work = context;
+
+    return write_file(work->report->pack_folder, work->proof_names[number], proof, &work->diag);
+}
+
+enum tally_err pack_write_files(struct pack_work *work)
+{
+    const char *out = work->report->pack_folder;
     enum tally_err err = write_receipts(work, out);
 
-    MAP_EACH (&work->proofs, proof) {
-        if (proof->size == 0) continue;
-        if (err == TALLY_OK && !disk_exists(path)) err = make_folder(path, &work->diag);
-        if (err == TALLY_OK) err = write_file(out, map_key(proof), *proof, &work->diag);
-    }
-    return err;
+    if (err == TALLY_OK && work->proofs_count > 0)
+        err = make_folder(PACK_FILE(out, PACK_STATUS), &work->diag);
+    return err == TALLY_OK ? spool_each(&work->proofs, write_proof, work, &work->diag) : err;
 }
 
 /* ---- documents --------------------------------------------------------------------------- */

@@ -96,8 +96,7 @@ static enum tally_err add_key(void *context, const char *owner, struct bytes pub
     return TALLY_OK;
 }
 
-/* Returns whether an allowed event of this type describes its subject. */
-static bool describes(const char *subject, enum event_type type)
+bool prover_describes(const char *subject, enum event_type type)
 {
     const enum event_effect effect = event_type_info(type)->effect;
 
@@ -114,15 +113,20 @@ static bool describes(const char *subject, enum event_type type)
     }
 }
 
-/* The table lists the record by subject and index. Its value is empty unless describes(). */
+/* The table lists the record by subject and index. Its value is the type, which is negative if
+ * the event was denied. */
 static enum tally_err index_record(struct prover *prover, const struct replay_item *item)
 {
     const char *subject = item->record.kind == RECORD_EVENT ? item->event.subject : "";
-    const bool describing = report_allowed(item) && describes(subject, item->event.type);
+    const bool describing = report_allowed(item) && prover_describes(subject, item->event.type);
 
-    if (describing || event_subject_kind(subject, NULL) == SUBJECT_VERSION)
-        table_put(&prover->report->table, TABLE_RECORDS, subject, item->record.index,
-                  describing ? "d" : "");
+    if (describing || event_subject_kind(subject, NULL) == SUBJECT_VERSION) {
+        char value[16];
+
+        (void)snprintf(value, sizeof value, "%c%u", report_allowed(item) ? '+' : '-',
+                       (unsigned)item->event.type);
+        table_put(&prover->report->table, TABLE_RECORDS, subject, item->record.index, value);
+    }
     return add_hash(prover, item->hash);
 }
 
@@ -207,7 +211,7 @@ enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena
     return replay_decode(leaf, index, arena, ret_item, diag);
 }
 
-static enum tally_err find_in_table(struct prover *prover, const char *subject, bool all,
+static enum tally_err find_in_table(struct prover *prover, const char *subject,
                                     struct mirror_matches *matches)
 {
     enum tally_err err = TALLY_OK;
@@ -216,9 +220,11 @@ static enum tally_err find_in_table(struct prover *prover, const char *subject, 
         const char *value = table_next(&prover->report->table, TABLE_RECORDS, subject, &index);
 
         if (value == NULL) break;
-        if (all || value[0] != '\0')
-            err = ARENA_APPEND(prover->found, matches->items, matches->count,
-                               (struct mirror_match){.index = index});
+        const struct mirror_match match = {.index = index,
+                                           .type = (uint16_t)strtoul(value + 1, NULL, 10),
+                                           .allowed = value[0] == '+'};
+
+        err = ARENA_APPEND(prover->found, matches->items, matches->count, match);
     }
     return err;
 }
@@ -232,12 +238,14 @@ enum tally_err prover_find_subject(struct prover *prover, const char *subject, b
 
     arena_reset(prover->found, 0);
     *ret_matches = (struct mirror_matches){.count = 0};
-    if (prover->report->reader == NULL) return find_in_table(prover, subject, all, ret_matches);
     const enum tally_err err =
-        mirror_find(prover->report->reader, &query, prover->found, ret_matches, diag);
+        prover->report->reader == NULL
+            ? find_in_table(prover, subject, ret_matches)
+            : mirror_find(prover->report->reader, &query, prover->found, ret_matches, diag);
 
     for (size_t i = 0; i < ret_matches->count && err == TALLY_OK; i++)
-        if (all || describes(subject, ret_matches->items[i].type))
+        if (all || (ret_matches->items[i].allowed &&
+                    prover_describes(subject, ret_matches->items[i].type)))
             ret_matches->items[count++] = ret_matches->items[i];
     ret_matches->count = count;
     return err;

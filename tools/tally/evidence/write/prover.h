@@ -30,6 +30,9 @@ void prover_close(struct prover *prover);
 TALLY_NODISCARD enum tally_err prover_take(struct prover *prover,
                                            const struct replay_item *item);
 
+/* Returns whether an allowed event of this type describes its subject. */
+bool prover_describes(const char *subject, enum event_type type);
+
 /* Call the remaining functions only after the audit has passed. Their results are allocated in
  * the arena. Errors: those of the reader or of source_page(), and
  * TALLY_E_MISMATCH (the log has changed). */

@@ -3,13 +3,12 @@
  * It first selects the requested records: those of `report bundle` for a version, or those that
  * --environment matches. It adds the records on which the answers of `tally check` depend,
  * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
- * policies that these records refer to. */
+ * policies that these records refer to. pack_choice.c decides which records may be omitted. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/allocated.h"
-#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -18,47 +17,9 @@
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
-#include "formats/event/outcome.h"
-#include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
 #include "report/needs.h"
-#include "report/serving.h"
-
-/* ---- the selection ----------------------------------------------------------------------- */
-
-/* The state of a record. Waiting records are chosen in this order, so that the pack's own
- * subject stays complete if possible. */
-enum note {
-    NOTE_NONE,
-    NOTE_OWN,
-    NOTE_OTHER,
-    NOTE_BREACH,
-    NOTE_REPORT,
-    NOTE_OMITTED,
-    NOTE_CHOSEN
-};
-
-static uint64_t log_size(const struct pack_work *work)
-{
-    return work->report->checkpoint->checkpoint.size;
-}
-
-/* Keeps `err` if it is the first error. Returns whether there was none so far. */
-static bool work_ok(struct pack_work *work, enum tally_err err)
-{
-    if (work->err == TALLY_OK) work->err = err;
-    return work->err == TALLY_OK;
-}
-
-/* Reads a record into `arena`, which it resets. Returns false after any error. */
-static bool read_record(struct pack_work *work, uint64_t index, struct arena *arena,
-                        struct replay_item *ret_item)
-{
-    arena_reset(arena, 0);
-    return work->err == TALLY_OK &&
-           work_ok(work, prover_record(work->prover, index, arena, ret_item, &work->diag));
-}
 
 static enum tally_err work_open(struct report *report)
 {
@@ -70,8 +31,8 @@ static enum tally_err work_open(struct report *report)
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
-    work->notes = calloc(log_size(work), 1);
-    if (work->notes == NULL) return TALLY_E_NO_MEMORY;
+    work->marks = calloc(report->checkpoint->checkpoint.size, sizeof *work->marks);
+    if (work->marks == NULL) return TALLY_E_NO_MEMORY;
     return ARENA_APPEND(report->arena, work->upgrades, work->upgrades_count, 0);
 }
 
@@ -81,7 +42,8 @@ static void pack_close(struct report *report)
 
     if (work == NULL) return;
     prover_close(work->prover);
-    free(work->notes);
+    free(work->marks);
+    spool_close(&work->proofs);
     erasure_index_free(&work->erasures);
     arena_close(work->item);
     arena_close(work->other);
@@ -89,95 +51,16 @@ static void pack_close(struct report *report)
     report->work = NULL;
 }
 
-static bool pack_is_chosen(const struct pack_work *work, uint64_t index)
-{
-    ASSERT(index < log_size(work));
-    return work->notes[index] == NOTE_CHOSEN;
-}
-
-static enum tally_err refuse_size(struct report *report)
-{
-    return fail(&report->refusal, TALLY_E_TOO_LARGE,
-                "the pack would have more than %d records; choose a shorter interval "
-                "with --from and --to, or %s",
-                PACK_RECORDS_MAX,
-                report->subject == NULL ? "one version with --version"
-                                        : "list the records with 'tally report bundle'");
-}
-
-/* Adds a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE. */
-static void pack_choose(struct pack_work *work, uint64_t index)
-{
-    if (work->err != TALLY_OK || pack_is_chosen(work, index)) return;
-    if (work->count == PACK_RECORDS_MAX) {
-        work->err = refuse_size(work->report);
-        return;
-    }
-    work->records[work->count++] = index;
-    work->notes[index] = NOTE_CHOSEN;
-}
-
-/* ---- the notes --------------------------------------------------------------------------- */
-
-/* Selects the notes of a pack. A pack may omit them,
- * because no decision and no answer of `tally check` depends on a note. A note that another
- * record of the pack refers to is selected through that reference. A subject with an omitted
- * note is not proven complete, and the page reports that.
- *
- * A version's monitoring reports are treated like notes, because their number has no limit.
- * Those on which an answer depends are selected with that answer. */
-
-enum {
-    NEWEST_MAX = 100, /* notes to keep of those that do not fit */
-    RESERVE = 64,     /* records for the keys and policies of the notes */
-};
-
-/* Like pack_choose(), but the record waits for choose_class(). */
-static void pack_defer(struct pack_work *work, uint64_t index, enum note class)
-{
-    ASSERT(index < log_size(work));
-    if (work->notes[index] == NOTE_NONE) work->notes[index] = (uint8_t)class;
-}
-
-static void pack_offer(struct pack_work *work, const struct replay_item *item)
-{
-    const bool own = text_same(work->report->subject, item->event.subject);
-
-    if (item->event.type != EVENT_ANNOTATION_ADDED)
-        pack_choose(work, item->record.index);
-    else
-        pack_defer(work, item->record.index, own ? NOTE_OWN : NOTE_OTHER);
-}
-
-static uint64_t count_waiting(const struct pack_work *work, enum note first, enum note last)
-{
-    uint64_t count = 0;
-
-    for (uint64_t i = 0; i < log_size(work); i++)
-        count += work->notes[i] >= first && work->notes[i] <= last;
-    return count;
-}
-
-/* Adds the waiting records of a class or, if they do not fit, the newest of them. */
-static void choose_class(struct pack_work *work, enum note class)
-{
-    const uint32_t left = PACK_RECORDS_MAX - work->count;
-    uint64_t waiting = count_waiting(work, class, class);
-    const uint64_t newest = left / 2 < NEWEST_MAX ? left / 2 : NEWEST_MAX;
-    const uint64_t kept = waiting + RESERVE <= left ? waiting : newest;
-
-    for (uint64_t i = 0; waiting > 0; i++) {
-        if (work->notes[i] != class) continue;
-        work->notes[i] = NOTE_OMITTED;
-        if (waiting-- <= kept) pack_choose(work, i);
-    }
-}
-
 /* ---- the requested records --------------------------------------------------------------- */
 
-static void choose_listed(struct pack_work *work, const uint64_t *indexes, size_t count)
+static enum tally_err offer_record(struct report *report, const struct replay_item *item)
 {
-    for (size_t i = 0; i < count; i++) pack_choose(work, indexes[i]);
+    const struct mirror_match record = {.index = item->record.index,
+                                        .type = (uint16_t)item->event.type,
+                                        .allowed = report_allowed(item)};
+
+    pack_offer(report->work, item->event.subject, record);
+    return report->work->err;
 }
 
 /* No record has to refer to the change request behind a version. A version's pack therefore
@@ -203,6 +86,14 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
     work->changes[work->changes_count++] = item->record.index;
 }
 
+static void learn_incident(struct pack_work *work, const struct event *event)
+{
+    struct arena *arena = work->report->arena;
+    const char **about = allocated(MAP_PUT(arena, &work->incidents, event->subject));
+
+    *about = allocated(arena_strdup(arena, event->incident.about));
+}
+
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
     if (!report_allowed(item)) return TALLY_OK;
@@ -217,6 +108,9 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
         item->event.type == EVENT_RECOVERY_ACKNOWLEDGED)
         return ARENA_APPEND(work->report->arena, work->recoveries, work->recoveries_count,
                             item->record.index);
+    if (item->event.type == EVENT_INCIDENT_OPENED && work->report->subject == NULL &&
+        report_inside(work->report, item->record.time_ms))
+        learn_incident(work, &item->event);
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         (void)text_set_add(work->report->arena, &work->environments,
                            strchr(item->event.subject, '/') + 1);
@@ -230,46 +124,62 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     if (item->event.type == EVENT_MONITORING_REPORTED && work->registered &&
         hash_equal(&item->event.monitoring.manifest_root, &work->root) &&
         report_inside(work->report, item->record.time_ms))
-        pack_defer(work, item->record.index,
-                   item->event.monitoring.outcome == OUTCOME_BREACH ? NOTE_BREACH
-                                                                    : NOTE_REPORT);
+        return offer_record(work->report, item);
     return TALLY_OK;
 }
 
 /* A version's pack has every event about the version and every allowed event about its model,
- * except for notes.
- * If these alone are too many, the rest of the log need not be read. */
+ * except for routine ones. If these alone are too many, the rest of the log need not be read. */
 static enum tally_err version_record(struct report *report, const struct replay_item *item)
 {
-    if (item->record.kind == RECORD_EVENT && item->event.type != EVENT_ANNOTATION_ADDED &&
+    if (item->record.kind == RECORD_EVENT &&
+        !pack_is_routine(item->event.type, report_allowed(item)) &&
         report_inside(report, item->record.time_ms) &&
         (strcmp(item->event.subject, report->subject) == 0 ||
          (report_allowed(item) &&
           strcmp(item->event.subject, SUBJECT_TOP(report->subject)) == 0)))
         report->work->certain++;
-    if (report->found && report->work->certain > PACK_RECORDS_MAX) return refuse_size(report);
+    if (report->found && report->work->certain > PACK_RECORDS_MAX)
+        return pack_refuse_size(report);
     return report_bundle.record(report, item);
 }
 
-static enum tally_err choose_member(struct report *report, const struct replay_item *item)
+/* A mirror does not pass every record, but has counted those before each end. */
+static void learn_interval(struct report *report, const struct record *record)
 {
-    if (report_inside(report, item->record.time_ms)) pack_offer(report->work, item);
+    struct pack_work *work = report->work;
+
+    if (report->needs != NULL) {
+        work->from = report->needs->from;
+        work->to = report->needs->to;
+        return;
+    }
+    if (report->has_from && record->time_ms < report->from_ms) work->from = record->index + 1;
+    if (!report->has_to || record->time_ms < report->to_ms) work->to = record->index + 1;
+}
+
+static enum tally_err environment_record(struct report *report, const struct replay_item *item)
+{
+    const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
+
+    if (item->record.kind != RECORD_EVENT || item->record.index >= report->work->to ||
+        !report_scope_knows(scope, OUT_HEX(item->event.hash.bytes)))
+        return TALLY_OK;
+    if (item->record.index >= report->work->from) return offer_record(report, item);
+    if (report_allowed(item)) pack_learn_live(report->work, item);
     return report->work->err;
 }
 
 static enum tally_err pack_record(struct report *report, const struct replay_item *item)
 {
-    const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
     enum tally_err err = report->work == NULL ? work_open(report) : TALLY_OK;
 
+    learn_interval(report, &item->record);
     if (err == TALLY_OK) err = prover_take(report->work->prover, item);
     if (err == TALLY_OK) err = learn_record(report->work, item);
     if (err != TALLY_OK) return err;
-    if (report->subject != NULL) return version_record(report, item);
-    if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
-        !report_scope_knows(scope, OUT_HEX(item->event.hash.bytes)))
-        return TALLY_OK;
-    return choose_member(report, item);
+    return report->subject != NULL ? version_record(report, item)
+                                   : environment_record(report, item);
 }
 
 /* ---- supporting records ------------------------------------------------------------------ */
@@ -281,27 +191,8 @@ static void choose_event(struct pack_work *work, const struct tally_hash *hash)
     struct event_position position;
     bool found = false;
 
-    if (work_ok(work, event_position_get(entries, hash, &found, &position)) && found)
+    if (pack_work_ok(work, event_position_get(entries, hash, &found, &position)) && found)
         pack_choose(work, position.index);
-}
-
-/* Adds the records that describe a subject. An environment's pack includes every record about
- * its versions, because no other record may refer to a failed test. */
-static void pack_choose_subject(struct pack_work *work, const char *subject)
-{
-    const bool all =
-        work->report->subject == NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
-    struct replay_item item;
-    struct mirror_matches matches;
-
-    if (work->err != TALLY_OK || !text_set_add(work->report->arena, &work->expanded, subject) ||
-        !work_ok(work, prover_find_subject(work->prover, subject, all, &matches, &work->diag)))
-        return;
-    for (size_t i = 0; i < matches.count; i++)
-        if (!pack_is_chosen(work, matches.items[i].index) &&
-            read_record(work, matches.items[i].index, work->other, &item) &&
-            strcmp(item.event.subject, subject) == 0)
-            pack_offer(work, &item);
 }
 
 /* Selects every event and subject that a payload names at any depth. */
@@ -330,7 +221,8 @@ static void choose_authority(struct pack_work *work, const struct replay_item *i
         const struct tally_hash *key_id = &item->record.event.signers[i].key_id;
         const char *whose = out_text_or_null(work->report->keys, OUT_HEX(key_id->bytes));
 
-        if (work_ok(work, prover_key(work->prover, key_id, &index))) pack_choose(work, index);
+        if (pack_work_ok(work, prover_key(work->prover, key_id, &index)))
+            pack_choose(work, index);
         if (whose != NULL) pack_choose_subject(work, whose);
     }
     if (report_policy_record(work->report, policy, &index)) pack_choose(work, index);
@@ -343,28 +235,30 @@ static void choose_erasures(struct pack_work *work, const struct event *event)
     struct event_documents documents;
     uint64_t record;
 
-    if (!work_ok(work, event_documents(event, work->item, &documents))) return;
+    if (!pack_work_ok(work, event_documents(event, work->item, &documents))) return;
     for (uint32_t i = 0; i < documents.count; i++)
         if (erasure_index_find(&work->erasures, &event->hash, &documents.items[i].id.hash,
                                &record))
             pack_choose(work, record);
 }
 
-static void choose_supporting(struct pack_work *work, uint64_t index)
+static void choose_supporting(struct pack_work *work, uint32_t position)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct replay_item item;
     const struct event *event = &item.event;
 
-    if (!read_record(work, index, work->item, &item)) return;
-    uint64_t *count = allocated(MAP_PUT(work->report->arena, &work->subjects, event->subject));
+    if (!pack_work_read(work, work->records[position], work->item, &item)) return;
     json_t *payload = report_payload(&item);
 
     if (payload == NULL) work->err = TALLY_E_NO_MEMORY;
-    (*count)++;
+    work->about[position] = allocated(arena_strdup(work->report->arena, event->subject));
     for (uint32_t i = 0; i < event->refs_count; i++)
         choose_event(work, &event->refs[i].event_hash);
-    choose_all(work, payload);
+    /* The chain of successors would lead to every later version of a model. */
+    if (event->type != EVENT_VERSION_DEPRECATED ||
+        text_same(work->report->subject, event->subject))
+        choose_all(work, payload);
     json_decref(payload);
     /* The run that produced a version, or the recipe that approved one. */
     if (event->type == EVENT_VERSION_REGISTERED ? subject_run(event, subject)
@@ -374,140 +268,6 @@ static void choose_supporting(struct pack_work *work, uint64_t index)
     if (event->on_behalf_of[0] != '\0') pack_choose_subject(work, event->on_behalf_of);
     pack_choose_subject(work, event->subject);
     choose_authority(work, &item);
-}
-
-/* ---- the records on which the answers depend --------------------------------------------- */
-
-/* Without a proof, which a low feature level or a very large answer prevents, the page says
- * that the status is not proven. */
-static enum tally_err prove_answer(struct pack_work *work,
-                                   const struct eligibility_question *question,
-                                   struct bytes *ret_proof)
-{
-    struct proof_extra extra = {0};
-    struct bytes file;
-
-    arena_reset(work->other, 0);
-    enum tally_err err = replay_prove_answer(work->report->replay, question, PROOF_LIMIT_FULL,
-                                             work->other, &extra, &work->diag);
-    if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
-    if (err == TALLY_OK) err = pack_add_chain(work, &extra);
-    if (err == TALLY_OK)
-        err = prover_receipt(work->prover, replay_size(work->report->replay) - 1, &extra,
-                             work->other, &file, &work->diag);
-    if (err != TALLY_OK) return err;
-    *ret_proof = arena_copy(work->report->arena, file);
-    return ret_proof->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
-
-static void choose_for_version(struct pack_work *work, const char *version,
-                               const char *environment)
-{
-    struct eligibility_question question = {.environment = text_bytes(environment),
-                                            .version = version,
-                                            .time_ms = report_now(work->report)};
-    struct eligibility eligibility;
-    struct subject_state subject_state;
-    char name[PACK_PATH_SIZE];
-
-    if (work->err != TALLY_OK ||
-        MAP_GET(&work->proofs, pack_verdict_path(version, environment, name)) != NULL)
-        return;
-    struct bytes *proof = allocated(MAP_PUT(work->report->arena, &work->proofs, name));
-
-    work->err = subject_state_of(replay_entries(work->report->replay, &work->diag), version,
-                                 &subject_state);
-    if (work->err != TALLY_OK || !subject_state.registered) return;
-    question.root = subject_state.manifest_root;
-    work->err = replay_eligibility(work->report->replay, &question, &eligibility, &work->diag);
-    if (work->err == TALLY_OK)
-        choose_listed(work, eligibility.records, eligibility.records_count);
-    if (environment[0] == '\0') return;
-    /* The verifier takes the version's root from its registration. */
-    pack_choose_subject(work, version);
-    if (work->err == TALLY_OK) work->err = prove_answer(work, &question, proof);
-}
-
-static const char *asked_environment(const struct report *report)
-{
-    return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
-}
-
-/* Artifacts that started serving after the interval are excluded. */
-static enum tally_err choose_for_target(struct report *report,
-                                        const struct report_target *target)
-{
-    struct pack_work *work = report->work;
-
-    if (strcmp(target->environment, asked_environment(report)) != 0) return TALLY_OK;
-    for (uint32_t i = 0; i < target->served.count; i++) {
-        const struct served *item = &target->served.items[i];
-        struct eligibility eligibility;
-
-        if (report->has_to && item->time_ms >= report->to_ms) continue;
-        pack_choose(work, item->index);
-        if (work->err == TALLY_OK &&
-            work_ok(work, report_serving_answer(report, target, item, &eligibility)))
-            choose_listed(work, eligibility.records, eligibility.records_count);
-    }
-    return work->err;
-}
-
-/* An activation or a rollback names only an artifact, which stands for its versions there. */
-static void choose_for_artifact(struct pack_work *work, const struct tally_hash *root,
-                                const char *environment)
-{
-    struct entries entries = *replay_entries(work->report->replay, &work->diag);
-    struct names versions;
-
-    entries.arena = work->item; /* a question resets the replay's */
-    if (!work_ok(work, verdict_versions(&entries, root, text_bytes(environment), &versions)))
-        return;
-    for (uint32_t i = 0; i < versions.count; i++)
-        choose_for_version(work, versions.items[i], environment);
-}
-
-/* For the versions that the chosen records approve or deploy, and for all that is serving. */
-static void choose_for_environment(struct pack_work *work)
-{
-    const char *environment = asked_environment(work->report);
-    const uint32_t asked = work->count;
-    struct replay_item item;
-
-    for (uint32_t i = 0; i < asked && read_record(work, work->records[i], work->item, &item);
-         i++) {
-        if (item.event.type == EVENT_STAGE_TRANSITIONED)
-            choose_for_version(work, item.event.subject, environment);
-        if (item.event.type == EVENT_DEPLOYMENT_STARTED)
-            choose_for_version(work, item.event.deployment.version, environment);
-        if (item.event.type == EVENT_ALIAS_SET)
-            choose_for_version(work, item.event.alias.version, environment);
-        if (item.event.type == EVENT_DEPLOYMENT_ACTIVATED)
-            choose_for_artifact(work, &item.event.deployment.manifest_root, environment);
-        if (item.event.type == EVENT_DEPLOYMENT_ROLLED_BACK)
-            choose_for_artifact(work, &item.event.deployment.to_root, environment);
-    }
-    if (work->err == TALLY_OK)
-        work->err = report_serving_visit(work->report, choose_for_target);
-}
-
-/* Adds the records on which the answers of `tally check` depend: for the version in every
- * environment, or for the environment. Adds the records that set the feature level, on which
- * the meaning of an override depends. Keeps a status proof of each answer about a version, if
- * the ledger can give one. */
-static void choose_answers(struct pack_work *work)
-{
-    const char *version = work->report->subject;
-
-    if (version == NULL) {
-        choose_for_environment(work);
-    } else {
-        /* Every finding counts in an environment without an approval, such as "". */
-        choose_for_version(work, version, "");
-        MAP_EACH (&work->environments, each) choose_for_version(work, version, map_key(each));
-    }
-    choose_listed(work, work->changes, work->changes_count);
-    choose_listed(work, work->upgrades, work->upgrades_count);
 }
 
 /* A later record that the pack has for another reason must not seem to be still in effect. */
@@ -542,86 +302,99 @@ static void choose_versions_in_use(struct pack_work *work)
     }
 }
 
-/* ---- completeness ------------------------------------------------------------------------ */
+/* Adds what supports the records from position `first` on. */
+static void choose_closure(struct pack_work *work, uint32_t first)
+{
+    for (uint32_t i = first; work->err == TALLY_OK; i++) {
+        if (i == work->count) pack_choose_adverse(work);
+        if (i == work->count) choose_versions_in_use(work);
+        if (i == work->count) break;
+        choose_supporting(work, i);
+    }
+}
 
-/* Proves completeness for up to PACK_SUBJECTS_MAX subjects whose records are all selected. */
+/* ---- the selection ----------------------------------------------------------------------- */
+
+/* Proves how many records the pack's own subject has, and the completeness of further subjects
+ * whose records are all selected. */
 static enum tally_err prove_complete(struct pack_work *work)
 {
-    const char *complete[PACK_SUBJECTS_MAX];
+    struct report *report = work->report;
+    const char *proven[PACK_SUBJECTS_MAX] = {pack_subject_of(report)};
+    MAP_OF(uint64_t) subjects = {0};
     enum tally_err err = TALLY_OK;
-    uint32_t count = 0;
+    uint32_t count = 1;
 
-    MAP_EACH (&work->subjects, chosen) {
+    for (uint32_t i = 0; i < work->count; i++) {
+        uint64_t *chosen = allocated(MAP_PUT(report->arena, &subjects, work->about[i]));
+
+        (*chosen)++;
+    }
+    MAP_EACH (&subjects, chosen) {
         const char *subject = map_key(chosen);
         struct subject_state state;
 
-        if (err != TALLY_OK || count == PACK_SUBJECTS_MAX || !pack_provable(subject)) continue;
-        err = subject_state_of(replay_entries(work->report->replay, &work->diag), subject,
-                               &state);
-        if (err == TALLY_OK && state.records == *chosen) complete[count++] = subject;
+        if (count == PACK_SUBJECTS_MAX) break;
+        if (!pack_provable(subject) || strcmp(subject, proven[0]) == 0) continue;
+        err = subject_state_of(replay_entries(report->replay, &work->diag), subject, &state);
+        if (err != TALLY_OK) return err;
+        if (state.records == *chosen) proven[count++] = subject;
     }
-    if (err != TALLY_OK || count == 0) return err;
-    err = replay_prove_stories(work->report->replay, complete, count, work->report->arena,
-                               &work->extra, &work->diag);
+    err = replay_prove_stories(report->replay, proven, count, report->arena, &work->extra,
+                               &work->diag);
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
-/* Adds what supports the records from position `first` on, and the classes up to `last`. */
-static void choose_closure(struct pack_work *work, uint32_t first, enum note last)
+/* An incident about a version, its model or an input need not name the environment. */
+static void choose_incidents(struct pack_work *work)
 {
-    for (uint32_t i = first; work->err == TALLY_OK; i++) {
-        if (i == work->count) choose_versions_in_use(work);
-        for (enum note each = NOTE_OWN; i == work->count && each <= last; each++)
-            choose_class(work, each);
-        if (work->err != TALLY_OK || i == work->count) break;
-        work->err = report_continues(work->report);
-        choose_supporting(work, work->records[i]);
-    }
-    if (work->err == TALLY_OK)
-        work->notes_omitted = count_waiting(work, NOTE_OWN, NOTE_OMITTED);
+    text_set models = {0};
+
+    MAP_EACH (&work->asked, asked)
+        (void)text_set_add(work->report->arena, &models, SUBJECT_TOP(asked->version));
+    MAP_EACH (&work->incidents, about)
+        if (MAP_GET(&work->expanded, *about) != NULL || MAP_GET(&models, *about) != NULL)
+            pack_choose_subject(work, map_key(about));
 }
 
-/* Monitoring reports never prevent a pack: a class is dropped if its supporting records do
- * not fit. They stay marked as chosen, so this must be the last step of the selection. */
-static enum tally_err choose_reports(struct pack_work *work)
+static void choose_required(struct pack_work *work)
 {
-    uint32_t fitting = 0;
+    pack_choose_answers(work);
+    pack_choose_listed(work, work->changes, work->changes_count);
+    /* The meaning of an override depends on the feature level. */
+    pack_choose_listed(work, work->upgrades, work->upgrades_count);
+    pack_choose_listed(work, work->recoveries, work->recoveries_count);
+    pack_choose_listed(work, work->policies, COUNT(work->policies));
+    pack_choose_adverse(work); /* too many of them are refused before any is read */
+    choose_closure(work, 0);
+    const uint32_t supported = work->count;
 
-    for (enum note each = NOTE_BREACH; work->err == TALLY_OK && each <= NOTE_REPORT; each++) {
-        fitting = work->count;
-        choose_closure(work, fitting, each);
-    }
-    if (work->err != TALLY_E_TOO_LARGE) return work->err;
-    work->count = fitting;
-    work->report->refusal.text[0] = '\0';
-    return TALLY_OK;
+    choose_incidents(work);
+    pack_choose_series(work);
+    choose_closure(work, supported);
 }
 
 static enum tally_err pack_state(struct report *report)
 {
     struct pack_work *work = report->work;
-    enum tally_err err =
-        report->subject != NULL ? report_bundle_each(report, choose_member) : TALLY_OK;
 
-    if (err == TALLY_OK && work->count == 0 &&
-        count_waiting(work, NOTE_OWN, NOTE_REPORT) == 0) {
-        const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
+    if (!report->found && !report->scopes[REPORT_ENVIRONMENT].found)
+        return TALLY_OK; /* the command reports this */
+    if (report->subject != NULL)
+        work->err = report_bundle_each(report, offer_record);
+    else if (work->from < work->to)
+        pack_choose_live(work);
+    const bool has_live = report->subject == NULL && work->count > 0;
 
-        if (!known) return TALLY_OK; /* the command reports this */
+    if (work->err == TALLY_OK && !work->has_interval_record && !has_live)
         return fail(&report->refusal, TALLY_E_NOT_FOUND,
                     "the subject has no records in this interval; check --from and --to");
-    }
-    work->err = err;
-    choose_answers(work);
-    choose_listed(work, work->recoveries, work->recoveries_count);
-    choose_listed(work, work->policies, COUNT(work->policies));
-    /* Put the pack's own subject first among the candidates for a completeness proof. */
-    (void)MAP_PUT(report->arena, &work->subjects, pack_subject_of(report));
-    choose_closure(work, 0, NOTE_OTHER);
-    err = work->err == TALLY_OK ? prove_complete(work) : work->err;
-    if (err == TALLY_OK) err = choose_reports(work);
-    if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
-    return err;
+    choose_required(work);
+    pack_choose_optional(work, choose_closure);
+    pack_prove_answers(work);
+    if (work->err == TALLY_OK) work->err = prove_complete(work);
+    if (work->err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
+    return work->err;
 }
 
 /* ---- the folder -------------------------------------------------------------------------- */
@@ -649,14 +422,10 @@ static enum tally_err pack_begin(struct report *report)
 static enum tally_err pack_end(struct report *report)
 {
     const char *out = report->pack_folder;
-    enum tally_err err = pack_write_files(report->work, out);
+    enum tally_err err = pack_write_files(report->work);
 
     if (err != TALLY_OK) report->refusal = report->work->diag;
-    if (err == TALLY_OK && report->work->notes_omitted > 0)
-        output_note(report->output,
-                    "the pack omits %llu older notes or monitoring reports to stay within %d "
-                    "records; 'tally report changes' lists all of them",
-                    (unsigned long long)report->work->notes_omitted, PACK_RECORDS_MAX);
+    if (err == TALLY_OK) pack_note_omitted(report->work);
     pack_close(report);
     if (err == TALLY_OK) err = pack_write_page(report, out);
     if (err == TALLY_OK)
@@ -667,11 +436,16 @@ static enum tally_err pack_end(struct report *report)
 }
 
 static const char *const columns[] = {"subject", "records", "proven", NULL};
+static const enum event_type interval_types[] = {
+    EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_OBSERVED, EVENT_OPLOG_ANCHORED, 0};
 const struct report_kind report_pack = {.command = "report pack",
                                         .columns = columns,
                                         .head = 3,
                                         .uncut = true,
+                                        .lists_adverse = true,
+                                        .interval_types = interval_types,
                                         .begin = pack_begin,
+                                        .precheck = pack_precheck,
                                         .needs = pack_needs,
                                         .record = pack_record,
                                         .state = pack_state,

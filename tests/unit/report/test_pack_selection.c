@@ -1,0 +1,203 @@
+/* Goal: a pack of an old ledger omits routine records and says so, but has every failure,
+ * breach and stop. Method: batches of nightly results in a ledger in memory; each pack is made
+ * from an audit and from a saved state. */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "evidence/write/pack_work.h"
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/ledger_cluster.h"
+
+#define AS       cli_fleet_as
+#define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
+#define DECEMBER " --from=2023-12-01 --to=2024-01-01"
+
+enum { BATCH = 1000, MISSES = 12 }; /* the state keeps only eight failures of a test */
+
+static struct ledger_run *const run = &ledger_cluster.run;
+
+static void setup(void)
+{
+    cli_fleet_open();
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, events: [stage.transitioned], subjects: "
+                       "[model/a], clauses: [{evidence: {kind: quality, suite: holdout, "
+                       "metrics: [{name: auc, at_least: 0.8}]}}]}\n"
+                       "  - {id: 1300, require: watch, events: [monitoring.reported], clauses: "
+                       "[{monitor: {kind: drift, metrics: [{name: psi, at_most: 0.2}]}}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    cli_fleet_register("a/1", 1, "");
+    AS("everyone", 0, EVALUATE "--version=a/1 --metrics=auc=0.9");
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+}
+
+/* Records one event, and returns its index. */
+static uint64_t record(const char *line)
+{
+    const uint64_t index = ledger_size(run->ledger);
+
+    AS("everyone", 0, "%s", line);
+    return index;
+}
+
+/* Records more events of a type about the artifact of a/1 than a pack takes. Returns the index
+ * of the first one. */
+static uint64_t flood(enum event_type type, const char *subject)
+{
+    const uint64_t first = ledger_size(run->ledger);
+    struct tally_manifest manifest;
+    struct bytes events[BATCH];
+
+    ck_assert_int_eq(tally_manifest_build("a1", NULL, &manifest, NULL), TALLY_OK);
+    struct fixture_spec spec = {.type = type,
+                                .who = FIXTURE_EVERYONE,
+                                .subject = subject,
+                                .manifest_root = &manifest.root};
+
+    if (type == EVENT_MONITORING_REPORTED)
+        spec.payload = fixture_payload(
+            &run->fixture,
+            "{\"monitoring_reported\": {\"manifest_root\": \"%H\", \"report_digest\": \"%H\", "
+            "\"kind\": \"MONITORING_KIND_QUALITY\", \"outcome\": "
+            "\"MONITORING_OUTCOME_WITHIN\", \"from_ms\": 1, \"to_ms\": 2}}",
+            &manifest.root, &manifest.root);
+    for (uint32_t done = 0; done <= PACK_CLASS_MAX; done += BATCH) {
+        for (uint32_t i = 0; i < BATCH; i++) events[i] = fixture_event(&run->fixture, &spec);
+        const struct bytes batch = fixture_batch(&run->fixture, FIXTURE_EVERYONE, events, BATCH);
+
+        ledger_run_batches(run, &batch, 1, false);
+        ck_assert(run->result.events[BATCH - 1].allowed);
+    }
+    ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
+    tally_manifest_free(&manifest);
+    return first;
+}
+
+static void has(const char *text, const char *part)
+{
+    ck_assert_msg(strstr(text, part) != NULL, "no '%s' in:\n%.2000s", part, text);
+}
+
+static bool has_record(uint64_t index)
+{
+    return cli_run_exists(PACK_FILE("pack", PACK_PATH(index)));
+}
+
+/* Writes and verifies the folder "pack". The command must print `note`. Returns the page. */
+static const char *make(const char *options, const char *note)
+{
+    static const char *const sources[] = {"--out=pack", "--out=again --state=mirror"};
+
+    cli_fleet_export();
+    for (size_t i = 0; i < 2; i++) {
+        const int status = cli_run("report pack --from-log=log --trust=trust --jobs=1 %s %s",
+                                   sources[i], options);
+
+        ck_assert_msg(status == 0, "%s", cli_run_err);
+        has(cli_run_err, note);
+    }
+    ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
+    /* The page lists every record, so both packs have the same ones. */
+    ck_assert_int_eq(rename("again/evidence.html", "pack/evidence.html"), 0);
+    ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
+    return (const char *)cli_run_read("pack/evidence.html").data;
+}
+
+/* The misses are recorded as passed, and the state has forgotten the first ones. */
+START_TEST(every_failure_stays)
+{
+    uint64_t misses[MISSES], passes[MISSES];
+
+    for (size_t i = 0; i < MISSES; i++) {
+        misses[i] = record(EVALUATE "--version=a/1 --result=passed --metrics=auc=0.5");
+        passes[i] = record(EVALUATE "--version=a/1 --result=passed --metrics=auc=0.9");
+    }
+    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1");
+    const uint64_t newest = ledger_size(run->ledger) - 1;
+    const char *page = make(_i == 0 ? "--version=a/1" : "--environment=production",
+                            "older evaluations that did not fail");
+
+    for (size_t i = 0; i < MISSES; i++) ck_assert(has_record(misses[i]) && has_record(passes[i]));
+    ck_assert(!has_record(first + BATCH) && has_record(newest));
+    has(page, " of 6,029 records about <bdi>model/a/version/1<");
+    ck_assert_ptr_null(strstr(page, "every record about this version"));
+    has(cli_run_out, "omitted    at least 5");
+}
+END_TEST
+
+START_TEST(a_replaced_breach_stays)
+{
+#define MONITOR "monitor --endpoint=e --root=a1 --kind=drift --report=report --from=2023-11-15 "
+    const uint64_t breach = record(MONITOR "--to=2023-11-16 --metrics=psi=0.9");
+
+    (void)record(MONITOR "--to=2023-11-16T01:00 --metrics=psi=0.8");
+    (void)record(MONITOR "--to=2023-11-16T02:00 --metrics=psi=0.1");
+    const uint64_t first = flood(EVENT_MONITORING_REPORTED, "endpoint/e");
+
+    (void)make("--environment=production", "older monitoring reports without a breach");
+    ck_assert(has_record(breach) && !has_record(first));
+}
+END_TEST
+
+/* Nothing in December names the environment, but a/1 still serves there. */
+START_TEST(an_interval_has_earlier_stops_but_no_routine)
+{
+    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1");
+    const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
+    const uint64_t stop = record("quarantine --version=a/1 --cause=safety");
+
+    cli_fleet_wait(20);
+    const uint64_t pass = record(EVALUATE "--version=a/1 --metrics=auc=0.9");
+    const char *page =
+        make(_i == 0 ? "--version=a/1" DECEMBER : "--environment=production" DECEMBER, "verify");
+
+    ck_assert(has_record(miss) && has_record(stop) && has_record(pass));
+    ck_assert(!has_record(first + BATCH));
+    has(page, "From outside that period");
+    has(cli_run_out, "model/a/version/1 may not run in production");
+}
+END_TEST
+
+/* c/1 was replaced before December, a/1 after it, and c/2 served only later. */
+START_TEST(a_past_interval_covers_what_was_live)
+{
+    cli_fleet_register("c/1", 2, "");
+    cli_fleet_approve("c/1");
+    cli_fleet_deploy("c/1", "");
+    AS("everyone", 0, "deploy rollback --endpoint=e --cause=capacity");
+    cli_fleet_wait(20);
+    const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
+    const uint64_t incident = record("incident open --incident=i --severity=low --about=model/a");
+
+    AS("everyone", 0, "incident close --incident=i");
+    cli_fleet_wait(40);
+    cli_fleet_register("c/2", 3, "");
+    cli_fleet_approve("c/2");
+    cli_fleet_deploy("c/2", "");
+    (void)make("--environment=production" DECEMBER, "verify");
+    ck_assert(has_record(miss) && has_record(incident));
+    has(cli_run_out, "model/a/version/1 may not run in production");
+    ck_assert_ptr_null(strstr(cli_run_out, "model/c/"));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("pack_selection");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, cli_people_close);
+    tcase_add_loop_test(all, every_failure_stays, 0, 2);
+    tcase_add_test(all, a_replaced_breach_stays);
+    tcase_add_loop_test(all, an_interval_has_earlier_stops_but_no_routine, 0, 2);
+    tcase_add_test(all, a_past_interval_covers_what_was_live);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}

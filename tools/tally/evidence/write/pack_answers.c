@@ -1,0 +1,249 @@
+/* Finds the questions that a pack answers, selects the records on which the answers depend, and
+ * proves the answers.
+ *
+ * A version's pack asks about every environment. An environment's pack asks about each version
+ * that was live there at any time in the interval, or that a record of the interval approves or
+ * deploys. */
+#include <string.h>
+
+#include "base/allocated.h"
+#include "crypto/hash.h"
+#include "evidence/write/pack_work.h"
+#include "governance/eligibility/verdict.h"
+#include "governance/rules/subjects.h"
+#include "governance/state/subject.h"
+#include "report/serving.h"
+
+/* ---- what was live when the interval began ----------------------------------------------- */
+
+static void end_live(struct pack_live *live, const struct tally_hash *root)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < live->count; i++)
+        if (!hash_equal(&live->items[i].root, root)) live->items[count++] = live->items[i];
+    live->count = count;
+}
+
+void pack_learn_live(struct pack_work *work, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    const bool of_alias = event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED;
+    const bool activates = event->type == EVENT_DEPLOYMENT_ACTIVATED;
+    const bool restores = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
+    struct arena *arena = work->report->arena;
+    struct pack_live_item next = {.index = item->record.index};
+    char place[2 * LIMIT_SUBJECT_SIZE];
+
+    if (!of_alias && !activates && !restores && event->type != EVENT_DEPLOYMENT_RETIRED) return;
+    (void)snprintf(place, sizeof place, "%s@%s", event->subject,
+                   of_alias ? event->alias.alias : "");
+    struct pack_live *live = allocated(MAP_PUT(arena, &work->live, place));
+
+    if (of_alias || (activates && event->deployment.mode == 0))
+        live->count = 0;
+    else
+        end_live(live, &event->deployment.manifest_root);
+    if (activates) next.root = event->deployment.manifest_root;
+    if (restores) next.root = event->deployment.to_root;
+    if (activates || restores || event->type == EVENT_ALIAS_SET)
+        (void)pack_work_ok(work, ARENA_APPEND(arena, live->items, live->count, next));
+}
+
+void pack_choose_live(struct pack_work *work)
+{
+    MAP_EACH (&work->live, live)
+        for (uint32_t i = 0; i < live->count; i++) pack_choose(work, live->items[i].index);
+}
+
+/* ---- the records of an answer ------------------------------------------------------------ */
+
+static void choose_for_answer(struct pack_work *work, const struct eligibility *eligibility)
+{
+    const struct tally_answer *answer = &eligibility->answer;
+
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        pack_choose(work, answer->warnings[i].index);
+    for (uint32_t i = 0; i < eligibility->records_count; i++)
+        pack_cite(work, eligibility->records[i]);
+}
+
+/* Of the evaluations that an answer reads, these are required: the open failures, and those on
+ * which the approval was based. */
+static void choose_grounds(struct pack_work *work, const char *version, const char *environment)
+{
+    const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    struct inquiry inquiry;
+    struct verdict verdict;
+
+    if (!pack_work_ok(work, inquiry_open(entries, work->report->last_ms, &inquiry)) ||
+        !pack_work_ok(work, verdict_find(&inquiry, version, text_bytes(environment), &verdict)))
+        return;
+    for (uint32_t i = 0; i < verdict.concerns.count; i++)
+        pack_choose(work, verdict.concerns.items[i].finding->index);
+    for (uint32_t i = 0; i < verdict.terms.passes_count; i++)
+        pack_choose(work, verdict.terms.passes[i].index);
+}
+
+static struct eligibility_question question_of(const struct pack_work *work,
+                                               const struct pack_asked *asked)
+{
+    return (struct eligibility_question){.root = asked->root,
+                                         .environment = text_bytes(asked->environment),
+                                         .version = asked->version,
+                                         .time_ms = work->report->last_ms};
+}
+
+/* `environment` must live as long as the report. */
+static void choose_for_version(struct pack_work *work, const char *version,
+                               const char *environment)
+{
+    struct report *report = work->report;
+    struct eligibility eligibility;
+    struct subject_state state;
+    char name[PACK_PATH_SIZE];
+
+    if (work->err != TALLY_OK ||
+        MAP_GET(&work->asked, pack_verdict_path(version, environment, name)) != NULL)
+        return;
+    work->err = subject_state_of(replay_entries(report->replay, &work->diag), version, &state);
+    if (work->err != TALLY_OK || !state.registered) return;
+    struct pack_asked *asked = allocated(MAP_PUT(report->arena, &work->asked, name));
+
+    *asked = (struct pack_asked){allocated(arena_strdup(report->arena, version)), environment,
+                                 state.manifest_root};
+    const struct eligibility_question question = question_of(work, asked);
+
+    work->err = replay_eligibility(report->replay, &question, &eligibility, &work->diag);
+    if (work->err == TALLY_OK) choose_for_answer(work, &eligibility);
+    choose_grounds(work, version, environment);
+    /* The verifier takes the version's root from its registration. */
+    pack_choose_subject(work, version);
+}
+
+/* ---- the questions ----------------------------------------------------------------------- */
+
+static const char *asked_environment(const struct report *report)
+{
+    return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
+}
+
+/* An activation or a rollback names only an artifact, which stands for its versions there. */
+static void choose_for_artifact(struct pack_work *work, const struct tally_hash *root,
+                                const char *environment)
+{
+    struct entries entries = *replay_entries(work->report->replay, &work->diag);
+    struct names versions;
+
+    entries.arena = work->item; /* a question resets the replay's */
+    if (!pack_work_ok(work,
+                      verdict_versions(&entries, root, text_bytes(environment), &versions)))
+        return;
+    for (uint32_t i = 0; i < versions.count; i++)
+        choose_for_version(work, versions.items[i], environment);
+}
+
+static void choose_for_observed(struct pack_work *work, const struct eligibility *eligibility)
+{
+    for (uint32_t i = 0; i < eligibility->records_count; i++)
+        if (report_is_adverse(work->report, eligibility->records[i]))
+            pack_choose(work, eligibility->records[i]);
+    choose_for_answer(work, eligibility);
+}
+
+/* Artifacts that started serving after the interval are excluded. An artifact that is only
+ * observed gets no verdict, so the failures in its answer are required. */
+static enum tally_err choose_for_target(struct report *report,
+                                        const struct report_target *target)
+{
+    const char *environment = asked_environment(report);
+    struct pack_work *work = report->work;
+
+    if (strcmp(target->environment, environment) != 0) return TALLY_OK;
+    for (uint32_t i = 0; i < target->served.count && work->err == TALLY_OK; i++) {
+        const struct served *item = &target->served.items[i];
+        struct eligibility eligibility;
+
+        if (item->index >= work->to || served_is_repeat(&target->served, item)) continue;
+        pack_choose(work, item->index);
+        if (item->version[0] != '\0')
+            choose_for_version(work, item->version, environment);
+        else if (pack_work_ok(work, report_serving_answer(report, target, item, &eligibility)))
+            choose_for_observed(work, &eligibility);
+    }
+    return work->err;
+}
+
+/* For the versions that the chosen records approve or deploy, and for all that is serving. */
+static void choose_for_environment(struct pack_work *work)
+{
+    const char *environment = asked_environment(work->report);
+    const uint32_t asked = work->count;
+    struct replay_item item;
+
+    for (uint32_t i = 0; i < asked && pack_work_read(work, work->records[i], work->item, &item);
+         i++) {
+        if (item.event.type == EVENT_STAGE_TRANSITIONED)
+            choose_for_version(work, item.event.subject, environment);
+        if (item.event.type == EVENT_DEPLOYMENT_STARTED)
+            choose_for_version(work, item.event.deployment.version, environment);
+        if (item.event.type == EVENT_ALIAS_SET)
+            choose_for_version(work, item.event.alias.version, environment);
+        if (item.event.type == EVENT_DEPLOYMENT_ACTIVATED)
+            choose_for_artifact(work, &item.event.deployment.manifest_root, environment);
+        if (item.event.type == EVENT_DEPLOYMENT_ROLLED_BACK)
+            choose_for_artifact(work, &item.event.deployment.to_root, environment);
+    }
+    if (work->err == TALLY_OK)
+        work->err = report_serving_visit(work->report, choose_for_target);
+}
+
+void pack_choose_answers(struct pack_work *work)
+{
+    const char *version = work->report->subject;
+
+    if (version == NULL) {
+        choose_for_environment(work);
+        return;
+    }
+    /* Every finding counts in an environment without an approval, such as "". */
+    choose_for_version(work, version, "");
+    MAP_EACH (&work->environments, each) choose_for_version(work, version, map_key(each));
+}
+
+/* ---- the proofs -------------------------------------------------------------------------- */
+
+/* Without a proof, which a low feature level or a very large answer prevents, the page says
+ * that the status is not proven. */
+static enum tally_err prove_answer(struct pack_work *work, const struct pack_asked *asked)
+{
+    const struct eligibility_question question = question_of(work, asked);
+    struct report *report = work->report;
+    struct proof_extra extra = {0};
+    struct bytes file;
+
+    arena_reset(work->other, 0);
+    enum tally_err err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL,
+                                             work->other, &extra, &work->diag);
+
+    if (err == TALLY_E_TOO_LARGE)
+        output_note(report->output,
+                    "warning: the pack has no verdict for %s in %s, because its status proof "
+                    "would be too large",
+                    asked->version, asked->environment);
+    if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
+    if (err == TALLY_OK) err = pack_add_chain(work, &extra);
+    if (err == TALLY_OK)
+        err = prover_receipt(work->prover, replay_size(report->replay) - 1, &extra, work->other,
+                             &file, &work->diag);
+    if (err == TALLY_OK) err = spool_add(&work->proofs, work->proofs_count, file, &work->diag);
+    if (err != TALLY_OK) return err;
+    return ARENA_APPEND(report->arena, work->proof_names, work->proofs_count, map_key(asked));
+}
+
+void pack_prove_answers(struct pack_work *work)
+{
+    MAP_EACH (&work->asked, asked)
+        if (work->err == TALLY_OK && asked->environment[0] != '\0')
+            work->err = prove_answer(work, asked);
+}
