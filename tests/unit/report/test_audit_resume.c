@@ -448,6 +448,22 @@ START_TEST(crash_at_every_write)
 }
 END_TEST
 
+START_TEST(only_a_long_replay_suggests_a_state)
+{
+    char text[512] = "";
+    FILE *notes = fmemopen(text, sizeof text, "w");
+    struct output output = {.out = notes, .err = notes, .command = "audit"};
+
+    ck_assert_ptr_nonnull(notes);
+    audit_note_length(&output, 999999);
+    ck_assert_int_eq(ftell(notes), 0);
+    audit_note_length(&output, 12000000);
+    ck_assert_int_eq(fclose(notes), 0);
+    ck_assert_ptr_nonnull(strstr(text, "24 GiB"));
+    ck_assert_ptr_nonnull(strstr(text, "trust that folder"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("audit_resume");
@@ -462,6 +478,9 @@ int main(void)
     tcase_add_test(tc, damage_to_any_page);
     tcase_add_test(tc, folder_in_use);
     tcase_add_test(tc, crash_at_every_write);
+    suite_add_tcase(suite, tc);
+    tc = tcase_create("note");
+    tcase_add_test(tc, only_a_long_replay_suggests_a_state);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

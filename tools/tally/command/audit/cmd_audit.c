@@ -189,6 +189,9 @@ static enum tally_err audit(struct cli *cli, struct source *source, struct seen 
         seen->is_snapshot &&
         (reconcile_open_export(cli->arguments[0], &store) || seen->manifest.exists);
     const char *state = cli->command == &command_audit ? cli_text(cli, "state") : NULL;
+
+    if (cli->command == &command_audit && state == NULL)
+        audit_note_length(cli->output, source->checkpoint.checkpoint.size);
     enum tally_err err = state == NULL ? audit_run(&options, &result)
                                        : audit_saved(&options, state, seen, &result);
 

@@ -190,6 +190,8 @@ static enum tally_err run_pass(struct cli *cli, struct report *report, struct so
 
     report->source = source;
     report->checkpoint = &source->checkpoint;
+    if (report->mirror == NULL)
+        audit_note_length(cli->output, source->checkpoint.checkpoint.size);
     enum tally_err err = report->mirror == NULL && !report->kind->needs_mirror
                              ? report_pass_audit(report, options_threads(cli), &result)
                              : read_mirror(cli, report, &mirror, &result);

@@ -692,3 +692,15 @@ enum tally_err audit_run(const struct audit_options *options, struct audit_resul
     audit_close(audit);
     return err;
 }
+
+void audit_note_length(struct output *output, uint64_t records)
+{
+    enum { LONG_RECORDS = 1000 * 1000, GIB_EACH = 2 };
+
+    if (records < LONG_RECORDS) return;
+    output_note(output,
+                "replaying all %llu records, which can need %llu GiB of temporary files; with "
+                "--state=DIR, later runs replay only new records, but trust that folder",
+                (unsigned long long)records,
+                (unsigned long long)(records * GIB_EACH / LONG_RECORDS));
+}

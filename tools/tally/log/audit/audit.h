@@ -118,4 +118,8 @@ void audit_close(struct audit *audit); /* NULL is accepted */
 /* Likewise, and deletes the saved state. */
 void audit_discard(struct audit *audit);
 
+/* Before an audit of so many records from genesis, tell the user about --state if it will take
+ * minutes. No command chooses a saved state itself, because it would have to trust it. */
+void audit_note_length(struct output *output, uint64_t records);
+
 #endif
