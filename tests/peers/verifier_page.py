@@ -215,12 +215,12 @@ def limits(page):
         page.choose("model", None)
         check(page.verify(new("pack-2.zip")).tone == "good", "the page does not recover from a refusal")
 
-    for role, mib in ("evidence", 256), ("trust", 1):
+    for role, mib in ("evidence", 1024), ("trust", 1):
         with Path("large").open("wb") as file:
             file.truncate((mib << 20) + 1)
         page.choose(role, Path("large"))
         refused(f"{mib} MiB")
-    for role, count in ("evidence", 65534), ("model", 100000):
+    for role, count in ("evidence", 100000), ("model", 100000):
         page.probe("giveEmptyFiles", role + "-folder", count + 1)
         page.probe("taken")
         refused(f"{count:,} files")

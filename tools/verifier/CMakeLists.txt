@@ -94,7 +94,7 @@ target_include_directories(tally-verify.wasm PRIVATE platform ${top}/lib ${top}/
 target_compile_options(tally-verify.wasm PRIVATE -Wall -Wshorten-64-to-32 -Werror "SHELL:-include posix.h")
 target_link_libraries(tally-verify.wasm PRIVATE libraries wasi-emulated-getpid)
 # The stack comes first, so that an overflow traps. clang would run wasm-opt if it found one, so the link has no -O.
-target_link_options(tally-verify.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,stack-size=8388608,--max-memory=1073741824,--error-limit=0)
+target_link_options(tally-verify.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,stack-size=8388608,--max-memory=2147483648,--error-limit=0)
 
 # ---- the page ----
 file(GLOB page CONFIGURE_DEPENDS page/*)

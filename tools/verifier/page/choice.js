@@ -10,7 +10,7 @@
 const MIB = 1 << 20;
 const LIMITS = {
   trust: { noun: 'A trust file', size: MIB, files: 1 },
-  evidence: { noun: 'Evidence', size: 256 * MIB, files: 65534 }, // as for a pack's zip file
+  evidence: { noun: 'Evidence', size: 1024 * MIB, files: 100000 }, // a folder can exceed a pack's zip file
   list: { noun: 'A list of files', size: 64 * MIB, files: 1 },
   model: { noun: 'A model', size: Infinity, files: 100000 },
 };
