@@ -8,7 +8,10 @@
 #include "governance/state/data_files.h"
 #include "governance/state/registration.h"
 
-enum { LISTED_MAX = 512 }; /* items in each list of a response */
+enum {
+    LISTED_MAX = 4096,               /* items in each list of a response */
+    LICENCES_SIZE_MAX = 1024 * 1024, /* bytes of the texts in that of the licences */
+};
 
 enum tally_err version_provenance(const struct entries *entries, const char *subject,
                                   struct provenance *ret_provenance)
@@ -84,6 +87,20 @@ const struct provenance_item *input_reach_find(const struct input_reach *reach,
 
 /* ---- the lists of a response ------------------------------------------------------------- */
 
+/* The number of licences that fit into a response. */
+static uint32_t count_fitting(const struct input_licences *found)
+{
+    uint32_t count = 0;
+
+    for (size_t size = 0; count < found->count && count < LISTED_MAX; count++) {
+        const struct policy_licence *licence = &found->items[count];
+
+        size += strlen(licence->input) + strlen(licence->text) + strlen(licence->stated_by);
+        if (size > LICENCES_SIZE_MAX) break;
+    }
+    return count;
+}
+
 static enum tally_err put_licences(const struct entries *entries,
                                    const struct provenance *provenance,
                                    struct tally_approvals_result *result)
@@ -92,7 +109,7 @@ static enum tally_err put_licences(const struct entries *entries,
     const enum tally_err err = input_licences_find(entries, provenance, &found);
 
     if (err != TALLY_OK) return err;
-    const uint32_t count = found.count < LISTED_MAX ? found.count : LISTED_MAX;
+    const uint32_t count = count_fitting(&found);
     struct tally_input_licence *list = arena_zalloc(entries->arena, count, sizeof *list);
 
     if (list == NULL) return TALLY_E_NO_MEMORY;
@@ -110,8 +127,11 @@ static enum tally_err put_training(const struct inquiry *inquiry,
 {
     struct arena *arena = inquiry->entries->arena;
     struct tally_training_content *list = NULL;
+    /* The editions of a data set share most of their files. */
+    bool *listed = arena_zalloc(arena, provenance->keys_count, sizeof *listed);
     uint32_t count = 0;
 
+    if (listed == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < provenance->count; i++) {
         const struct provenance_item *item = &provenance->items[i];
         const struct registration *data = &item->registration;
@@ -124,6 +144,8 @@ static enum tally_err put_training(const struct inquiry *inquiry,
         for (uint32_t k = 0; k <= keys_count && count < LISTED_MAX; k++) {
             const struct tally_hash *hash = k == 0 ? &data->root : &data->keys.items[k - 1];
 
+            if (k > 0 && listed[item->key_numbers[k - 1]]) continue;
+            if (k > 0) listed[item->key_numbers[k - 1]] = true;
             list = arena_grow(arena, list, count, sizeof *list);
             if (list == NULL) return TALLY_E_NO_MEMORY;
             list[count].data_set = item->subject;
@@ -158,12 +180,12 @@ static enum tally_err put_inputs(struct arena *arena, const struct concerns *con
     uint32_t count = 0;
 
     if (list == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 1; i < provenance->count && count < LISTED_MAX; i++) {
+    for (uint32_t i = 1; i < provenance->count; i++) {
         const struct provenance_item *item = &provenance->items[i];
+        const char *reason = reason_of(concerns, item);
 
-        if (provenance_by_makers(item))
-            list[count++] =
-                (struct tally_version_input){item->subject, reason_of(concerns, item)};
+        if (provenance_by_makers(item) && (count < LISTED_MAX || reason[0] != '\0'))
+            list[count++] = (struct tally_version_input){item->subject, reason};
     }
     result->inputs = list;
     result->inputs_count = count;

@@ -380,6 +380,9 @@ static const struct how how_shares_data = {"shares_data", "shares data with"};
 static const struct how how_run = {"run", "was produced by"};
 static const struct how how_code = {"code", "executed"};
 static const struct how how_same_code = {"same_code", "has the files of"};
+static const struct how how_indirect = {"indirect", "depends, through other inputs, on"};
+
+enum { PATH_STEPS_MAX = 16 }; /* a longer path is shortened in a sentence and in a graph */
 
 static json_t *step(const char *from, struct how how, const char *to)
 {
@@ -451,12 +454,29 @@ static void add_last_steps(const struct impact *impact, const struct provenance_
     if (code != subject) out_push(path, step(code, how_same_code, subject));
 }
 
+/* Returns a copy of a path. One step stands for the middle of a long one. */
+static json_t *shortened(const json_t *path)
+{
+    enum { KEPT = 3 }; /* at each end */
+    const size_t count = json_array_size(path);
+    json_t *copy = json_array();
+
+    JSON_EACH (path, each) {
+        if (count <= PATH_STEPS_MAX || each_at < KEPT || each_at >= count - KEPT)
+            out_push(copy, json_incref(each));
+        else if (each_at == KEPT)
+            out_push(copy, step(out_text_in(each, "from"), how_indirect,
+                                out_text_in(json_array_get(path, count - KEPT), "from")));
+    }
+    return copy;
+}
+
 /* Returns "it is built on base/b, which has weights of base/a". */
 static json_t *sentence_of(const json_t *path)
 {
-    json_t *text = json_string("it");
+    json_t *text = json_string("it"), *steps = shortened(path);
 
-    JSON_EACH (path, next) {
+    JSON_EACH (steps, next) {
         json_t *longer =
             json_sprintf("%s%s %s %s", json_string_value(text), next_at == 0 ? "" : ", which",
                          out_text_in(next, "text"), out_text_in(next, "to"));
@@ -464,6 +484,7 @@ static json_t *sentence_of(const json_t *path)
         json_decref(text);
         text = longer;
     }
+    json_decref(steps);
     return text;
 }
 
@@ -560,17 +581,46 @@ static void add_inputs(struct graph *graph, const struct provenance *provenance)
     }
 }
 
+/* Adds, whatever the limit is, one input for each open finding of the subject's inputs. It is
+ * the one that the finding was recorded against, or else the nearest one that it reaches. */
+static enum tally_err add_stopped_inputs(struct graph *graph)
+{
+    const struct entries *entries = &graph->impact->entries;
+    const char *subject = graph->impact->query.subject;
+    struct concerns concerns = {.count = 0};
+    struct inquiry inquiry;
+    text_set seen = {0};
+    enum tally_err err = inquiry_open(entries, 0, &inquiry);
+
+    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, NULL, &concerns);
+    for (uint32_t i = 0; err == TALLY_OK && i < concerns.count; i++) {
+        const struct concern *concern = &concerns.items[i];
+        const char *input = concern->finding->subject;
+
+        if (concern->finding->kind == FINDING_ASSESSMENT ||
+            !text_set_add(entries->arena, &seen, input))
+            continue;
+        if (provenance_find(&concerns.provenance, input) == NULL)
+            input = concern->item->subject;
+        if (json_object_get(graph->nodes, input) == NULL)
+            add_edge(graph, step(subject, how_indirect, input), "input");
+    }
+    return err == TALLY_OK ? graph->err : err;
+}
+
 /* A path is drawn entirely or not at all. */
 static void add_user(struct graph *graph, const json_t *item)
 {
-    const json_t *path = json_object_get(item, "path");
+    json_t *path = shortened(json_object_get(item, "path"));
     size_t missing = 0;
 
     JSON_EACH (path, each)
         missing += json_object_get(graph->nodes, out_text_in(each, "from")) == NULL;
-    if (!has_space(graph, missing, IMPACT_NODES_MAX)) return;
-    add_node(graph, out_text_in(item, "version"), "user");
-    JSON_EACH (path, each) add_edge(graph, json_incref(each), "between");
+    if (has_space(graph, missing, IMPACT_NODES_MAX)) {
+        add_node(graph, out_text_in(item, "version"), "user");
+        JSON_EACH (path, each) add_edge(graph, json_incref(each), "between");
+    }
+    json_decref(path);
 }
 
 /* Releases the object. */
@@ -586,15 +636,14 @@ static json_t *values_of(json_t *object)
 
 enum tally_err impact_view_graph(struct impact *impact, const json_t *items, json_t **ret_graph)
 {
-    struct graph graph = {.impact = impact,
-                          .nodes = json_object(),
-                          .edges = json_object(),
-                          .cut = json_array_size(items) < impact->count};
+    struct graph graph = {.impact = impact, .nodes = json_object(), .edges = json_object()};
     struct provenance provenance;
 
     graph.err = impact_provenance(impact, impact->query.subject, &provenance);
     add_node(&graph, impact->query.subject, "subject");
     if (graph.err == TALLY_OK) add_inputs(&graph, &provenance);
+    if (graph.err == TALLY_OK && graph.cut) graph.err = add_stopped_inputs(&graph);
+    graph.cut |= json_array_size(items) < impact->count;
     JSON_EACH (items, item) add_user(&graph, item);
     *ret_graph = json_pack("{s:o, s:o, s:b}", "nodes", values_of(graph.nodes), "edges",
                            values_of(graph.edges), "cut", graph.cut);

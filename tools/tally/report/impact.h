@@ -80,7 +80,7 @@ void impact_code_read(struct needs *needs, struct ledger_replay *replay, const c
 /* Describes the users of an impact, and draws its graph, as the JSON of
  * GET /v1/impact. The caller releases the results even after an error. */
 
-/* Of the subject and its inputs, and of the whole graph. */
+/* Of the subject and its inputs, and of the whole graph. Inputs with a finding exceed both. */
 enum { IMPACT_INPUT_NODES_MAX = 100, IMPACT_NODES_MAX = 250 };
 
 /* Tells how a user uses the subject, where it serves, and its answers at this time. */

@@ -8,11 +8,13 @@
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
 
-SCHEMA(edge, "ImpactEdge", "A step from a subject to something that it uses.",
-       TEXT("from", "The user."), TEXT("to", "What it uses."),
-       TEXT("how", "This is base, trained_on, source, derived_from, inherited, same_weights, "
-                   "shares_data, run, code or same_code."),
-       TEXT("text", "The same as words that stand between the two subjects."));
+SCHEMA(
+    edge, "ImpactEdge", "A step from a subject to something that it uses.",
+    TEXT("from", "The user."), TEXT("to", "What it uses."),
+    TEXT("how",
+         "This is base, trained_on, source, derived_from, inherited, same_weights, "
+         "shares_data, run, code or same_code. In a graph, indirect stands for several steps."),
+    TEXT("text", "The same as words that stand between the two subjects."));
 SCHEMA(node, "ImpactNode", "A subject in a lineage graph.", TEXT("id", "The subject."),
        TEXT("kind", "This is base, dataset, code, run or version."),
        TEXT("role", "This is subject, input (of the subject), user (an item of this page) or "

@@ -1,0 +1,105 @@
+/* Goal: no list of inputs loses the far end of a long lineage. Method: a version that was
+ * trained on the last of a chain of data sets, whose first one is then put in quarantine. */
+#include <check.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "output/out.h"
+#include "report/impact.h"
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/ledger_cluster.h"
+
+#define AS       cli_fleet_as
+#define FROM_LOG "--from-log=log --trust=trust --jobs=1"
+#define VERSION  "model/a/version/2"
+
+enum { EDITIONS = 520 };
+
+static void setup(void)
+{
+    char options[64];
+
+    cli_fleet_open();
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1");
+    AS("author", 0, "dataset register --dataset=e1 %064x", 101U);
+    for (unsigned i = 2; i <= EDITIONS; i++) {
+        AS("author", 0, "dataset register --dataset=e%u --derived-from=e%u %064x", i, i - 1,
+           100 + i);
+        ledger_cluster_free_results();
+    }
+    (void)snprintf(options, sizeof options, "--trained-on=e%d", EDITIONS);
+    cli_fleet_register("a/2", 2, options);
+    cli_fleet_approve("a/2");
+    AS("everyone", 0, "dataset quarantine --dataset=e1 --cause=safety");
+    cli_fleet_export();
+}
+
+static void check_reports(void)
+{
+    ck_assert_msg(cli_run("report pack --version=a/2 --out=pack " FROM_LOG) == 0, "%s",
+                  cli_run_err);
+    const char *page = (const char *)cli_run_read("pack/evidence.html").data;
+
+    ck_assert_ptr_nonnull(strstr(page, "Added: <bdi>dataset/e1</bdi>"));
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "[data_quarantined]"));
+    ck_assert_int_eq(cli_run("report derived --dataset=e1 --json " FROM_LOG), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "through other inputs, on dataset/e4, which"));
+}
+
+static void check_response(struct ledger_replay *replay)
+{
+    struct tally_approvals_result result = {0};
+
+    ck_assert_int_eq(version_inputs_put(replay_entries(replay, NULL), VERSION,
+                                        ledger_cluster.run.chain.time_ms, &result),
+                     TALLY_OK);
+    ck_assert_uint_eq(result.inputs_count, EDITIONS + 1);
+    ck_assert_uint_eq(result.licences_count, EDITIONS + 1);
+    ck_assert_str_eq(result.inputs[EDITIONS].subject, "dataset/e1");
+    ck_assert_str_eq(result.inputs[EDITIONS].reason, "data_quarantined");
+}
+
+static void check_graph(struct ledger_replay *replay)
+{
+    const struct impact_query query = {.replay = replay, .subject = VERSION};
+    struct impact impact;
+    json_t *graph = NULL;
+
+    ck_assert_int_eq(impact_open(&query, &impact), TALLY_OK);
+    ck_assert_int_eq(impact_view_graph(&impact, NULL, &graph), TALLY_OK);
+    json_t *nodes = json_object_get(graph, "nodes");
+
+    ck_assert(out_true_in(graph, "cut"));
+    ck_assert_uint_eq(json_array_size(nodes), IMPACT_INPUT_NODES_MAX + 1);
+    ck_assert_ptr_nonnull(out_find(nodes, "id", "dataset/e1"));
+    json_decref(graph);
+    impact_close(&impact);
+}
+
+START_TEST(the_first_input_is_listed)
+{
+    struct ledger_replay *replay = ledger_run_replay(&ledger_cluster.run);
+
+    check_reports();
+    check_response(replay);
+    check_graph(replay);
+    replay_close(replay);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("long_lineage");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, cli_people_close);
+    tcase_add_test(all, the_first_input_is_listed);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
