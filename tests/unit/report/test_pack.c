@@ -418,7 +418,8 @@ START_TEST(too_many)
     for (uint32_t i = 0; i < PACK_RECORDS_MAX / BATCH; i++)
         (void)monitor("endpoint/e", 1, "BREACH", BATCH);
     export_log();
-    ck_assert_int_eq(cli_run(PACK "--environment=production --state=mirror"), TALLY_E_TOO_LARGE);
+    ck_assert_int_eq(cli_run(PACK "--environment=production --state=mirror"),
+                     TALLY_E_TOO_LARGE);
     ck_assert_ptr_nonnull(
         strstr(cli_run_err, "choose a shorter interval with --from and --to"));
     ck_assert_int_eq(cli_run(PACK VERSION " --state=mirror"), TALLY_E_TOO_LARGE);

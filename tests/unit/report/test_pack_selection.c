@@ -55,7 +55,7 @@ static uint64_t flood(enum event_type type, const char *subject)
     struct tally_manifest manifest;
     struct bytes events[BATCH];
 
-    ck_assert_int_eq(tally_manifest_build("a1", NULL, &manifest, NULL), TALLY_OK);
+    ck_assert_int_eq(tally_manifest_read("a1", NULL, NULL, &manifest, NULL), TALLY_OK);
     struct fixture_spec spec = {.type = type,
                                 .who = FIXTURE_EVERYONE,
                                 .subject = subject,
@@ -70,7 +70,8 @@ static uint64_t flood(enum event_type type, const char *subject)
             &manifest.root, &manifest.root);
     for (uint32_t done = 0; done <= PACK_CLASS_MAX; done += BATCH) {
         for (uint32_t i = 0; i < BATCH; i++) events[i] = fixture_event(&run->fixture, &spec);
-        const struct bytes batch = fixture_batch(&run->fixture, FIXTURE_EVERYONE, events, BATCH);
+        const struct bytes batch =
+            fixture_batch(&run->fixture, FIXTURE_EVERYONE, events, BATCH);
 
         ledger_run_batches(run, &batch, 1, false);
         ck_assert(run->result.events[BATCH - 1].allowed);
@@ -124,7 +125,8 @@ START_TEST(every_failure_stays)
     const char *page = make(_i == 0 ? "--version=a/1" : "--environment=production",
                             "older evaluations that did not fail");
 
-    for (size_t i = 0; i < MISSES; i++) ck_assert(has_record(misses[i]) && has_record(passes[i]));
+    for (size_t i = 0; i < MISSES; i++)
+        ck_assert(has_record(misses[i]) && has_record(passes[i]));
     ck_assert(!has_record(first + BATCH) && has_record(newest));
     has(page, " of 6,029 records about <bdi>model/a/version/1<");
     ck_assert_ptr_null(strstr(page, "every record about this version"));
@@ -155,8 +157,8 @@ START_TEST(an_interval_has_earlier_stops_but_no_routine)
 
     cli_fleet_wait(20);
     const uint64_t pass = record(EVALUATE "--version=a/1 --metrics=auc=0.9");
-    const char *page =
-        make(_i == 0 ? "--version=a/1" DECEMBER : "--environment=production" DECEMBER, "verify");
+    const char *page = make(
+        _i == 0 ? "--version=a/1" DECEMBER : "--environment=production" DECEMBER, "verify");
 
     ck_assert(has_record(miss) && has_record(stop) && has_record(pass));
     ck_assert(!has_record(first + BATCH));
@@ -174,9 +176,10 @@ START_TEST(a_past_interval_covers_what_was_live)
     AS("everyone", 0, "deploy rollback --endpoint=e --cause=capacity");
     cli_fleet_wait(20);
     const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
-    const uint64_t incident = record("incident open --incident=i --severity=low --about=model/a");
+    const uint64_t incident =
+        record("incident open --incident=i --severity=low --kind=safety --about=model/a");
 
-    AS("everyone", 0, "incident close --incident=i");
+    AS("everyone", 0, "incident close --incident=i --resolution=fixed --report=report");
     cli_fleet_wait(40);
     cli_fleet_register("c/2", 3, "");
     cli_fleet_approve("c/2");
