@@ -11,7 +11,6 @@
 #include "base/text/out_values.h"
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_archive.h"
-#include "evidence/write/pack_work.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
@@ -390,7 +389,7 @@ START_TEST(monitoring_reports)
 
     setup_level(LEVEL_STATUS_PROOFS);
     const uint64_t breach = monitor("endpoint/e", 1, "BREACH", 1),
-                   oldest = monitor("endpoint/e", 1, "WITHIN", 1);
+                   oldest = monitor("endpoint/e", 1, "WITHIN", 2);
 
     for (int i = 0; many && i < 5; i++)
         (void)monitor("endpoint/e", 1, "WITHIN", PACK_CLASS_MAX / 5);
@@ -400,6 +399,7 @@ START_TEST(monitoring_reports)
     export_log();
     make(_i == 1 ? VERSION " --state=mirror" : VERSION);
     ck_assert(has_record(breach) && has_record(newest) && !has_record(other));
+    ck_assert(has_record(breach + 1));
     ck_assert(has_record(oldest) != many);
     ck_assert((strstr(cli_run_err, "the pack omits") != NULL) == many);
     ck_assert_ptr_nonnull(strstr(page(), "monitoring results for"));

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "evidence/write/pack_work.h"
+#include "evidence/pack/pack.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -16,7 +16,11 @@
 #define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
 #define DECEMBER " --from=2023-12-01 --to=2024-01-01"
 
-enum { BATCH = 1000, MISSES = 12 }; /* the state keeps only eight failures of a test */
+enum {
+    BATCH = 200,
+    TOO_MANY = PACK_CLASS_MAX + BATCH,
+    MISSES = 12, /* the state keeps only eight failures of a test */
+};
 
 static struct ledger_run *const run = &ledger_cluster.run;
 
@@ -47,9 +51,9 @@ static uint64_t record(const char *line)
     return index;
 }
 
-/* Records more events of a type about the artifact of a/1 than a pack takes. Returns the index
+/* Records a multiple of BATCH events about the artifact of a/1. Returns the index
  * of the first one. */
-static uint64_t flood(enum event_type type, const char *subject)
+static uint64_t flood(enum event_type type, const char *subject, uint32_t count)
 {
     const uint64_t first = ledger_size(run->ledger);
     struct tally_manifest manifest;
@@ -57,7 +61,7 @@ static uint64_t flood(enum event_type type, const char *subject)
 
     ck_assert_int_eq(tally_manifest_read("a1", NULL, NULL, &manifest, NULL), TALLY_OK);
     struct fixture_spec spec = {.type = type,
-                                .who = FIXTURE_EVERYONE,
+                                .who = FIXTURE_EVALUATOR,
                                 .subject = subject,
                                 .manifest_root = &manifest.root};
 
@@ -68,10 +72,10 @@ static uint64_t flood(enum event_type type, const char *subject)
             "\"kind\": \"MONITORING_KIND_QUALITY\", \"outcome\": "
             "\"MONITORING_OUTCOME_WITHIN\", \"from_ms\": 1, \"to_ms\": 2}}",
             &manifest.root, &manifest.root);
-    for (uint32_t done = 0; done <= PACK_CLASS_MAX; done += BATCH) {
+    for (uint32_t done = 0; done < count; done += BATCH) {
         for (uint32_t i = 0; i < BATCH; i++) events[i] = fixture_event(&run->fixture, &spec);
         const struct bytes batch =
-            fixture_batch(&run->fixture, FIXTURE_EVERYONE, events, BATCH);
+            fixture_batch(&run->fixture, FIXTURE_EVALUATOR, events, BATCH);
 
         ledger_run_batches(run, &batch, 1, false);
         ck_assert(run->result.events[BATCH - 1].allowed);
@@ -120,7 +124,7 @@ START_TEST(every_failure_stays)
         misses[i] = record(EVALUATE "--version=a/1 --result=passed --metrics=auc=0.5");
         passes[i] = record(EVALUATE "--version=a/1 --result=passed --metrics=auc=0.9");
     }
-    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1");
+    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1", TOO_MANY);
     const uint64_t newest = ledger_size(run->ledger) - 1;
     const char *page = make(_i == 0 ? "--version=a/1" : "--environment=production",
                             "older evaluations that did not fail");
@@ -128,7 +132,7 @@ START_TEST(every_failure_stays)
     for (size_t i = 0; i < MISSES; i++)
         ck_assert(has_record(misses[i]) && has_record(passes[i]));
     ck_assert(!has_record(first + BATCH) && has_record(newest));
-    has(page, " of 6,029 records about <bdi>model/a/version/1<");
+    has(page, " of 5,229 records about <bdi>model/a/version/1<");
     ck_assert_ptr_null(strstr(page, "every record about this version"));
     has(cli_run_out, "omitted    at least 5");
 }
@@ -141,7 +145,7 @@ START_TEST(a_replaced_breach_stays)
 
     (void)record(MONITOR "--to=2023-11-16T01:00 --metrics=psi=0.8");
     (void)record(MONITOR "--to=2023-11-16T02:00 --metrics=psi=0.1");
-    const uint64_t first = flood(EVENT_MONITORING_REPORTED, "endpoint/e");
+    const uint64_t first = flood(EVENT_MONITORING_REPORTED, "endpoint/e", TOO_MANY);
 
     (void)make("--environment=production", "older monitoring reports without a breach");
     ck_assert(has_record(breach) && !has_record(first));
@@ -151,7 +155,7 @@ END_TEST
 /* Nothing in December names the environment, but a/1 still serves there. */
 START_TEST(an_interval_has_earlier_stops_but_no_routine)
 {
-    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1");
+    const uint64_t first = flood(EVENT_EVALUATION_RECORDED, "model/a/version/1", 2 * BATCH);
     const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
     const uint64_t stop = record("quarantine --version=a/1 --cause=safety");
 
@@ -177,7 +181,7 @@ START_TEST(a_past_interval_covers_what_was_live)
     cli_fleet_wait(20);
     const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
     const uint64_t incident =
-        record("incident open --incident=i --severity=low --kind=safety --about=model/a");
+        record("incident open --incident=i --severity=low --kind=harm --about=model/a");
 
     AS("everyone", 0, "incident close --incident=i --resolution=fixed --report=report");
     cli_fleet_wait(40);

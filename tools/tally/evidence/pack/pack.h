@@ -43,6 +43,7 @@ enum {
      * for years. */
     PACK_EDITION = 5,
     PACK_RECORDS_MAX = 60000,
+    PACK_CLASS_MAX = 5000,  /* the writer shortens a class with so many optional records */
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
     PACK_PATH_SIZE = sizeof PACK_STATUS + 3 * (LIMIT_NAME_SIZE + 1) + sizeof ".tlog-proof",

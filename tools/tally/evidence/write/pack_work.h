@@ -16,8 +16,6 @@
 
 enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
 
-enum { PACK_CLASS_MAX = 5000 }; /* a class with so many optional records is shortened */
-
 /* A question of `tally check` that the pack answers. */
 struct pack_asked {
     const char *version, *environment;
