@@ -20,11 +20,6 @@ struct eligibility_question hosted_question(const struct eligibility_question *q
     return read;
 }
 
-bool hosted_is_proven_alone(uint32_t level, const struct eligibility_question *question)
-{
-    return level >= LEVEL_AGEING && hosted_question(question).any_prompt;
-}
-
 /* Finds the newest of the versions that has the question's identifier; NULL if none has. */
 static enum tally_err find_named(const struct entries *entries,
                                  const struct eligibility_question *question,
@@ -160,7 +155,8 @@ enum tally_err hosted_deployed(const struct entries *entries, uint32_t level,
 /* ---- the versions in an environment ---------------------------------------------------- */
 
 /* Lists the approved versions that may answer the question, the newest approval last. A model
- * without a list of its own has lost no version at level 7, and keeps its answers of level 6. */
+ * without a list of its own has lost no version at level 7, and keeps its answers of level
+ * 6. */
 static enum tally_err find_approved(const struct inquiry *inquiry,
                                     const struct eligibility_question *question,
                                     struct names *ret_versions)

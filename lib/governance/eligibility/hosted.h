@@ -12,10 +12,6 @@
 /* Returns the question with `hosted` and `any_prompt` set, if its digests say so. */
 struct eligibility_question hosted_question(const struct eligibility_question *question);
 
-/* Does a status proof answer only this question, and not the one without its endpoint or model?
- * That one would read the applications of other teams. */
-bool hosted_is_proven_alone(uint32_t level, const struct eligibility_question *question);
-
 /* What is known about the identifier if no version has the question's root. */
 struct hosted_relatives {
     struct names versions;    /* those that can answer, the preferred one first */

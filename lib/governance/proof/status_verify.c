@@ -15,6 +15,7 @@
 #include "formats/event/level.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "governance/eligibility/hosted.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/proof/status_members.h"
@@ -180,11 +181,13 @@ static enum tally_err check_not_ended(const struct entries *entries,
 }
 
 /* Explain why the proof lacks an entry that the question needs. */
-static enum tally_err not_covered(const struct entries *entries,
+static enum tally_err not_covered(const struct entries *entries, uint32_t level,
                                   struct eligibility_question question)
 {
     struct status_answer found;
-    const bool has_weights = question.weights_count > 0 && question.environment.size > 0;
+    const bool any_prompt = level >= LEVEL_AGEING && hosted_question(&question).any_prompt;
+    const bool has_weights =
+        !any_prompt && question.weights_count > 0 && question.environment.size > 0;
 
     question.weights_count = 0;
     if (has_weights && status_find(entries, &question, &found) == TALLY_OK)
@@ -197,7 +200,8 @@ static enum tally_err not_covered(const struct entries *entries,
                 "environment, endpoint, model or version");
 }
 
-/* Below feature level 7, the marker is only the prover's statement, so the entries must confirm it. */
+/* Below feature level 7, the marker is only the prover's statement, so the entries must confirm
+ * it. */
 static enum tally_err warn_of_mismatch(struct entries entries, uint32_t level,
                                        const struct eligibility_question *question,
                                        struct tally_answer *answer)
@@ -230,7 +234,7 @@ static enum tally_err compute_answer(struct checked *checked,
     struct status_answer *found = &checked->found;
     struct tally_status *status = &checked->status;
     struct eligibility_question question;
-    struct governance governance;
+    struct governance governance = {0};
     enum tally_err err = status_question(asked, checked->arena, &question);
 
     question.time_ms = checked->receipt->time_ms;
@@ -246,7 +250,7 @@ static enum tally_err compute_answer(struct checked *checked,
     if (err == TALLY_OK)
         err =
             warn_of_mismatch(entries, governance.level, &question, &found->eligibility.answer);
-    if (err == TALLY_E_PROOF) return not_covered(&entries, question);
+    if (err == TALLY_E_PROOF) return not_covered(&entries, governance.level, question);
     if (err == TALLY_OK) err = check_not_ended(&entries, question, found, now_ms);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
     found->eligibility.answer.check.size = checked->receipt->size;

@@ -35,8 +35,8 @@ TALLY_NODISCARD enum tally_err hosted_base_put(const struct entries *entries,
 enum { SIBLINGS_MAX = 256 }; /* at feature level 6, a longer list has overflowed */
 #define SIBLINGS_RECENT_MAX CAP(SIBLINGS_MAX, 3)
 
-/* The applications of a model on the same weights: those that ever had a finding, and the newest
- * others. The oldest is first. */
+/* The applications of a model on the same weights: those that ever had a finding, and the
+ * newest others. The oldest is first. */
 struct siblings {
     struct names applications;
     bool has_overflowed; /* at feature level 6, so that some with a finding may be missing */
@@ -57,8 +57,8 @@ TALLY_NODISCARD enum tally_err siblings_put(const struct entries *entries, const
  * From feature level 6 on, the path of an endpoint in place of the environment lists the
  * versions that were deployed there, which approvals of other teams therefore cannot displace.
  *
- * From level 7 on, a model gets a list of its own once the shared one is full. Its key continues
- * with a zero byte and the model's path.
+ * From level 7 on, a model gets a list of its own once the shared one is full. Its key
+ * continues with a zero byte and the model's path.
  *
  * Only versions of feature level 5 are hosted, so the entries do not exist below it. */
 
@@ -83,7 +83,8 @@ TALLY_NODISCARD enum tally_err hosted_model_index_put(const struct entries *entr
                                                       struct bytes environment,
                                                       const char *member,
                                                       const struct names *versions);
-/* Notes an approval or a deployment below feature level 7. It does nothing if `identifier` is NULL. */
+/* Notes an approval or a deployment below feature level 7. It does nothing if `identifier` is
+ * NULL. */
 TALLY_NODISCARD enum tally_err hosted_index_add(const struct entries *entries,
                                                 const char *identifier,
                                                 struct bytes environment, const char *version);

@@ -112,9 +112,9 @@ TALLY_NODISCARD enum tally_err endpoint_index_model(const struct entries *entrie
                                                     const char *endpoint,
                                                     const struct tally_hash *root,
                                                     const char **ret_model);
-/* Read the entry of the root of zeros, which is the marker of a mismatch in a status proof. Below
- * level 7 the state tree does not say whether a deployment was ever started at an endpoint, so a prover
- * states that by including this entry. Earlier verifiers ignore it. */
+/* Read the entry of the root of zeros, which is the marker of a mismatch in a status proof.
+ * Below level 7 the state tree does not say whether a deployment was ever started at an
+ * endpoint, so a prover states that by including this entry. Earlier verifiers ignore it. */
 TALLY_NODISCARD enum tally_err endpoint_index_read_marker(const struct entries *entries,
                                                           const char *endpoint);
 /* The common prefix of the keys of a registered endpoint's artifacts. */

@@ -11,7 +11,6 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
-#include "governance/eligibility/hosted.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/state/entry.h"
@@ -348,7 +347,6 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     const struct entries noted = status_entries(&proving->notes, stored->arena, stored->diag);
     struct eligibility_question question;
     struct status_answer unlimited;
-    struct governance governance;
 
     proving->applied_ms = applied->time_ms;
     proving->notes = (struct status_notes){.from = stored, .limit = proving->notes.limit};
@@ -361,9 +359,7 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     /* A verifier that asks about the environment does not know what is deployed at
      * the endpoint, so the proof must also answer the question without it. */
     if (text_or_null(proving->asked->check.model) == NULL) question.model = NULL;
-    if (err == TALLY_OK) err = governance_get(&noted, &governance);
-    if (err == TALLY_OK && question.endpoint != NULL &&
-        !hosted_is_proven_alone(governance.level, &question)) {
+    if (err == TALLY_OK && question.endpoint != NULL) {
         question.endpoint = NULL;
         err = status_find(&noted, &question, &unlimited);
     }

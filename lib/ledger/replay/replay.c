@@ -16,7 +16,6 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
-#include "governance/eligibility/hosted.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/state/member.h"
@@ -449,9 +448,12 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
               ? mark_mismatch(replay->store, &entries, &now)
               : mismatch_judge(&entries, &now, &answer.eligibility.answer);
     /* A verifier may not know the endpoint, or the model that is deployed there. */
-    if (err == TALLY_OK && (now.model != NULL || now.endpoint != NULL) && now.version == NULL &&
-        !hosted_is_proven_alone(governance.level, &now)) {
-        now.model = now.endpoint = NULL;
+    if (err == TALLY_OK && now.endpoint != NULL) {
+        now.endpoint = NULL;
+        err = status_find(&entries, &now, &answer);
+    }
+    if (err == TALLY_OK && now.model != NULL && now.version == NULL) {
+        now.model = NULL;
         err = status_find(&entries, &now, &answer);
     }
     return err == TALLY_OK ? prove_notes(replay, notes, arena, ret_extra, diag) : err;

@@ -118,8 +118,8 @@ struct listing {
 
 /* ---- one item ---- */
 
-/* The upgrade to level 7 brings the warning about a mismatch to an endpoint at which an observed
- * artifact was retired, although no deployment was started. */
+/* The upgrade to level 7 brings the warning about a mismatch to an endpoint at which an
+ * observed artifact was retired, although no deployment was started. */
 static enum tally_err announce_mismatch(const struct listing *listing, const char *endpoint,
                                         struct tally_answer *answer)
 {

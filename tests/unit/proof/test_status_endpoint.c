@@ -296,7 +296,8 @@ START_TEST(a_node_cannot_change_the_entries)
 }
 END_TEST
 
-/* A valid proof of the answer about roots[1], without the entries that only a mismatch needs. */
+/* A valid proof of the answer about roots[1], without the entries that only a mismatch
+ * needs. */
 static struct bytes prove_without_mismatch(void)
 {
     struct arena *arena = run.run.fixture.arena;
@@ -325,8 +326,9 @@ static void expect_honest_warning(void)
     ck_assert(warns(prove(at(0, 1)), at(0, 1)));
     struct ledger_replay *replay = ledger_run_replay(&run.run);
 
-    ck_assert_int_eq(
-        replay_prove_answer(replay, &question, run.run.fixture.arena, &extra, NULL), TALLY_OK);
+    ck_assert_int_eq(replay_prove_answer(replay, &question, PROOF_LIMIT_FULL,
+                                         run.run.fixture.arena, &extra, NULL),
+                     TALLY_OK);
     ck_assert(warns(status_run_file(&run.run, &extra), at(0, 1)));
     replay_close(replay);
 }

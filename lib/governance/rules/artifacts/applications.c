@@ -231,8 +231,8 @@ static enum tally_err drop_if_clean(const struct entries *entries, struct names 
     return TALLY_OK;
 }
 
-/* At feature level 6 the whole list has a limit. From level 7 on, only the applications that never
- * had a finding are limited, to the recent ones. */
+/* At feature level 6 the whole list has a limit. From level 7 on, only the applications that
+ * never had a finding are limited, to the recent ones. */
 static enum tally_err add_sibling(const struct facts *facts, const char *application,
                                   const struct tally_hash *weights)
 {

@@ -1,6 +1,6 @@
-/* candidate_lists - Maintains, from feature level 7 on, the bounded lists in which a check finds
- * the versions to judge: those of an artifact (state/shortlist.h), and those of a hosted model
- * (state/application.h).
+/* candidate_lists - Maintains, from feature level 7 on, the bounded lists in which a check
+ * finds the versions to judge: those of an artifact (state/shortlist.h), and those of a hosted
+ * model (state/application.h).
  *
  * A list holds only names. It decides nothing about a version, and a check that names a version
  * finds it even if a list has dropped it. Errors are those of the entries. */
