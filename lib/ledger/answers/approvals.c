@@ -1,12 +1,14 @@
 /* Lists what `tally pending` shows: open approval requests with what they still need, and the
  * outstanding tasks other than votes. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/concerns.h"
 #include "ledger/answers/approval_check.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
@@ -256,6 +258,20 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 
 /* ---- one version ---- */
 
+struct stored_result {
+    struct result result;
+    bool retracted;
+};
+
+/* Slots are used again, so their order is not that of the records. */
+static int newest_first(const void *a, const void *b)
+{
+    const uint64_t one = ((const struct stored_result *)a)->result.index,
+                   other = ((const struct stored_result *)b)->result.index;
+
+    return one > other ? -1 : one < other;
+}
+
 /* Add the newest valid result of each kind and suite. From feature level 5 on, a result under
  * another model is left out. Every failure then supersedes older results, even if it was
  * retracted, because a request that listed one of them would accept no vote. */
@@ -265,7 +281,7 @@ static enum tally_err put_results(struct asking *asking, const char *version,
 {
     const struct entries *entries = &asking->checker.govern.entries;
     const struct compromises compromises = compromises_of(&asking->checker.governance);
-    struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
+    struct stored_result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
     const bool legacy = asking->checker.governance.level < LEVEL_EVIDENCE;
     uint32_t count = 0, kept = 0, listed = 0;
@@ -274,16 +290,20 @@ static enum tally_err put_results(struct asking *asking, const char *version,
 
     if (err == TALLY_OK) err = owning_subject_of(entries, version, &model);
     if (results == NULL || events == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
-        struct result *one = &results[kept];
-        bool retracted = false, superseded = false;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = compromise_check_result(entries, &compromises, list, i, &results[i].result,
+                                      &results[i].retracted);
+    if (err != TALLY_OK) return err;
+    qsort(results, count, sizeof *results, newest_first);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct result *one = &results[kept].result;
+        bool superseded = false;
 
-        err = compromise_check_result(entries, &compromises, list, i - 1, one, &retracted);
+        results[kept] = results[i];
         for (uint32_t k = 0; k < kept && !superseded; k++)
-            superseded =
-                results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);
-        if (err != TALLY_OK || superseded) continue;
-        const bool lists = !retracted && (legacy || one->owning_subject == model);
+            superseded = result_same_suite(&results[k].result, one);
+        if (superseded) continue;
+        const bool lists = !results[kept].retracted && (legacy || one->owning_subject == model);
 
         if (lists)
             events[listed++] = (struct tally_bytes){one->event.bytes, sizeof one->event.bytes};
