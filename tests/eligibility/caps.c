@@ -3,6 +3,7 @@
 
 #include "eligibility/driver.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/rules/artifacts/result_list.h"
 #include "governance/state/application.h"
 #include "governance/state/cap.h"
 #include "governance/state/serving.h"
@@ -14,6 +15,11 @@
 void caps_put(void)
 {
     printf("%s", caps_are_small() ? "small" : "real");
+    PUT_CAP(RESULTS_RECENT_MAX);
+    PUT_CAP(RESULTS_LISTED_MAX);
+    PUT_CAP(RESULTS_ARCHIVED_MAX);
+    PUT_CAP(RESULT_SERIES_MAX);
+    PUT_CAP(RESULT_APPROVALS_MAX);
     PUT_CAP(PROVENANCE_INPUTS_MAX);
     PUT_CAP(TEST_SET_STOPS_MAX);
     PUT_CAP(SHORTLIST_MAX);

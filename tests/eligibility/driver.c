@@ -14,7 +14,10 @@
 #include "formats/record/genesis.h"
 #include "governance/policy/policy.h"
 #include "governance/rule_table/rules.h"
+#include "governance/state/registration.h"
+#include "governance/state/results.h"
 #include "governance/state/subject.h"
+#include "ledger/storage/entries.h"
 #include "support/ledger/policy_run.h"
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
@@ -366,6 +369,28 @@ static void put_policy(struct driver *driver, const char *yaml)
            hex_of(driver, &digest, sizeof digest));
 }
 
+static void put_results(struct driver *driver, const char *version)
+{
+    const struct entries entries =
+        entries_stored(driver->run.store, driver->scratch, &driver->diag);
+    struct registration registration;
+    uint32_t count = 0;
+
+    driver_must(driver, registration_get(&entries, version, &registration));
+    driver_must(driver, results_count(&entries, registration_results(&registration), &count));
+    for (uint32_t i = 0; i < count; i++) {
+        struct result result;
+        uint32_t step = 1;
+
+        driver_must(driver,
+                    result_get(&entries, registration_results(&registration), i, &result));
+        const char *hash = hex_of(driver, &result.event, sizeof result.event);
+
+        while (step < STEPS_MAX && strcmp(steps[step].hash, hash) != 0) step++;
+        printf("%u ", step);
+    }
+}
+
 static void put_support(struct driver *driver, uint32_t level)
 {
     const struct fixture *fixture = &driver->run.fixture;
@@ -411,6 +436,8 @@ static void reply(struct driver *driver, char *request)
         put_support(driver, (uint32_t)next_number(&request));
     } else if (strcmp(verb, "types") == 0) {
         put_types();
+    } else if (strcmp(verb, "results") == 0) {
+        put_results(driver, request);
     } else if (strcmp(verb, "caps") == 0) {
         caps_put();
     } else if (strcmp(verb, "key") == 0) {

@@ -17,6 +17,7 @@
  *   effects STEP NAME,... JSON     the same, but list the immediate effects as `status` does
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   entries Q                      the number of entries in the status proof for a question
+ *   results VERSION                the steps of the results in its list, in any order
  *   impact SUBJECT                 list the versions that use it
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade

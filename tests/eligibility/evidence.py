@@ -95,8 +95,14 @@ class Evidence(State):
         behaviour = self.lineage.first.get(version.root, version).behaviour
         return behaviour is not None and self.lineage.first[result.root].behaviour == behaviour
 
-    def results(self, version: Subject, command: str = "evaluate") -> list[Record]:
+    def recorded(self, version: Subject, command: str = "evaluate") -> list[Record]:
         return [each for each in self.all(command) if self.is_result_of(each, version)]
+
+    def results(self, version: Subject, command: str = "evaluate") -> list[Record]:
+        return [each for each in self.recorded(version, command) if each.place == "listed"]
+
+    def with_archived(self, version: Subject, command: str = "evaluate") -> list[Record]:
+        return [each for each in self.recorded(version, command) if each.place != "dropped"]
 
     def all_results(self, version: Subject) -> list[Record]:
         return [each for command in ("evaluate", "attest", "assess") for each in self.results(version, command)]
@@ -313,7 +319,7 @@ class Evidence(State):
     ) -> Iterator[list[Fraction]]:
         """Yield the baseline of each version in use. It is empty if that version has none."""
         for in_use in self.versions_in_use(version, environment):
-            newest = self.results(in_use)[::-1]
+            newest = self.with_archived(in_use)[::-1]
             enough = [each for each in newest if not self.has_too_few(clause, each.step)]
             found = (
                 values(limit, each.step.metrics)
@@ -483,7 +489,7 @@ class Evidence(State):
             if reading == "counts":
                 missed = [miss for miss in missed if not self.replaces_miss(each, miss, clause, authors)]
             elif reading and "miss" in self.faults(clause, each, version, environment):
-                if self.accepts_recorder(clause, each, version):
+                if self.accepts_recorder(clause, each, version) and (self.level < 7 or each.step.word != "failed"):
                     missed.append(each)
         met = len(passed) >= clause.suites and all(passed.values()) and not missed
         return self.reach("evidence clause holds" + " with two suites" * (clause.suites > 1), met)
@@ -536,9 +542,13 @@ class Evidence(State):
         return approval._replace(relied=tuple(relied), baselines=baselines)
 
     def is_replaced(self, lost: Record, clause: Clause | None, version: Subject, approval: Approval) -> bool:
+        return bool(self.replacements(lost, clause, version, approval))
+
+    def replacements(self, lost: Record, clause: Clause | None, version: Subject, approval: Approval) -> list[Record]:
         authors = self.authors(version, approved=True)
         retractions = (each for each in lost.endings if each.step.command.endswith("retract"))
         by_author = self.trusted(lost) and any(each.level < 5 or each.step.by[0] in authors for each in retractions)
+        by_author &= lost.place == "listed"
         is_plain, clause = not clause, clause or plain_clause(lost)
         results = self.results(version, lost.step.command)
         later = [each for each in results if each.step.id > lost.step.id and suite_of(each) == suite_of(lost)]
@@ -549,13 +559,14 @@ class Evidence(State):
             for ending in each.endings
             if ending.step.command.endswith("retract") and ending.level >= 5 and ending.step.by[0] not in authors
         ]
-        return any(
-            self.counts(clause, as_recorded(each, approval.kept) if is_plain else each, version, approval)
+        return [
+            each
             for each in later
             if self.is_usable(clause, each, version, approval)
             if (by_author and all(each.step.id < step for step in disputed))
             or not self.reach("an author would replace a result", bool(each.parties & authors))
-        )
+            if self.counts(clause, as_recorded(each, approval.kept) if is_plain else each, version, approval)
+        ]
 
     def lost_evidence(self, approval: Approval, version: Subject) -> bool:
         return any(

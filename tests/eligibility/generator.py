@@ -53,7 +53,7 @@ class Generator(ApplicationRegistrations):
     def evaluate(self, version: Subject, test: Test, result: str) -> int:
         """Record a result, but stay below the limits on results of one test."""
         command = "attest" if test.category == "oms" else "evaluate"
-        if sum(each.step.test == test for each in self.model.results(version, command)) >= 4:
+        if sum(each.step.test == test for each in self.model.recorded(version, command)) >= 4:
             return 0
         return self.do(command, version.name, word=result, test=test)
 

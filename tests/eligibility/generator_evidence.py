@@ -102,7 +102,7 @@ class EvidenceGenerator(Generator):
         if test == HOLDOUT and self.chance(0.15):
             digest = self.pick((data.root, min(data.contains), max(data.files or data.contains), "tests2"))
             test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))
-        if sum(each.step.test == test for each in self.model.results(version)) >= 4:
+        if sum(each.step.test == test for each in self.model.recorded(version)) >= 4:
             return 0
         word = self.pick(("measured", "passed") * 8 + ("failed", "inconclusive"))
         reports = [each.step.report for each in self.model.all("evaluate")]
@@ -128,6 +128,24 @@ class EvidenceGenerator(Generator):
         version = self.twin_of(version) if self.chance(0.2) else version
         for _ in range(self.pick((1, 2))):
             self.measure(version, self.pick((0, 0.2, 0.5)))
+
+    def nightly(self) -> None:
+        """Let one evaluator repeat several editions of a test, so that earlier results leave the list."""
+        if self.model.level < 6:
+            return
+        earlier = self.recent(self.model.all("evaluate")).step
+        version = self.model.lineage.subjects[earlier.subject]
+        assert earlier.test
+        request = self.request(version, "production") if self.chance(0.3) else 0
+        for digest in self.random.sample((earlier.test.digest, "may", "june", "july"), self.pick((2, 3, 4))):
+            test = earlier.test._replace(digest=digest)
+            space = 4 - sum(each.step.test == test for each in self.model.recorded(version))
+            for _ in range(min(space, self.pick((1, 1, 2, 3)))):
+                fields: dict[str, Any] = {"samples": earlier.samples, "tested_on": earlier.tested_on, "by": earlier.by}
+                word = "measured" if earlier.word == "measured" else "passed"
+                self.do("evaluate", version.name, word=word, test=test, metrics=self.metrics(0.03), **fields)
+        if request or self.chance(0.4):
+            self.approve(version, "production", request)
 
     def replace_result(self) -> None:
         approval = self.pick(list(self.model.approvals.values()))
@@ -185,5 +203,5 @@ class EvidenceGenerator(Generator):
             self.release_version: 10, self.measure_again: 8, self.replace_result: 3, self.renew: 3,
             self.monitor: 4, self.tighten_policy: 1.5, self.register_input: 4, self.wait: 5,
             self.correct_licence: 2, self.contest: 5,
-            self.stop_test_data: 0.5,
+            self.stop_test_data: 0.5, self.nightly: 3,
         }  # fmt: skip

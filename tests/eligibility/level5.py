@@ -11,17 +11,17 @@ from typing import Any
 from history import Clause, Step
 from lineage import Subject, has_same_behaviour
 from monitoring import Breach
-from premises import Premises
+from result_lists import ResultLists
 from state import Record
 
 
 def below_level_6(old: Callable[..., Any]) -> Callable[..., Any]:
     """Replace the method of the same name while the level in force is below 6."""
-    new = getattr(Premises, old.__name__)
+    new = getattr(ResultLists, old.__name__)
     return lambda self, *arguments: (old if self.level < 6 else new)(self, *arguments)
 
 
-class Level5(Premises):
+class Level5(ResultLists):
     """The methods that level 6 replaced, each with the decorator `below_level_6`."""
 
     @below_level_6

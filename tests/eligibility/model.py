@@ -173,7 +173,7 @@ class Model(Evidence, Monitoring):
         passes = [
             each
             for owner in owners
-            for each in self.results(owner, failure.step.command)
+            for each in self.with_archived(owner, failure.step.command)
             if each.step.test == failure.step.test and self.is_own_pass(each, owner, approval)
             if each.step.command == "evaluate" or each.root == owner.root
             if each.step.by[0] == failure.step.by[0] or not each.parties & authors

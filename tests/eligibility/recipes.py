@@ -115,7 +115,10 @@ class Recipes(Adverse, Delegations):
 
     def qualifying_result(self, recipe: Recipe, version: Subject) -> Record | None:
         """Rule 136. Return the result on which the approval would depend."""
-        results, clause = self.results(version) + self.results(version, "attest"), clause_of(recipe)
+        results, clause = self.recorded(version) + self.recorded(version, "attest"), clause_of(recipe)
+        renewed = self.approvals.get((version.name, recipe.environment))
+        if self.level > 6 and renewed and not renewed.withdrawn:
+            results = [each for each in results if each.step.word != "failed"]
         tested = [each for each in results if each.step.test == recipe.test]
         if any(each.step.word == "failed" for each in results):
             return None
@@ -125,7 +128,7 @@ class Recipes(Adverse, Delegations):
             each
             for each in reversed(tested)
             if each.step.subject == version.name and each.step.word != "inconclusive"
-            if self.accepts(clause, each, version)
+            if each.place == "listed" and self.accepts(clause, each, version)
         )
         return next(qualifying, None)
 
@@ -150,6 +153,8 @@ class Recipes(Adverse, Delegations):
         if any(
             each.level > 4 and each.step.command.endswith("retract") and each.step.by[0] != SERVICE for each in endings
         ):
+            return True
+        if approval and any(each.place == "dropped" and each.endings for each, _ in approval.relied):
             return True
         if version.is_application and self.reach("sibling is stopped", self.has_stopped_sibling(version)):
             return True

@@ -30,6 +30,7 @@ from identities import ANY, asked_digests, folder_of
 from legacy import AllLevels
 from lineage import Subject
 from metamorphic import Observation, violation
+from result_lists import RESULTS
 
 Handler = Callable[[str], None]
 
@@ -221,12 +222,24 @@ class Session:
                 self.denied.add(step.id)
                 return False
             model.apply(step)
+            if step.command in RESULTS and model.level > 6:
+                self.check_results(step)
         if step.command == "promote":
             root = model.lineage.subjects[step.subject].root
             self.watched[Question(root, step.environment, version=step.subject)] = None
         if model.level >= 4 and (self.watched or step.command == "register"):
             self.check(step)
         return True
+
+    def check_results(self, step: Step) -> None:
+        """Compare the list to which the step has added a result."""
+        expected = [each.step.id for each in self.model.listed(self.model.lineage.subjects[step.subject])]
+
+        def compare(reply: str) -> None:
+            if (listed := sorted(map(int, reply.split()))) != expected:
+                self.fail(step, "results: another list", f"{listed}, but the model has {expected}")
+
+        self.driver.send("results " + step.subject, compare)
 
     def expect_answer(self, surface: str, step: Step, question: Question, expected: Answer) -> Handler:
         def compare(reply: str) -> None:

@@ -42,6 +42,7 @@ class Record:
     chain: list[Record] = field(default_factory=list)  # other records in its authorisation chain
     containers: tuple[Subject, ...] = ()  # the training data that had every file of a source of its test data
     clears: bool = False  # a result that clears earlier failures
+    place: str = "listed"  # of a result; otherwise "archived" or "dropped"
     emergency: Record | None = None  # the opening of the emergency that a quarantine used
 
     def binds_in(self, environment: str) -> bool:

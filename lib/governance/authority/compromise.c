@@ -4,6 +4,30 @@
 #include "governance/state/auth_chain.h"
 #include "governance/state/subject.h"
 
+static enum tally_err check_items(const struct entries *entries,
+                                  const struct compromises *compromises,
+                                  const struct auth_chain_item *items, uint32_t count,
+                                  bool *ret_compromised)
+{
+    struct key_compromises listed = {.count = 0};
+    enum tally_err err =
+        compromises->may_be_listed ? key_compromises_get(entries, &listed) : TALLY_OK;
+
+    *ret_compromised = false;
+    for (uint32_t i = 0; i < count && err == TALLY_OK && !*ret_compromised; i++) {
+        const struct auth_chain_item *item = &items[i];
+        uint64_t since = UINT64_MAX;
+
+        *ret_compromised = item->line == compromises->line && item->index >= compromises->since;
+        if (*ret_compromised || item->index < compromises->from) continue;
+        for (uint32_t k = 0; k < listed.count; k++)
+            if (listed.items[k].line == item->line) since = listed.items[k].index;
+        if (listed.count == 0) err = key_compromise_get(entries, item->line, &since);
+        *ret_compromised = err == TALLY_OK && item->index >= since;
+    }
+    return err;
+}
+
 /* With `is_ending`, the record may be a release that was stored below feature level 4. */
 static enum tally_err check_chain(const struct entries *entries,
                                   const struct compromises *compromises, uint64_t index,
@@ -17,16 +41,19 @@ static enum tally_err check_chain(const struct entries *entries,
 
     if (err == TALLY_OK && is_ending && auth_chain.count == 0)
         err = auth_chain_get(entries, CHAIN_OF_EARLY_RELEASE, index, &auth_chain);
-    for (uint32_t i = 0; i < auth_chain.count && err == TALLY_OK && !*ret_compromised; i++) {
-        const struct auth_chain_item *item = &auth_chain.items[i];
-        uint64_t since;
+    if (err != TALLY_OK) return err;
+    return check_items(entries, compromises, auth_chain.items, auth_chain.count,
+                       ret_compromised);
+}
 
-        *ret_compromised = item->line == compromises->line && item->index >= compromises->since;
-        if (*ret_compromised || item->index < compromises->from) continue;
-        err = key_compromise_get(entries, item->line, &since);
-        *ret_compromised = err == TALLY_OK && item->index >= since;
-    }
-    return err;
+enum tally_err compromise_check_signers(const struct entries *entries,
+                                        const struct compromises *compromises,
+                                        const struct result *result, bool *ret_compromised)
+{
+    if (result->chain.count == 0 || compromises->from == 0 || result->index < compromises->from)
+        return check_chain(entries, compromises, result->index, false, ret_compromised);
+    return check_items(entries, compromises, result->chain.items, result->chain.count,
+                       ret_compromised);
 }
 
 enum tally_err compromise_check_record(const struct entries *entries,
@@ -139,5 +166,5 @@ enum tally_err compromise_check_result(const struct entries *entries,
     /* A failure counts even if its key is compromised, because ignoring it would allow
      * something. */
     if (err != TALLY_OK || *ret_retracted || !may_pass) return err;
-    return compromise_check_record(entries, compromises, ret_result->index, ret_retracted);
+    return compromise_check_signers(entries, compromises, ret_result, ret_retracted);
 }

@@ -24,6 +24,7 @@ struct compromises {
     uint64_t since;              /* the record from which that chain counts as compromised */
     bool answers;                /* retractions of results are checked too (level 3 and up) */
     bool keeps_pass_retractions; /* retractions of passes always count (level 4 and up) */
+    bool may_be_listed;          /* one entry can list all compromises (level 7 and up) */
 };
 
 static inline struct compromises compromises_of(const struct governance *governance)
@@ -31,7 +32,8 @@ static inline struct compromises compromises_of(const struct governance *governa
     return (struct compromises){.from = governance->compromised_from,
                                 .answers = governance->level >= LEVEL_STATUS_PROOFS,
                                 .keeps_pass_retractions =
-                                    governance->level >= LEVEL_ELIGIBILITY};
+                                    governance->level >= LEVEL_ELIGIBILITY,
+                                .may_be_listed = governance->level >= LEVEL_AGEING};
 }
 
 /* Does record `index` depend on a signature by a compromised key? */
@@ -42,6 +44,11 @@ TALLY_NODISCARD enum tally_err compromise_check_record(const struct entries *ent
 TALLY_NODISCARD enum tally_err compromise_check_ending(const struct entries *entries,
                                                        const struct compromises *compromises,
                                                        uint64_t index, bool *ret_compromised);
+/* The same for the record of a result. */
+TALLY_NODISCARD enum tally_err compromise_check_signers(const struct entries *entries,
+                                                        const struct compromises *compromises,
+                                                        const struct result *result,
+                                                        bool *ret_compromised);
 /* Remove from *principal everything that depends on a compromised key: roles, unit and site,
  * and a reinstatement. The caller must not store the changed principal. *ret_known is true if
  * the registration itself does not depend on such a key. */

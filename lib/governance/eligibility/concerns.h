@@ -71,9 +71,10 @@ TALLY_NODISCARD enum tally_err evidence_ends_miss(const struct evidence *evidenc
 /* The outcome of a search for a pass that makes up for a failure or for a lost result. */
 struct remedy {
     bool found;
-    uint64_t refused_index; /* otherwise, a newer pass that does not suffice; or 0 */
-    bool by_author;         /* that pass does not suffice because an author is a party to it */
-    bool on_stopped_data;   /* or because its test data are in quarantine or withdrawn */
+    uint64_t replacement_index; /* of a lost result; from feature level 7 on, the oldest one */
+    uint64_t refused_index;     /* if none is found, a newer pass that does not suffice; or 0 */
+    bool by_author;       /* that pass does not suffice because an author is a party to it */
+    bool on_stopped_data; /* or because its test data are in quarantine or withdrawn */
     bool impossible; /* a recipe counts only an author's pass, which cannot clear the failure */
 };
 /* A clause that explains a refused pass, starting with "; "; or "". */

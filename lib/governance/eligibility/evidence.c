@@ -14,6 +14,7 @@
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/policy/policy_words.h"
+#include "governance/state/result_marks.h"
 
 /* ---- results and the terms of an approval ---------------------------------------------- */
 
@@ -245,6 +246,21 @@ static bool was_counted(const struct terms *terms, const struct requirement *cla
     return false;
 }
 
+/* From feature level 7 on, a proof has the metrics of a result only if a clause asks for
+ * them. */
+static bool needs_metrics(const struct evidence *evidence, const struct requirement *clause,
+                          const struct result *result)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+
+    if (clause->thresholds.count > 0) return true;
+    if (!inquiry_at_level_7(evidence->inquiry))
+        return result->measured || inquiry_at_level_6(evidence->inquiry);
+    for (uint32_t i = 0; i < kept->count; i++)
+        if (requirement_limits(&kept->items[i], result->kind, result->suite)) return true;
+    return !hash_is_zero(&clause->tests);
+}
+
 enum tally_err evidence_counts(const struct evidence *evidence,
                                const struct requirement *clause, uint32_t number,
                                bool *ret_counts)
@@ -258,10 +274,9 @@ enum tally_err evidence_counts(const struct evidence *evidence,
 
     *ret_counts = false;
     if (!requirement_about(clause, result->kind, result->suite)) return TALLY_OK;
-    err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_counts);
+    err = inquiry_result_counts(evidence->inquiry, result, ret_counts);
     if (err != TALLY_OK || !*ret_counts || was_counted(terms, clause, result)) return err;
-    if (result->measured || clause->thresholds.count > 0 ||
-        inquiry_at_level_6(evidence->inquiry))
+    if (needs_metrics(evidence, clause, result))
         err = measurement_get(entries, result, number, &measurement);
     if (err == TALLY_OK && clause->test_data != 0)
         err = test_data_get(entries, &result->list, &data);
@@ -304,7 +319,7 @@ enum tally_err evidence_misses(const struct evidence *evidence,
 
     err = evidence_compare(inquiry, evidence->terms, clause, facts, ret_miss);
     if (err != TALLY_OK || ret_miss->outcome == THRESHOLD_MET) return err;
-    err = inquiry_pass_counts(inquiry, &result->event, result->index, &valid);
+    err = inquiry_result_counts(inquiry, result, &valid);
     if (!valid && !measurement.contested) ret_miss->outcome = THRESHOLD_MET;
     return err;
 }
@@ -422,12 +437,15 @@ enum tally_err evidence_replaces(const struct evidence *evidence,
         const bool by_author = has_author(evidence, &result->by);
         bool valid = false, counts = false;
 
-        if (!repeats(result, lost)) continue;
-        err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, &valid);
+        if (!repeats(result, lost) ||
+            (ret_remedy->found && ret_remedy->replacement_index < result->index))
+            continue;
+        err = inquiry_result_counts(evidence->inquiry, result, &valid);
         if (err == TALLY_OK) err = evidence_counts(evidence, clause, i, &counts);
-        ret_remedy->found = counts && (!by_author || (authors_may && result->index < disputed));
-        if (ret_remedy->found) break;
-        if (valid)
+        if (counts && (!by_author || (authors_may && result->index < disputed)))
+            *ret_remedy = (struct remedy){.found = true, .replacement_index = result->index};
+        if (ret_remedy->found && !inquiry_at_level_7(evidence->inquiry)) break;
+        if (valid && !ret_remedy->found)
             note_refusal(ret_remedy, result->index,
                          by_author && (counts || clause->exclude_author));
     }
@@ -592,14 +610,14 @@ static bool is_of_tests(const struct measurement *measurement, const struct test
 /* Add the passes of any age that were recorded for the item under its own model. They are read
  * from its results, because passes are stored apart only once their test has failed. Whether
  * a measured result of level 5 is a pass is left to the terms of an approval. */
-static enum tally_err add_own_passes(struct failures_search *search,
-                                     const struct evidence *evidence,
-                                     const struct provenance_item *item)
+static enum tally_err add_listed_passes(struct failures_search *search,
+                                        const struct evidence *evidence,
+                                        const struct provenance_item *item,
+                                        const struct tally_hash *list)
 {
     const struct entries *entries = search->inquiry->entries;
     const struct finding *failure = search->failure;
     const struct requirement plain = any_pass(failure->detail, failure->label);
-    const struct tally_hash *list = registration_results(&item->registration);
     struct test_data_list data;
     uint32_t count = 0;
     uint64_t model = 0;
@@ -647,6 +665,22 @@ static enum tally_err add_own_passes(struct failures_search *search,
         if (is_pass) err = add_pass(search, &passes[i], &item->registration);
     }
     return err;
+}
+
+static enum tally_err add_own_passes(struct failures_search *search,
+                                     const struct evidence *evidence,
+                                     const struct provenance_item *item)
+{
+    const struct finding *failure = search->failure;
+    const struct tally_hash *list = registration_results(&item->registration);
+    const enum tally_err err = add_listed_passes(search, evidence, item, list);
+
+    if (err != TALLY_OK || !inquiry_at_level_7(search->inquiry)) return err;
+    const struct tally_hash test =
+        test_id_of(failure->detail, text_bytes(failure->label), &failure->test_digest);
+    const struct tally_hash archive = archive_of(list, &test);
+
+    return add_listed_passes(search, evidence, item, &archive);
 }
 
 /* Does the target, or the application that runs on it, behave differently from the version that

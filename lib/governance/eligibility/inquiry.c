@@ -8,11 +8,12 @@ struct inquiry inquiry_of(const struct entries *entries, const struct governance
                           uint64_t time_ms)
 {
     /* Compromised keys count as they do at level 4, whatever the ledger's level is. */
-    return (struct inquiry){
-        .entries = entries,
-        .governance = *governance,
-        .compromises = {.from = governance->compromised_from, .answers = true},
-        .time_ms = time_ms};
+    return (struct inquiry){.entries = entries,
+                            .governance = *governance,
+                            .compromises = {.from = governance->compromised_from,
+                                            .answers = true,
+                                            .may_be_listed = governance->level >= LEVEL_AGEING},
+                            .time_ms = time_ms};
 }
 
 enum tally_err inquiry_open(const struct entries *entries, uint64_t time_ms,
@@ -87,16 +88,24 @@ enum tally_err inquiry_ended(const struct inquiry *inquiry, const struct finding
 enum tally_err inquiry_pass_counts(struct inquiry *inquiry, const struct tally_hash *event,
                                    uint64_t index, bool *ret_counts)
 {
+    return inquiry_result_counts(inquiry, &(struct result){.event = *event, .index = index},
+                                 ret_counts);
+}
+
+enum tally_err inquiry_result_counts(struct inquiry *inquiry, const struct result *result,
+                                     bool *ret_counts)
+{
     bool retracted = false, compromised = false;
     uint64_t retraction = 0;
-    enum tally_err err = retracted_get(inquiry->entries, event, &retracted, &retraction);
+    enum tally_err err =
+        retracted_get(inquiry->entries, &result->event, &retracted, &retraction);
 
-    inquiry_note(inquiry, index);
+    inquiry_note(inquiry, result->index);
     /* The retraction counts even if its key is compromised, because it may be genuine. */
     if (retracted) inquiry_note(inquiry, retraction);
     if (err == TALLY_OK && !retracted)
-        err = compromise_check_record(inquiry->entries, &inquiry->compromises, index,
-                                      &compromised);
+        err = compromise_check_signers(inquiry->entries, &inquiry->compromises, result,
+                                       &compromised);
     *ret_counts = !retracted && !compromised;
     return err;
 }

@@ -60,6 +60,10 @@ TALLY_NODISCARD enum tally_err inquiry_ended(const struct inquiry *inquiry,
 TALLY_NODISCARD enum tally_err inquiry_pass_counts(struct inquiry *inquiry,
                                                    const struct tally_hash *event,
                                                    uint64_t index, bool *ret_counts);
+/* The same for a stored result, which can need fewer entries. */
+TALLY_NODISCARD enum tally_err inquiry_result_counts(struct inquiry *inquiry,
+                                                     const struct result *result,
+                                                     bool *ret_counts);
 
 /* The earlier of two times, of which 0 means never. */
 static inline uint64_t time_earlier(uint64_t a_ms, uint64_t b_ms)

@@ -46,8 +46,7 @@ static enum tally_err is_current(struct inquiry *inquiry, const struct result *r
                                  uint32_t count, const struct tally_hash *tests,
                                  bool *ret_current)
 {
-    enum tally_err err =
-        inquiry_pass_counts(inquiry, &result->event, result->index, ret_current);
+    enum tally_err err = inquiry_result_counts(inquiry, result, ret_current);
 
     for (uint32_t i = count; i > 0 && err == TALLY_OK && *ret_current; i--) {
         struct measurement measurement;
@@ -63,8 +62,7 @@ static enum tally_err is_current(struct inquiry *inquiry, const struct result *r
             err = measurement_get(inquiry->entries, &newer, i - 1, &measurement);
             if (is_incomplete(&newer) || !hash_equal(&measurement.test_digest, tests)) continue;
         }
-        if (err == TALLY_OK)
-            err = inquiry_pass_counts(inquiry, &newer.event, newer.index, &valid);
+        if (err == TALLY_OK) err = inquiry_result_counts(inquiry, &newer, &valid);
         *ret_current = !valid;
     }
     return err;
@@ -219,9 +217,7 @@ static enum tally_err is_own_pass(const struct evidence *evidence, const struct 
                                   bool *ret_is)
 {
     *ret_is = result->owning_subject == evidence->model && result_may_pass(result);
-    return *ret_is
-               ? inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_is)
-               : TALLY_OK;
+    return *ret_is ? inquiry_result_counts(evidence->inquiry, result, ret_is) : TALLY_OK;
 }
 
 /* Does one pass take the place of another, for each clause of the approval? */

@@ -137,8 +137,9 @@ struct policy_view {
      * REQUIRE or FORBID that names one of them matches too. */
     uint32_t ancestors_count, ancestor_kinds;
     const char *const *ancestors;
-    bool below_level_5; /* so an inconclusive result fails, and any pass replaces a miss */
-    bool below_level_6; /* so a result with too few samples can fail, and be a baseline */
+    bool below_level_5;  /* so an inconclusive result fails, and any pass replaces a miss */
+    bool below_level_6;  /* so a result with too few samples can fail, and be a baseline */
+    bool failures_ended; /* the findings of all failures have, so their misses do not persist */
 
     uint32_t persons_count, approvals_count, results_count, fields_count;
     const struct policy_person *persons;

@@ -199,6 +199,7 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
 bool policy_miss_persists(const struct policy_evidence_need *need,
                           const struct policy_view *view, const struct policy_result *result)
 {
+    if (view->failures_ended && result->verdict == POLICY_VERDICT_FAILED) return false;
     const enum threshold_outcome outcome =
         view->below_level_5 ? thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL)
                             : policy_thresholds_judge(need, view, result, NULL);

@@ -3,6 +3,7 @@
 #include "crypto/hash.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/result_uses.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/answer_budget.h"
@@ -224,6 +225,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
     if (err == TALLY_OK) err = authorisation_change(event, facts);
     if (err == TALLY_OK) err = stages_change(event, facts);
+    if (err == TALLY_OK) err = result_uses_change(event, facts);
     if (err == TALLY_OK) err = comments_change(event, facts);
     if (err == TALLY_OK) err = recipes_change(event, facts);
     if (err == TALLY_OK) err = endpoints_change(event, facts);

@@ -65,10 +65,9 @@ static enum tally_err put_metrics(const struct view_maker *maker, const struct r
     return err;
 }
 
-/* Read result `number` of an artifact, and add the principals that recorded it. */
-static enum tally_err read_result(struct view_maker *maker, const struct tally_hash *root,
-                                  uint32_t number, struct policy_result *to,
-                                  struct result *ret_stored)
+enum tally_err view_read_result(struct view_maker *maker, const struct tally_hash *root,
+                                uint32_t number, struct policy_result *to,
+                                struct result *ret_stored)
 {
     struct result result;
     bool retracted;
@@ -108,30 +107,39 @@ static enum tally_err find_list(const struct view_maker *maker, const char *vers
     return err;
 }
 
-/* Append the results of a version in use that have metrics. */
-static enum tally_err add_baselines(struct view_maker *maker, const char *version,
-                                    uint8_t in_use, struct policy_result **baselines)
+enum tally_err view_add_baselines(struct view_maker *maker, const struct tally_hash *list,
+                                  uint8_t in_use)
 {
     const struct entries *entries = maker->entries;
     struct policy_view *view = &maker->to->view;
-    struct subject_state state;
-    struct tally_hash list;
     struct result stored;
     uint32_t count = 0;
-    enum tally_err err = subject_state_of(entries, version, &state);
+    enum tally_err err = results_count(entries, list, &count);
 
-    if (err == TALLY_OK) err = find_list(maker, version, &state.manifest_root, &list);
-    if (err == TALLY_OK) err = results_count(entries, &list, &count);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct policy_result result;
 
-        err = read_result(maker, &list, count - 1 - i, &result, &stored);
+        err = view_read_result(maker, list, count - 1 - i, &result, &stored);
         if (err != TALLY_OK || result.metrics.count == 0) continue;
         result.in_use = in_use;
-        err = ARENA_APPEND(entries->arena, *baselines, view->baselines_count, result);
+        err = ARENA_APPEND(entries->arena, maker->baselines, view->baselines_count, result);
     }
-    view->baselines = *baselines;
+    view->baselines = maker->baselines;
     return err;
+}
+
+static enum tally_err add_baselines(struct view_maker *maker, const char *version,
+                                    uint8_t in_use)
+{
+    struct hashes *lists = &maker->lists_in_use;
+    struct subject_state state;
+    struct tally_hash list;
+    enum tally_err err = subject_state_of(maker->entries, version, &state);
+
+    if (err == TALLY_OK) err = find_list(maker, version, &state.manifest_root, &list);
+    if (err == TALLY_OK)
+        err = ARENA_APPEND(maker->entries->arena, lists->items, lists->count, list);
+    return err == TALLY_OK ? view_add_baselines(maker, &list, in_use) : err;
 }
 
 /* Can a relative limit apply? Otherwise one version in use is enough, to show its values. */
@@ -158,7 +166,6 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     const uint32_t level = maker->facts->governance.level;
     struct policy_view *view = &maker->to->view;
     const struct bytes environment = text_bytes(view->environment);
-    struct policy_result *baselines = NULL;
     struct names versions;
     enum tally_err err;
     const bool for_premises =
@@ -169,7 +176,7 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     if (level < LEVEL_EVIDENCE) {
         err = in_use_find(maker->entries, view->subject, environment, &view->version_in_use);
         if (err != TALLY_OK || view->version_in_use == NULL) return err;
-        return add_baselines(maker, view->version_in_use, 0, &baselines);
+        return add_baselines(maker, view->version_in_use, 0);
     }
     /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
     const uint32_t options = (for_premises && view->by_recipe ? IN_USE_WITH_FORMER : 0) |
@@ -185,7 +192,7 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     view->versions_in_use = versions.items;
     view->versions_in_use_count = versions.count;
     for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++)
-        err = add_baselines(maker, versions.items[i], (uint8_t)i, &baselines);
+        err = add_baselines(maker, versions.items[i], (uint8_t)i);
     return err;
 }
 
@@ -235,39 +242,45 @@ static enum tally_err put_origin(struct view_maker *maker, const struct result *
                          &view->result_retractions[at]);
 }
 
+enum tally_err view_add_results(struct view_maker *maker, const struct tally_hash *list)
+{
+    struct test_data_list tested;
+    uint32_t count = 0;
+    uint64_t model = 0;
+    enum tally_err err = results_count(maker->entries, list, &count);
+
+    if (err != TALLY_OK || count == 0) return err;
+    err = test_data_get(maker->entries, list, &tested);
+    if (err == TALLY_OK) err = owning_subject_of(maker->entries, maker->event->subject, &model);
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
+        const uint32_t number = newest_first ? count - 1 - i : i;
+        const uint32_t at = maker->to->view.results_count;
+        struct result stored;
+
+        err = view_read_result(maker, list, number, &maker->to->results[at], &stored);
+        if (err != TALLY_OK) return err;
+        maker->to->result_events[at] = stored.event;
+        maker->to->view.results_count++;
+        maker->to->view.evaluators |= maker->to->results[at].behind;
+        err = put_origin(maker, &stored, model);
+        if (err == TALLY_OK) err = put_test_data(maker, &tested, &stored, number);
+    }
+    return err;
+}
+
 /* Add the results for the version's artifact, and the principals that recorded them. */
 static enum tally_err gather_results(struct view_maker *maker)
 {
     const struct subject_state *subject = &maker->facts->facts.subject;
     const char *version = maker->event->subject;
-    struct test_data_list tested;
-    struct tally_hash list;
-    uint32_t count = 0;
-    uint64_t model = 0;
-    enum tally_err err;
 
     if (event_subject_kind(version, NULL) != SUBJECT_VERSION || !subject->registered)
         return TALLY_OK;
-    err = find_list(maker, version, &subject->manifest_root, &list);
-    if (err == TALLY_OK) err = results_count(maker->entries, &list, &count);
-    if (err != TALLY_OK || count == 0) return err;
-    err = test_data_get(maker->entries, &list, &tested);
-    if (err == TALLY_OK) err = owning_subject_of(maker->entries, version, &model);
+    const enum tally_err err = find_list(maker, version, &subject->manifest_root, &maker->list);
 
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
-        const uint32_t number = newest_first ? count - 1 - i : i;
-        struct result stored;
-
-        err = read_result(maker, &list, number, &maker->to->results[i], &stored);
-        if (err != TALLY_OK) return err;
-        maker->to->result_events[i] = stored.event;
-        maker->to->view.results_count++;
-        maker->to->view.evaluators |= maker->to->results[i].behind;
-        err = put_origin(maker, &stored, model);
-        if (err == TALLY_OK) err = put_test_data(maker, &tested, &stored, number);
-    }
-    return err;
+    return err == TALLY_OK ? view_add_results(maker, &maker->list) : err;
 }
 
 /* ---- requests -------------------------------------------------------------------------- */
@@ -404,7 +417,9 @@ static void apply_limits(struct view_maker *maker)
     const bool listed_stand = maker->votes_count == 0 || view_evidence_stands(maker->facts);
 
     for (uint32_t i = 0; i < maker->votes_count; i++) {
-        if (listed_stand && view_vote_stands(maker->facts, maker->votes[i])) continue;
+        if (listed_stand && maker->votes[i] > maker->lapse_index &&
+            view_vote_stands(maker->facts, maker->votes[i]))
+            continue;
         if (votes[i].lapse != POLICY_LAPSE_KEY) votes[i].lapse = POLICY_LAPSE_EVIDENCE;
         votes[i].stale = true;
     }
@@ -859,6 +874,7 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
         err = gather_results(&maker);
     if (err == TALLY_OK) err = gather_request(&maker);
     if (err == TALLY_OK) err = gather_baselines(&maker);
+    if (err == TALLY_OK) err = view_add_archives(&maker);
     if (err == TALLY_OK) apply_limits(&maker);
     if (err != TALLY_OK || event->bytes.size == 0 || !asks(&maker, ASKS_FIELDS)) return err;
     return gather_fields(&maker);

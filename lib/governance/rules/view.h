@@ -25,7 +25,12 @@ struct view_maker {
     struct about model;                    /* of the model that subject or version belongs to */
     uint64_t votes[REQUEST_APPROVALS_MAX]; /* the records of the view's last approvals */
     uint32_t votes_count;
-    bool crowded; /* a principal did not fit into the list of persons */
+    bool crowded;                    /* a principal did not fit into the list of persons */
+    struct tally_hash list;          /* of the version's results */
+    struct hashes lists_in_use;      /* of the results of each version in use */
+    struct policy_result *baselines; /* of the view */
+    struct hashes recipe_tests;      /* test_id_of() each */
+    uint64_t lapse_index; /* results that have left the list make older votes lapse */
 };
 
 /* Find or add this principal in the list of persons. *ret_position is its index, or
@@ -35,6 +40,21 @@ TALLY_NODISCARD enum tally_err view_person(struct view_maker *maker, const char 
 /* The same for several. */
 TALLY_NODISCARD enum tally_err view_parties(struct view_maker *maker, const struct bytes *ids,
                                             uint32_t count, uint64_t *set);
+
+/* Read result `number` of a list, and add the principals that recorded it. */
+TALLY_NODISCARD enum tally_err view_read_result(struct view_maker *maker,
+                                                const struct tally_hash *root, uint32_t number,
+                                                struct policy_result *to,
+                                                struct result *ret_stored);
+/* Append the results of a list to those of the version. They must fit. */
+TALLY_NODISCARD enum tally_err view_add_results(struct view_maker *maker,
+                                                const struct tally_hash *list);
+/* Append those with metrics to the baselines of the version in use that has this position. */
+TALLY_NODISCARD enum tally_err view_add_baselines(struct view_maker *maker,
+                                                  const struct tally_hash *list,
+                                                  uint8_t in_use);
+/* Add archived results and baselines. Call it when the listed ones are in the view. */
+TALLY_NODISCARD enum tally_err view_add_archives(struct view_maker *maker);
 
 /* Do all results that the request lists still count? Approvers judged them together, so if one
  * stops counting, their votes do too. Call it on a complete view. */

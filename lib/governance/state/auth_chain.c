@@ -47,3 +47,40 @@ enum tally_err key_compromise_put(const struct entries *entries, uint32_t line, 
 {
     return entry_put_number(entries, KEY_OF_NUMBER('y', "", line, 4), since);
 }
+
+static void code_compromises(struct codec *codec, void *value)
+{
+    struct key_compromises *list = value;
+
+    VALUE_LIST(codec, list->items, list->count);
+    for (uint32_t i = 0; i < list->count; i++) {
+        VALUE_NUMBER(codec, list->items[i].line, 4);
+        VALUE_NUMBER(codec, list->items[i].index, 8);
+    }
+}
+
+enum tally_err key_compromises_get(const struct entries *entries,
+                                   struct key_compromises *ret_list)
+{
+    struct entry_key key;
+
+    *ret_list = (struct key_compromises){.count = 0};
+    entry_key_numbered('y', NULL, 0, 0, 4, &key);
+    return value_get(entries, &key, "list of key compromises", code_compromises, ret_list);
+}
+
+enum tally_err key_compromises_update(const struct entries *entries, uint32_t lines)
+{
+    struct key_compromises list = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < lines && err == TALLY_OK; i++) {
+        struct auth_chain_item item = {.line = i + 1};
+
+        err = key_compromise_get(entries, item.line, &item.index);
+        if (err == TALLY_OK && item.index != UINT64_MAX)
+            err = ARENA_APPEND(entries->arena, list.items, list.count, item);
+    }
+    if (err != TALLY_OK) return err;
+    return value_put(entries, KEY_OF_NUMBER('y', "", 0, 4), code_compromises, &list);
+}

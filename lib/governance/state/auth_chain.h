@@ -5,7 +5,9 @@
  *   'y' record u64    struct auth_chain
  *   'Y' record u64    struct auth_chain of a release from quarantine below feature level 4
  *   'y' line u32      u64: the first record that a compromised key of this rotation chain
- *                     may have signed */
+ *                     may have signed
+ *   'y' 0 u32         struct key_compromises, from the first compromise at feature level 7
+ * on */
 #ifndef STATE_AUTH_CHAIN_H
 #define STATE_AUTH_CHAIN_H
 
@@ -37,5 +39,16 @@ TALLY_NODISCARD enum tally_err key_compromise_get(const struct entries *entries,
                                                   uint64_t *ret_since);
 TALLY_NODISCARD enum tally_err key_compromise_put(const struct entries *entries, uint32_t line,
                                                   uint64_t since);
+
+/* All compromised rotation chains, each with the record from which it counts as compromised. */
+struct key_compromises {
+    uint32_t count; /* 0: they are not listed, so each must be looked up */
+    struct auth_chain_item *items;
+};
+TALLY_NODISCARD enum tally_err key_compromises_get(const struct entries *entries,
+                                                   struct key_compromises *ret_list);
+/* Store the list again from the entries of the rotation chains 1 to `lines`. */
+TALLY_NODISCARD enum tally_err key_compromises_update(const struct entries *entries,
+                                                      uint32_t lines);
 
 #endif

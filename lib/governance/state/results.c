@@ -87,7 +87,7 @@ void value_thresholds(struct codec *codec, struct thresholds *thresholds)
 
 /* ---- results --------------------------------------------------------------------------- */
 
-enum { RESULT_VERSION = 3, HAS_FORMER = 8 };
+enum { RESULT_VERSION = 3, HAS_FORMER = 8, HAS_CHAIN = 16 };
 enum { INCONCLUSIVE = 2, MEASURED = 4 }; /* stored verdicts: enum policy_verdict, or MEASURED */
 
 static void code_count(struct codec *codec, void *value)
@@ -106,13 +106,23 @@ enum tally_err results_count(const struct entries *entries, const struct tally_h
                      ret_count);
 }
 
+static void code_chain(struct codec *codec, struct result_chain *chain)
+{
+    VALUE_LIST(codec, chain->items, chain->count);
+    for (uint32_t i = 0; i < chain->count; i++) {
+        VALUE_NUMBER(codec, chain->items[i].line, 4);
+        VALUE_NUMBER(codec, chain->items[i].index, 8);
+    }
+}
+
 void value_result(struct codec *codec, void *value)
 {
     struct result *result = value;
     const char *retractor = result->retractor == NULL ? "" : result->retractor;
     uint8_t verdict = result->measured ? (uint8_t)MEASURED : result->verdict;
     uint8_t flags = (uint8_t)(result->standing << 1 | result->has_roles |
-                              (result->has_former ? HAS_FORMER : 0));
+                              (result->has_former ? HAS_FORMER : 0) |
+                              (result->chain.count > 0 ? HAS_CHAIN : 0));
 
     value_check(codec, value_number(codec, RESULT_VERSION, 1) == RESULT_VERSION);
     value_hash(codec, &result->event);
@@ -135,11 +145,12 @@ void value_result(struct codec *codec, void *value)
     value_string(codec, &retractor);
     if (codec->reads) {
         result->has_roles = (flags & 1) != 0;
-        result->standing = (enum result_standing)((flags & ~HAS_FORMER) >> 1);
+        result->standing = (enum result_standing)((flags & ~(HAS_FORMER | HAS_CHAIN)) >> 1);
         result->has_former = (flags & HAS_FORMER) != 0;
         result->retractor = retractor;
     }
     value_check(codec, result->standing <= RESULT_NO_PASS);
+    if ((flags & HAS_CHAIN) != 0) code_chain(codec, &result->chain);
     if (!value_optional(codec, !hash_is_zero(&result->reuses))) return;
     value_hash(codec, &result->reuses);
     value_flag(codec, &result->may_coincide);
@@ -157,10 +168,39 @@ enum tally_err result_get(const struct entries *entries, const struct tally_hash
     return err != TALLY_OK || ret_result->verdict != 0 ? err : entry_damaged(entries, what);
 }
 
+static enum tally_err copy_slot(const struct entries *entries, const struct result *result,
+                                uint32_t from, uint32_t to)
+{
+    struct measurement measurement;
+    enum tally_err err = measurement_get(entries, result, from, &measurement);
+
+    if (err == TALLY_OK && measurement.index != 0)
+        err = measurement_put(entries, &result->list, to, &measurement);
+    if (err != TALLY_OK) return err;
+    return value_put(entries, KEY_OF_HASH_AND('v', &result->list, to, 2), value_result, result);
+}
+
+enum tally_err result_move(const struct entries *entries, const struct result *result,
+                           uint32_t from, uint32_t to)
+{
+    struct result former;
+    enum tally_err err = copy_slot(entries, result, from, to);
+
+    if (err != TALLY_OK || !result->has_former) return err;
+    err = result_get(entries, &result->list, RESULTS_MAX + from, &former);
+    return err == TALLY_OK ? copy_slot(entries, &former, RESULTS_MAX + from, RESULTS_MAX + to)
+                           : err;
+}
+
+enum tally_err results_truncate(const struct entries *entries, const struct tally_hash *root,
+                                uint32_t count)
+{
+    return value_put(entries, KEY_OF_HASH('v', root), code_count, &count);
+}
+
 enum tally_err result_keep_former(const struct entries *entries, uint32_t number,
                                   struct result *newer)
 {
-    struct measurement measurement;
     struct result old;
     uint32_t count = 0;
     enum tally_err err = results_count(entries, &newer->list, &count);
@@ -169,12 +209,7 @@ enum tally_err result_keep_former(const struct entries *entries, uint32_t number
     err = result_get(entries, &newer->list, number, &old);
     newer->has_former = old.has_former || !old.has_roles;
     if (err != TALLY_OK || old.has_roles) return err;
-    err = measurement_get(entries, &old, number, &measurement);
-    if (err == TALLY_OK && measurement.index != 0)
-        err = measurement_put(entries, &old.list, RESULTS_MAX + number, &measurement);
-    if (err != TALLY_OK) return err;
-    return value_put(entries, KEY_OF_HASH_AND('v', &old.list, RESULTS_MAX + number, 2),
-                     value_result, &old);
+    return copy_slot(entries, &old, number, RESULTS_MAX + number);
 }
 
 enum tally_err result_put(const struct entries *entries, const struct tally_hash *root,

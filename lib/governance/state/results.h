@@ -11,6 +11,7 @@
 #define STATE_RESULTS_H
 
 #include "formats/event/threshold.h"
+#include "governance/state/auth_chain.h"
 #include "governance/state/subject.h"
 #include "governance/state/value.h"
 
@@ -34,8 +35,17 @@ struct result {
     /* Could it clear a failure when it was recorded? That is stored from level 6 on. */
     enum result_standing { RESULT_UNKNOWN, RESULT_PASS, RESULT_NO_PASS } standing;
     bool has_former; /* see result_keep_former() */
+    /* From feature level 7 on, a copy of its authorisation chain, which spares a status proof
+     * one entry with a path of its own. */
+    struct result_chain {
+        uint32_t count;
+        struct auth_chain_item *items;
+    } chain;
 };
 enum { RESULTS_MAX = 256 };
+/* The share of one principal below feature level 7. In a shorter list, no result was
+ * replaced. */
+enum { RESULTS_OF_ONE_MAX = 64 };
 TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,
                                              const struct tally_hash *root,
                                              uint32_t *ret_count);
@@ -47,6 +57,13 @@ TALLY_NODISCARD enum tally_err result_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err result_put(const struct entries *entries,
                                           const struct tally_hash *root, uint32_t number,
                                           const struct result *result);
+/* Copy the result of slot `from` to another slot, with its metrics and its former result. */
+TALLY_NODISCARD enum tally_err result_move(const struct entries *entries,
+                                           const struct result *result, uint32_t from,
+                                           uint32_t to);
+/* Shorten a list. The entries of the later slots remain, and are not read. */
+TALLY_NODISCARD enum tally_err results_truncate(const struct entries *entries,
+                                                const struct tally_hash *root, uint32_t count);
 
 /* Call it before `newer` is stored as `number`. If that would replace a result from below
  * feature level 5, on which an old approval may depend, it copies that result and its metrics

@@ -9,6 +9,7 @@
 #include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/rules/artifacts/data_sets.h"
+#include "governance/rules/artifacts/result_list.h"
 #include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/result_slots.h"
@@ -192,6 +193,8 @@ enum tally_err evidence_gather(const struct event *event, struct facts *facts)
     bool full = false;
     enum tally_err err = make_result(event, facts);
 
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
+        return result_list_gather(event, facts);
     if (err == TALLY_OK)
         err = legacy_result_slot(entries, &result->list, result, replaces, &facts->result_slot,
                                  &facts->facts.results_full);
@@ -203,18 +206,14 @@ enum tally_err evidence_gather(const struct event *event, struct facts *facts)
     return err;
 }
 
-/* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
- * lack of space there. From level 4 on findings.h stores what follows the weights. */
-enum tally_err evidence_change(const struct event *event, const struct facts *facts)
+static enum tally_err put_result(const struct event *event, const struct facts *facts,
+                                 const struct test_data *data)
 {
     const struct entries *entries = facts->entries;
     struct result result = facts->result;
-    struct tally_hash weights;
-    struct test_data data;
-    uint32_t number;
-    bool full;
     enum tally_err err = TALLY_OK;
 
+    if (facts->governance.level >= LEVEL_AGEING) return result_list_add(event, facts, data);
     if (facts->governance.level >= LEVEL_APPLICATIONS)
         err = result_keep_former(entries, facts->result_slot, &result);
     if (err == TALLY_OK) err = result_put(entries, &result.list, facts->result_slot, &result);
@@ -223,14 +222,29 @@ enum tally_err evidence_change(const struct event *event, const struct facts *fa
                               &(struct measurement){facts->govern->index,
                                                     event->judged.suite_digest, false,
                                                     event->metrics});
-    if (err == TALLY_OK && event->type == EVENT_EVALUATION_RECORDED &&
+    return err == TALLY_OK ? test_data_put(entries, &result, facts->result_slot, data) : err;
+}
+
+/* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
+ * lack of space there. From level 4 on findings.h stores what follows the weights. */
+enum tally_err evidence_change(const struct event *event, const struct facts *facts)
+{
+    const struct entries *entries = facts->entries;
+    const struct result result = facts->result;
+    struct tally_hash weights;
+    struct test_data data;
+    uint32_t number;
+    bool full;
+    enum tally_err err = TALLY_OK;
+
+    if (event->type == EVENT_EVALUATION_RECORDED &&
         facts->governance.level >= LEVEL_APPLICATIONS) {
         err = data_sets_share_file(entries, &event->judged.suite_digest);
         if (err == TALLY_OK && event->metrics.count == 0)
             err = test_digest_put(entries, &event->hash, &event->judged.suite_digest);
     }
     if (err == TALLY_OK) err = tested_data_of(entries, event, facts->governance.level, &data);
-    if (err == TALLY_OK) err = test_data_put(entries, &result, facts->result_slot, &data);
+    if (err == TALLY_OK) err = put_result(event, facts, &data);
     if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
         err = first_report_put(entries, &event->judged.report_digest,
                                &(struct first_report){event->subject, event->hash});
@@ -260,17 +274,18 @@ enum tally_err evidence_retract(const struct event *event, const struct facts *f
     const struct entries *entries = facts->entries;
     const struct tally_hash *retracted = &event_ref(event, REL_CORRECTS)->event_hash;
     struct registration artifact;
-    uint32_t count = 0;
+    struct result result;
+    uint32_t number = 0;
     enum tally_err err =
         find_list(facts, event->subject, &facts->subject.manifest_root, &artifact);
 
-    if (err == TALLY_OK) err = results_count(entries, registration_results(&artifact), &count);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct result result;
+    const struct tally_hash *list = registration_results(&artifact);
 
-        err = result_get(entries, registration_results(&artifact), i, &result);
-        if (err == TALLY_OK && hash_equal(&result.event, retracted))
-            return note_retraction(entries, event, facts->governance.level, &result, i);
-    }
-    return err;
+    if (err == TALLY_OK) err = result_find(entries, list, retracted, &result, &number);
+    if (err == TALLY_OK && result.index != 0)
+        err = note_retraction(entries, event, facts->governance.level, &result, number);
+    if (err != TALLY_OK || facts->governance.level < LEVEL_AGEING ||
+        hash_equal(&result.list, list))
+        return err;
+    return result_list_retract(event, facts, list);
 }

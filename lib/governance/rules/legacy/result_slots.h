@@ -8,9 +8,6 @@
 
 #include "governance/state/results.h"
 
-/* The share of one principal. While an artifact has fewer results, none has been replaced. */
-enum { RESULTS_OF_ONE_MAX = 64 };
-
 /* `about` names the list of an artifact or of its weights. *ret_full: there is no slot. Errors:
  * those of the entries. */
 TALLY_NODISCARD enum tally_err legacy_result_slot(const struct entries *entries,

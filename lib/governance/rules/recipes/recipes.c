@@ -25,11 +25,12 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
-#include "governance/rules/legacy/result_slots.h"
+#include "governance/rules/recipes/earlier_results.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
 #include "governance/state/data_files.h"
 #include "governance/state/recipe.h"
+#include "governance/state/result_marks.h"
 #include "governance/state/terms.h"
 
 /* The recipe of one event, and what was found out about it. */
@@ -388,6 +389,13 @@ static enum tally_err match_origin(struct match *match, const struct provenance_
 
 #define RESULTS_FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_RESULTS, __VA_ARGS__)
 
+/* From feature level 7 on, a renewal ignores failures. One that is open denies any
+ * promotion. */
+static bool is_renewal(const struct match *match)
+{
+    return inquiry_at_level_7(&match->inquiry) && match->facts->stage.approved;
+}
+
 /* The evidence clause that a policy would have for the same test. */
 static struct policy_evidence_need need_of(const struct recipe_suite *suite)
 {
@@ -437,6 +445,8 @@ static const char *judge_result(struct match *match, const struct recipe_suite *
 
     if (policy_result_incomplete(result) && !view->below_level_5)
         return "the result is inconclusive";
+    if (result->verdict == POLICY_VERDICT_FAILED && is_renewal(match))
+        return "the result is not a pass";
     if (policy_thresholds_judge(&need, view, result, &miss) == THRESHOLD_MISSED)
         RESULTS_FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
                       threshold_miss_text(&miss, text), result->index);
@@ -461,11 +471,11 @@ static const char *judge_result(struct match *match, const struct recipe_suite *
 
 /* Set *pass to the newest result that qualifies. */
 static enum tally_err check_suite(struct match *match, const struct recipe_suite *suite,
-                                  struct approval_pass *pass)
+                                  const struct tally_hash *list, struct approval_pass *pass)
 {
     const struct policy_evidence_need need = need_of(suite);
     struct facts *facts = match->facts;
-    const char *lack = NULL;
+    const char *lack = NULL, *earlier = NULL;
     struct policy_view view = {.results_count = 0};
     enum tally_err err = narrow_baselines(match, suite, &view);
 
@@ -493,6 +503,12 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
                                        .suite = suite->suite};
         err = counted_results_keep_baselines(match->entries->arena, &need, &view, result, pass);
     }
+    if (err == TALLY_OK && inquiry_at_level_7(&match->inquiry))
+        err = earlier_results_judge(
+            &match->inquiry,
+            &(struct recipe_test){list, &suite->digest, &need, &view, is_renewal(match)},
+            &earlier);
+    if (earlier != NULL) match_fault(match, RULE_RECIPE_RESULTS, earlier);
     if (pass->index != 0) return err;
     if (lack != NULL) RESULTS_FAULT(match, "in the suite %s, %s", suite->suite, lack);
     RESULTS_FAULT(
@@ -504,18 +520,19 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
 }
 
 /* Check the version's results, RULE_RECIPE_RESULTS, and set the passes. */
-static enum tally_err match_results(struct match *match)
+static enum tally_err match_results(struct match *match, const struct tally_hash *list)
 {
     const struct policy_view *view = &match->facts->view.view;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < match->recipe->suites_count && err == TALLY_OK; i++)
-        err = check_suite(match, &match->recipe->suites[i], &match->facts->recipe->passes[i]);
-    if (view->results_count >= RESULTS_OF_ONE_MAX)
+        err = check_suite(match, &match->recipe->suites[i], list,
+                          &match->facts->recipe->passes[i]);
+    if (view->results_count >= RESULTS_OF_ONE_MAX && !inquiry_at_level_7(&match->inquiry))
         RESULTS_FAULT(match,
                       "the artifact has %d or more results, so a miss may have been replaced",
                       RESULTS_OF_ONE_MAX);
-    for (uint32_t i = 0; i < view->results_count; i++)
+    for (uint32_t i = 0; i < view->results_count && !is_renewal(match); i++)
         if (view->results[i].verdict == POLICY_VERDICT_FAILED)
             RESULTS_FAULT(match, "the artifact has failed a %s test (record %" PRIu64 ")",
                           policy_word_text(POLICY_WORD_EVIDENCE, view->results[i].kind),
@@ -702,6 +719,13 @@ enum tally_err recipes_view(struct view_maker *maker)
     if (recipe == NULL || event_recipe(maker->event) == NULL) return TALLY_OK;
     for (uint32_t i = 0; i < recipe->entry.approvals_count && err == TALLY_OK; i++)
         err = view_approval(maker, &recipe->entry.approvals[i], &recipe->approvals[i]);
+    for (uint32_t i = 0; i < recipe->proposal.recipe.suites_count && err == TALLY_OK; i++) {
+        const struct recipe_suite *suite = &recipe->proposal.recipe.suites[i];
+        const struct tally_hash test =
+            test_id_of((uint8_t)suite->category, text_bytes(suite->suite), &suite->digest);
+
+        err = hashes_add(maker->entries->arena, &maker->recipe_tests, &test);
+    }
     if (err != TALLY_OK) return err;
     view->by_recipe = true;
     view->recipe_approvals = recipe->approvals;
@@ -752,23 +776,24 @@ static enum tally_err check_retractions(struct match *match, const struct regist
                                         const struct terms *terms)
 {
     const struct tally_hash *list = registration_results(version);
-    uint32_t count = 0;
     enum tally_err err = TALLY_OK;
 
-    if (terms->passes_count > 0) err = results_count(match->entries, list, &count);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < terms->passes_count && err == TALLY_OK; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
         struct result result;
+        uint32_t number;
+        bool retracted = false;
 
-        err = result_get(match->entries, list, i, &result);
-        if (err != TALLY_OK || result.retractor[0] == '\0' ||
-            strcmp(result.retractor, match->event->actor) == 0)
-            continue;
-        for (uint32_t k = 0; k < terms->passes_count; k++)
-            if (hash_equal(&terms->passes[k].event, &result.event))
-                MATCH_FAULT(match, RULE_RECIPE_HISTORY,
-                            "%s retracted a result that the version's approval depends on "
-                            "(record %" PRIu64 ")",
-                            result.retractor, result.index);
+        err = retracted_get(match->entries, &pass->event, &retracted, NULL);
+        if (err != TALLY_OK || !retracted) continue;
+        err = result_find(match->entries, list, &pass->event, &result, &number);
+        if (result.index == 0 && inquiry_at_level_7(&match->inquiry))
+            result.retractor = "somebody";
+        if (result.retractor[0] != '\0' && strcmp(result.retractor, match->event->actor) != 0)
+            MATCH_FAULT(match, RULE_RECIPE_HISTORY,
+                        "%s retracted a result that the version's approval depends on "
+                        "(record %" PRIu64 ")",
+                        result.retractor, pass->index);
     }
     return err;
 }
@@ -838,7 +863,7 @@ static enum tally_err check_version(struct match *match, const struct decide_gov
     if (err == TALLY_OK) err = check_approvers(match, governed);
     if (err == TALLY_OK) err = match_origin(match, concerns.provenance.items);
     if (err == TALLY_OK) check_identifier(match, &concerns.provenance);
-    if (err == TALLY_OK) err = match_results(match);
+    if (err == TALLY_OK) err = match_results(match, registration_results(&registration));
     /* One changed byte makes another application, so people must judge if it is a remedy. */
     if (err == TALLY_OK)
         err = applications_faulted(&match->inquiry, version, &registration, &sibling);
