@@ -289,6 +289,32 @@ static void keep_for_stop(struct workflow_run *run, const struct workflow_staged
                          : "supply the file later with 'tally documents add'");
 }
 
+/* Handles the error `err`, with which `store` refused an optional document. The backups of a
+ * shared store need every document, so the event goes on only if they can be uploaded later. */
+static enum tally_err keep_contents(struct workflow_run *run, const struct documents *store,
+                                    enum tally_err err, const struct tally_diag *why)
+{
+    const bool keeps = store->configured && err != TALLY_E_TOO_LARGE;
+    struct documents own = {0};
+
+    for (const struct workflow_staged *at = run->staged; keeps && at != NULL; at = at->next)
+        if (at->need == NEED_OPTIONAL && !keep_privately(run, &at->document, &own))
+            return context_failf(run->context, err,
+                                 "nothing was recorded, because the contents of the artifact "
+                                 "can be neither stored nor kept for a later upload: %s",
+                                 why->text);
+    context_note(run->context,
+                 "warning: a review cannot show what changes, because the contents of the "
+                 "artifact were not put into the document store: %s",
+                 why->text);
+    if (keeps)
+        context_note(run->context,
+                     "the contents are kept in %s, so run 'tally documents upload' on this "
+                     "machine when the store works again",
+                     own.path);
+    return TALLY_OK;
+}
+
 bool workflow_warn_of_store(const struct command_context *context, const struct documents *used,
                             const struct tally_hash *ledger_id, const struct document_id *id)
 {
@@ -330,9 +356,9 @@ static enum tally_err put(const struct workflow_run *run, const struct documents
 enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 {
     struct tally_diag diag = {""};
-    struct documents store, own;
+    struct documents store;
     struct tally_diag skipped = {""}; /* why an optional document was not stored */
-    bool kept = false;                /* such a document is in `own` */
+    enum tally_err unstored = TALLY_OK;
 
     if (run->staged == NULL) return TALLY_OK;
     const enum tally_err opened = workflow_store(run, &store, &diag);
@@ -345,14 +371,11 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
         const enum tally_err err =
             opened == TALLY_OK ? put(run, &store, &at->document, stop, &diag) : opened;
 
-        if (err == TALLY_OK) continue;
-        if (at->need == NEED_OPTIONAL) {
+        if (err != TALLY_OK && at->need == NEED_OPTIONAL) {
+            unstored = err;
             skipped = diag;
-            if (err == TALLY_E_TOO_LARGE || !store.configured) continue;
-            /* Backups of a shared store need every document, so losing it is an error. */
-            kept = keep_privately(run, &at->document, &own);
-            if (kept) continue;
         }
+        if (err == TALLY_OK || at->need == NEED_OPTIONAL) continue;
         if (err != TALLY_E_TOO_LARGE && stop && run->context->remote == NULL) {
             keep_for_stop(run, at, &diag);
             continue;
@@ -373,17 +396,7 @@ enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
                      "because the ledger records only its hash",
                      at->name, diag.text);
     }
-    if (skipped.text[0] != '\0')
-        context_note(run->context,
-                     "warning: a review cannot show what changes, because the contents of the "
-                     "artifact were not put into the document store: %s",
-                     skipped.text);
-    if (kept)
-        context_note(run->context,
-                     "the contents are kept in %s, so run 'tally documents upload' on this "
-                     "machine when the store works again",
-                     own.path);
-    return TALLY_OK;
+    return unstored == TALLY_OK ? unstored : keep_contents(run, &store, unstored, &skipped);
 }
 
 void workflow_drop_staged(struct workflow_run *run)

@@ -238,6 +238,7 @@ START_TEST(only_a_model_card_needs_a_writable_store)
     folder_remove(kept);
     cli_run_write_text("v/README.md", "A card.");
     cli_as("ann", TALLY_E_IO, REGISTER "--version=2 --documents=blocked/store v");
+    ck_assert(!disk_exists(kept));
 }
 
 START_TEST(a_document_that_does_not_verify_gives_no_bytes)
@@ -351,7 +352,7 @@ START_TEST(an_erasure_names_the_other_copies_of_a_text)
     open_subject("model/copy/version/1");
     expect("system.txt", "present");
     erase("model/copy/version/1");
-    ck_assert_ptr_null(strstr(cli_run_err, "stays"));
+    ck_assert_msg(strstr(cli_run_err, "stays") == NULL, "%s", cli_run_err);
 }
 
 int main(void)
