@@ -91,7 +91,7 @@ def test_tile_server() -> None:
         until(lambda: len(server.get(path).body) > SMALL_FILE_SIZE, "the tile server gives any program the proof")
         refusal = server.get(path, **{"User-Agent": "tally/0.1.0"})
         check(refusal.status == http.HTTPStatus.BAD_REQUEST, str(refusal.status))
-        check(b"upgrade the client" in refusal.body, refusal.body.decode())
+        check(refusal.body.startswith(b"upgrade the client"), refusal.body.decode())
 
 
 def test_watch(url: str) -> None:
