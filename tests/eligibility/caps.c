@@ -3,7 +3,9 @@
 
 #include "eligibility/driver.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/rules/artifacts/older_findings.h"
 #include "governance/rules/artifacts/result_list.h"
+#include "governance/rules/artifacts/summaries.h"
 #include "governance/state/application.h"
 #include "governance/state/cap.h"
 #include "governance/state/serving.h"
@@ -25,5 +27,7 @@ void caps_put(void)
     PUT_CAP(SHORTLIST_MAX);
     PUT_CAP(HOSTED_VERSIONS_MAX);
     PUT_CAP(SIBLINGS_RECENT_MAX);
+    PUT_CAP(RECENT_FINDINGS_MAX);
+    PUT_CAP(SIMILAR_FINDINGS_MAX);
     PUT_CAP(OBSERVATIONS_MAX);
 }

@@ -282,6 +282,18 @@ class Generator(ApplicationRegistrations):
         test = failure.step.test if self.chance(0.8) else None
         self.evaluate(self.pick(related), test or self.pick(TESTS), "passed")
 
+    def fail_often(self) -> None:
+        """Fail several new tests on an approved version, a source or a copy, and pass most of them afterwards."""
+        version = self.approved()[0]
+        related = [version, *(each for each in self.model.declared(version) if each.is_version)]
+        failed = self.twin_of(version) if self.chance(0.3) else self.pick(related)
+        share = self.pick((0, 0.7, 1, 1))
+        for _ in range(3):
+            test = TESTS[0]._replace(digest=self.fresh("edition"))
+            if self.evaluate(failed, test, "failed") and self.chance(share):
+                self.evaluate(self.pick((failed, version)), test, "passed")
+        self.pick((self.retract, self.compromise_key, self.override, self.renew, self.train_again))()
+
     def retract(self) -> None:
         result = self.recent(self.model.all("attest") + self.model.all("evaluate")).step
         by = result.by if self.chance(0.6) else self.signers("evaluate", result.subject, 1)
@@ -467,6 +479,7 @@ class Generator(ApplicationRegistrations):
             self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3, self.past_incident: 1,
             self.release_series: 6 if self.session.driver.has_small_caps else 0,
             self.clean_data: 1, self.stop_test_data: 1,
+            self.fail_often: 2,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

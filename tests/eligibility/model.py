@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+import caps
 from evidence import Evidence, is_under, plain_clause
 from history import DAY, REASONS, Answer, Question, model_of
 from lineage import Input, Subject, has_same_behaviour
@@ -270,6 +271,9 @@ class Model(Evidence, Monitoring):
             for each in self.concerns(version, approval)
         ]
         binding = {each.finding for each in concerns if each.binding}
+        if self.level > 6:  # these caps decide only what an answer reads
+            caps.is_reached("RECENT_FINDINGS_MAX", sum(each.subject is version for each in self.findings) - 1)
+            caps.is_reached("SIMILAR_FINDINGS_MAX", len({each.finding for each in concerns} - binding) - 1)
         for concern in concerns:
             if not concern.binding:
                 if concern.finding not in binding and not concern.kept:

@@ -134,6 +134,16 @@ static void count_entries(struct driver *driver, const struct asked *asked)
     printf("%u", (unsigned)prove(driver, asked).shown_count);
 }
 
+static void count_bytes(struct driver *driver, const struct asked *asked)
+{
+    const struct proof_extra proof = prove(driver, asked);
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < proof.shown_count; i++)
+        size += proof.shown[i].key.size + proof.shown[i].part.size;
+    printf("%zu", size);
+}
+
 /* What a verifier concludes offline. It must refuse a yes from the moment at which that
  * ends. */
 static void ask_verifier(struct driver *driver, const struct asked *asked)
@@ -224,11 +234,8 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
     static const struct {
         const char *verb;
         void (*ask)(struct driver *driver, const struct asked *asked);
-    } surfaces[] = {{"answer", ask_function},
-                    {"check", ask_node},
-                    {"proof", ask_verifier},
-                    {"entries", count_entries},
-                    {"replay", ask_replay}};
+    } surfaces[] = {{"answer", ask_function},   {"check", ask_node},    {"proof", ask_verifier},
+                    {"entries", count_entries}, {"bytes", count_bytes}, {"replay", ask_replay}};
     struct asked asked;
 
     if (strcmp(verb, "status") == 0 || strcmp(verb, "preview") == 0) {

@@ -2,6 +2,7 @@
 
 #include "governance/policy/policy.h"
 #include "governance/state/auth_chain.h"
+#include "governance/state/finding.h"
 #include "governance/state/subject.h"
 
 static enum tally_err check_items(const struct entries *entries,
@@ -26,6 +27,15 @@ static enum tally_err check_items(const struct entries *entries,
         *ret_compromised = err == TALLY_OK && item->index >= since;
     }
     return err;
+}
+
+enum tally_err compromise_check_grounds(const struct entries *entries,
+                                        const struct compromises *compromises,
+                                        const struct grounds *grounds, bool *ret_compromised)
+{
+    *ret_compromised = false;
+    if (compromises->from == 0 || grounds->count == 0) return TALLY_OK;
+    return check_items(entries, compromises, grounds->items, grounds->count, ret_compromised);
 }
 
 /* With `is_ending`, the record may be a release that was stored below feature level 4. */

@@ -17,6 +17,8 @@
 #include "governance/state/people.h"
 #include "governance/state/results.h"
 
+struct grounds;
+
 /* The parameters for deciding whether a record depends on a compromised key. */
 struct compromises {
     uint64_t from;               /* the first record that can be affected; 0: none is */
@@ -48,6 +50,11 @@ TALLY_NODISCARD enum tally_err compromise_check_ending(const struct entries *ent
 TALLY_NODISCARD enum tally_err compromise_check_signers(const struct entries *entries,
                                                         const struct compromises *compromises,
                                                         const struct result *result,
+                                                        bool *ret_compromised);
+/* The same for any of the records that these grounds stand for (grounds.h). */
+TALLY_NODISCARD enum tally_err compromise_check_grounds(const struct entries *entries,
+                                                        const struct compromises *compromises,
+                                                        const struct grounds *grounds,
                                                         bool *ret_compromised);
 /* Remove from *principal everything that depends on a compromised key: roles, unit and site,
  * and a reinstatement. The caller must not store the changed principal. *ret_known is true if

@@ -48,7 +48,9 @@ static enum tally_err is_cleared(struct search *search, struct concern *concern,
     if (err == TALLY_OK) err = evidence_clears_failure(&search->evidence, concern);
     *ret_cleared = concern->remedy.found;
     search->concerns->cleared |= concern->remedy.found;
-    return err;
+    if (err != TALLY_OK || !*ret_cleared) return err;
+    return ARENA_APPEND(search->inquiry->entries->arena, search->concerns->clearings,
+                        search->concerns->clearings_count, *concern);
 }
 
 /* Where a quarantine is binding, a release ends it only if the release is binding, too. */
@@ -171,31 +173,92 @@ static enum tally_err add_concerns_of(struct search *search, const struct proven
     return err;
 }
 
+/* Read the provenance and its findings, but not those that the concerns' summary skips. */
+static enum tally_err open_search(struct search *search, const char *subject,
+                                  const struct registration *registration,
+                                  const struct found_keys *found)
+{
+    struct inquiry *inquiry = search->inquiry;
+    struct provenance *provenance = &search->concerns->provenance;
+    struct current_findings *current = &search->concerns->current;
+    enum tally_err err = provenance_read_current(inquiry->entries, inquiry->governance.level,
+                                                 subject, registration, found, provenance);
+
+    search->version = provenance->items;
+    if (err == TALLY_OK)
+        err = current_findings_read(inquiry, provenance, search->terms->changed_index, current);
+    if (err == TALLY_OK) err = input_findings_open(inquiry, provenance, &search->findings);
+    search->findings.summary = &current->summary;
+    return err;
+}
+
+static enum tally_err find(struct inquiry *inquiry, const char *subject,
+                           const struct registration *registration, const struct terms *terms,
+                           struct concerns *concerns)
+{
+    struct search search = {.inquiry = inquiry, .concerns = concerns, .terms = terms};
+    enum tally_err err = open_search(&search, subject, registration, inquiry->found);
+
+    for (uint32_t i = 0; i < concerns->provenance.count && err == TALLY_OK; i++)
+        err = add_concerns_of(&search, &concerns->provenance.items[i]);
+    return err;
+}
+
+static const struct terms no_terms;
+
 enum tally_err concerns_find(struct inquiry *inquiry, const char *subject,
                              const struct registration *registration,
                              struct concerns *ret_concerns)
 {
-    static const struct terms none;
-
-    return concerns_find_for(inquiry, subject, registration, &none, ret_concerns);
+    return concerns_find_for(inquiry, subject, registration, &no_terms, ret_concerns);
 }
 
 enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
                                  const struct registration *registration,
                                  const struct terms *terms, struct concerns *ret_concerns)
 {
-    struct search search = {.inquiry = inquiry, .concerns = ret_concerns, .terms = terms};
-    const struct provenance *provenance = &ret_concerns->provenance;
-    enum tally_err err;
-
     *ret_concerns = (struct concerns){.count = 0};
-    err = provenance_read(inquiry->entries, inquiry->governance.level, subject, registration,
-                          inquiry->found, &ret_concerns->provenance);
-    search.version = provenance->items;
-    if (err == TALLY_OK) err = input_findings_open(inquiry, provenance, &search.findings);
-    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
-        err = add_concerns_of(&search, &provenance->items[i]);
-    return err;
+    return find(inquiry, subject, registration, terms, ret_concerns);
+}
+
+uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms,
+                        const struct concerns *concerns, const struct concern *concern)
+{
+    const struct finding *finding = concern->finding;
+
+    if (finding->kind == FINDING_ASSESSMENT && finding->detail < CONCERN_EFFECTS - 2)
+        return (uint32_t)EFFECT_OF_TIER << finding->detail;
+    /* A check of unlisted digests must know each finding that precedes the approval, and only a
+     * verdict knows whether a quarantine under an emergency is binding. */
+    if (concern->reason == REASON_NONE || concern->binding ||
+        finding->index < terms->changed_index ||
+        !concern_in_effect(concern, inquiry->time_ms) ||
+        (finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0') ||
+        concerns_bind(concerns, finding))
+        return 0;
+    return concern->spares_served ? EFFECT_OF_SPARING : EFFECT_OF_OUTSIDE_FINDING;
+}
+
+enum tally_err concerns_of_approval(struct inquiry *inquiry, const char *version,
+                                    const struct registration *registration,
+                                    struct bytes environment, const struct terms *terms,
+                                    struct concerns *ret_concerns)
+{
+    struct concerns *concerns = ret_concerns;
+    enum tally_err err = TALLY_OK;
+
+    *concerns = (struct concerns){.count = 0};
+    if (inquiry_at_level_7(inquiry) && terms->approved && !inquiry->with_history)
+        err = finding_summary_get(inquiry->entries, registration, environment,
+                                  &concerns->current.summary);
+    if (err == TALLY_OK) err = find(inquiry, version, registration, terms, concerns);
+    uint32_t missing = concerns->current.summary.omitted_effects;
+
+    for (uint32_t i = 0; i < concerns->count && missing != 0; i++)
+        missing &= ~concern_effect(inquiry, terms, concerns, &concerns->items[i]);
+    if (err != TALLY_OK || missing == 0) return err;
+    /* The findings that stood for the omitted ones have all ended. */
+    return concerns_find_for(inquiry, version, registration, terms, concerns);
 }
 
 /* Only data sets are searched. The failures of a version that they were derived from would lead
@@ -203,18 +266,24 @@ enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
 enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_set,
                                      struct concerns *ret_concerns)
 {
-    struct search search = {.inquiry = inquiry, .concerns = ret_concerns};
+    struct search search = {.inquiry = inquiry, .concerns = ret_concerns, .terms = &no_terms};
     const struct provenance *provenance = &ret_concerns->provenance;
 
     *ret_concerns = (struct concerns){.count = 0};
-    enum tally_err err = provenance_read(inquiry->entries, inquiry->governance.level, data_set,
-                                         NULL, NULL, &ret_concerns->provenance);
-    search.version = provenance->items;
-    if (err == TALLY_OK) err = input_findings_open(inquiry, provenance, &search.findings);
+    enum tally_err err = open_search(&search, data_set, NULL, NULL);
+
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
         if (provenance->items[i].what == ITEM_DATA)
             err = add_concerns_of(&search, &provenance->items[i]);
     return err;
+}
+
+bool concerns_bind(const struct concerns *concerns, const struct finding *finding)
+{
+    for (uint32_t i = 0; i < concerns->count; i++)
+        if (concerns->items[i].binding && concerns->items[i].finding->index == finding->index)
+            return true;
+    return false;
 }
 
 uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, bool binding_only)
@@ -286,4 +355,19 @@ const char *concern_text(struct inquiry *inquiry, const struct concerns *concern
                         predicate_of(inquiry, finding), finding->index,
                         same_name ? "" : ", about ", same_name ? "" : finding->subject,
                         remedy_text(inquiry, &concern->remedy));
+}
+
+const char *concern_denial_text(struct inquiry *inquiry, const struct concerns *concerns,
+                                const struct concern *concern)
+{
+    const struct finding *failure = concern->finding;
+    const char *text = concern_text(inquiry, concerns, concern);
+
+    if (failure->kind != FINDING_FAILURE || concern->item == concerns->provenance.items)
+        return text;
+    return inquiry_text(
+        inquiry,
+        "%s; if that test is no longer run, two people can end the failure with "
+        "'tally override --subject=%s --event=%" PRIu64 "'",
+        text, failure->subject, failure->index);
 }

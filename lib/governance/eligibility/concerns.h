@@ -4,6 +4,7 @@
 #ifndef ELIGIBILITY_CONCERNS_H
 #define ELIGIBILITY_CONCERNS_H
 
+#include "governance/eligibility/current_findings.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/policy/policy_decide.h"
@@ -76,6 +77,8 @@ struct remedy {
     bool by_author;       /* that pass does not suffice because an author is a party to it */
     bool on_stopped_data; /* or because its test data are in quarantine or withdrawn */
     bool impossible; /* a recipe counts only an author's pass, which cannot clear the failure */
+    struct indexes passes; /* the passes that cleared a failure */
+    bool by_older_pass;    /* they are of another behaviour, and may be older */
 };
 /* A clause that explains a refused pass, starting with "; "; or "". */
 const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy);
@@ -158,6 +161,9 @@ struct concerns {
     uint32_t count;
     struct concern *items;
     bool cleared; /* a pass cleared a failure, which other clauses might not allow */
+    uint32_t clearings_count;
+    struct concern *clearings; /* the failures that this search found to be cleared */
+    struct current_findings current;
 };
 /* The registration need not be stored yet. NULL stands for the stored one. */
 TALLY_NODISCARD enum tally_err concerns_find(struct inquiry *inquiry, const char *subject,
@@ -168,6 +174,11 @@ TALLY_NODISCARD enum tally_err concerns_find_for(struct inquiry *inquiry, const 
                                                  const struct registration *registration,
                                                  const struct terms *terms,
                                                  struct concerns *ret_concerns);
+/* The same for a recorded approval, with the help of its summary (current_findings.h). Of the
+ * concerns with the same concern_effect(), only some may be listed. */
+TALLY_NODISCARD enum tally_err concerns_of_approval(
+    struct inquiry *inquiry, const char *version, const struct registration *registration,
+    struct bytes environment, const struct terms *terms, struct concerns *ret_concerns);
 /* The same for a data set on which a result was measured, and for its source data sets. */
 TALLY_NODISCARD enum tally_err concerns_of_test_data(struct inquiry *inquiry,
                                                      const char *data_set,
@@ -178,10 +189,26 @@ static inline bool concern_in_effect(const struct concern *concern, uint64_t tim
 {
     return concern->finding->effective_ms <= time_ms;
 }
+/* Concerns with the same effect on an approved version can stand for each other. Returns one
+ * bit, or 0 if no other concern can stand for this one. */
+enum { CONCERN_EFFECTS = 32 };
+enum {
+    EFFECT_OF_OUTSIDE_FINDING = 1 << 0,
+    EFFECT_OF_SPARING = 1 << 1,
+    EFFECT_OF_TIER = 1 << 2
+};
+uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms,
+                        const struct concerns *concerns, const struct concern *concern);
+/* A finding can concern a version through several inputs. Is it binding through one of them? */
+bool concerns_bind(const struct concerns *concerns, const struct finding *finding);
 /* The reasons of all concerns that are in effect, or only of the binding ones. */
 uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, bool binding_only);
 /* Describe the concern, as in "base/llama, which it is built from, is revoked (record 12)". */
 const char *concern_text(struct inquiry *inquiry, const struct concerns *concerns,
                          const struct concern *concern);
+/* The same for a concern that blocks a promotion. The failure of an input can outlive its test,
+ * so its text names the override. */
+const char *concern_denial_text(struct inquiry *inquiry, const struct concerns *concerns,
+                                const struct concern *concern);
 
 #endif

@@ -132,7 +132,7 @@ static enum tally_err find_withdrawal(struct inquiry *inquiry, const struct verd
     if (!inquiry_at_level_6(inquiry) || !lists_no_digest(&listed->registration) ||
         is_of_input(listed, key))
         return TALLY_OK;
-    enum tally_err err = content_get(inquiry->entries, key, &content);
+    enum tally_err err = content_get_current(inquiry->entries, key, &content);
 
     for (uint32_t i = 0; err == TALLY_OK && i < content.findings.count; i++) {
         const struct finding *finding = &content.findings.items[i];
@@ -195,7 +195,7 @@ static enum tally_err find_same_weights(const struct entries *entries,
 
         if (hash_is_zero(&question->weights[i])) break; /* those of the base follow */
         content_key(&question->weights[i], &key);
-        err = content_get(entries, &key, &content);
+        err = content_get_current(entries, &key, &content);
         for (uint32_t k = content.versions.count; k > 0 && err == TALLY_OK; k--) {
             const char *version = content.versions.items[k - 1];
             struct stage stage;
@@ -563,7 +563,7 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
                                 struct candidate *ret_best)
 {
     struct content artifact;
-    enum tally_err err = content_get(inquiry->entries, &question->root, &artifact);
+    enum tally_err err = content_get_current(inquiry->entries, &question->root, &artifact);
 
     *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
                                    .why = "this artifact was never registered as a version"};
@@ -691,6 +691,7 @@ enum tally_err eligibility_answer(const struct entries *entries,
     enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
 
     if (err != TALLY_OK) return err;
+    inquiry.with_history = question->with_history && !question->provable;
     if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
     err = inquiry.governance.level < LEVEL_ELIGIBILITY
               ? bridge_choose(&inquiry, question, &best)
@@ -756,7 +757,11 @@ enum tally_err eligibility_obstacle(const struct entries *entries, const char *v
     reasons = verdict.reasons & ~(REASON(RETIRED) | REASON(NOT_APPROVED));
     *ret_final = (reasons & final) != 0;
     if (*ret_final) reasons &= final;
-    if (reasons != 0) *ret_text = verdict_text(&inquiry, &verdict, reason_first(reasons));
+    if (reason_first(reasons) == REASON_EVALUATION_FAILED)
+        *ret_text = concern_denial_text(&inquiry, &verdict.concerns,
+                                        verdict.causes[REASON_EVALUATION_FAILED]);
+    else if (reasons != 0)
+        *ret_text = verdict_text(&inquiry, &verdict, reason_first(reasons));
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -766,7 +771,7 @@ enum tally_err eligibility_contains(const struct entries *entries,
 {
     struct tally_hash key;
     struct content artifact;
-    enum tally_err err = content_get(entries, root, &artifact);
+    enum tally_err err = content_get_current(entries, root, &artifact);
 
     *ret_contains = false;
     content_key(digest, &key);

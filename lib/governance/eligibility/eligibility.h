@@ -34,6 +34,10 @@ struct eligibility_question {
     bool any_prompt;
     /* Answer by the rules of the newest level although the ledger is at a lower level. */
     bool next_level;
+    /* Judge the ended findings again, so that the answer's records include them and what ended
+     * them. `provable` overrides it, but replay_prove_answer() then adds the older findings of
+     * `version` to the proof. */
+    bool with_history;
     /* Read only entries that a status proof can contain. At level 4 this changes nothing but
      * `same_weights`. At level 3 the answer then names no inputs and has at most one warning,
      * and TALLY_E_LEVEL refuses `base_root`, `strict`, and `weights` for an approved artifact

@@ -541,6 +541,7 @@ static enum tally_err passes_clear(const struct evidence *evidence,
 {
     const struct requirements *kept = &evidence->terms->requirements;
     const struct requirement plain = any_pass(failure->detail, failure->label);
+    struct indexes used = {.count = 0};
     enum tally_err err = TALLY_OK;
 
     *ret_remedy = (struct remedy){.found = true};
@@ -549,9 +550,14 @@ static enum tally_err passes_clear(const struct evidence *evidence,
 
         if (!is_about_failure(clause, failure)) continue;
         *ret_remedy = (struct remedy){.found = false};
-        for (uint32_t k = 0; k < count && !ret_remedy->found && err == TALLY_OK; k++)
+        for (uint32_t k = 0; k < count && !ret_remedy->found && err == TALLY_OK; k++) {
             err = pass_clears(evidence, clause, failure, &passes[k], ret_remedy);
+            if (err == TALLY_OK && ret_remedy->found)
+                err = indexes_add(evidence->inquiry->entries->arena, &used,
+                                  passes[k].pass->index);
+        }
     }
+    ret_remedy->passes = used;
     ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
                              !evidence_is_author(evidence, text_bytes(failure->actor));
     return err;
@@ -701,6 +707,7 @@ static enum tally_err find_own_pass(const struct evidence *evidence, struct conc
         err = add_own_passes(&search, evidence, version);
     if (err == TALLY_OK)
         err = passes_clear(evidence, concern->finding, search.passes, search.count, &remedy);
+    remedy.by_older_pass = true;
     if (remedy.found) concern->remedy = remedy;
     return err;
 }

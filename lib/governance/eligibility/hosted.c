@@ -189,7 +189,7 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     struct tally_hash key;
 
     content_key(&question->hosted[HOSTED_ASKS_WEIGHTS], &key);
-    enum tally_err err = content_get(entries, &key, &weights);
+    enum tally_err err = content_get_current(entries, &key, &weights);
 
     if (err == TALLY_OK) err = find_named(entries, question, &weights.versions, &named);
     if (err != TALLY_OK) return err;

@@ -52,6 +52,9 @@ static enum tally_err index_key(struct input_findings *index, const struct findi
         const struct finding *finding = &findings->items[i];
         char name[sizeof "ffffffffffffffff"];
 
+        if (index->summary != NULL && finding_is_summarised(finding) &&
+            finding_summary_skips(index->summary, finding->index))
+            continue;
         (void)snprintf(name, sizeof name, "%" PRIx64, finding->index);
         struct finding_facts *facts = MAP_PUT(arena, &index->facts, name);
 

@@ -8,6 +8,7 @@
 #define ELIGIBILITY_INPUT_FINDINGS_H
 
 #include "governance/eligibility/exempt_data.h"
+#include "governance/state/finding_summary.h"
 
 /* What holds for a finding wherever the provenance has it. */
 struct finding_facts {
@@ -33,9 +34,10 @@ struct input_findings {
     struct exempt_data exempt;
     /* Private: */
     struct inquiry *inquiry;
-    MAP_OF(struct finding_facts) facts; /* by record index */
-    struct key_findings *of_keys;       /* by key number */
-    uint32_t listed_kinds;              /* of the current item; see input_findings_is_news() */
+    const struct finding_summary *summary; /* what it skips is left out; or NULL */
+    MAP_OF(struct finding_facts) facts;    /* by record index */
+    struct key_findings *of_keys;          /* by key number */
+    uint32_t listed_kinds; /* of the current item; see input_findings_is_news() */
 };
 
 /* The inquiry and the provenance are borrowed. */

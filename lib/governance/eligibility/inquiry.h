@@ -15,9 +15,11 @@ struct inquiry {
     uint64_t time_ms;
     const struct found_keys *found; /* NULL except within unlisted_judge() */
     uint64_t changes_ms;            /* as in struct eligibility */
+    bool with_history;              /* as in struct eligibility_question */
     uint32_t records_count;
-    uint64_t *records;  /* unordered, with repetitions */
-    bool out_of_memory; /* an allocation failed, so the query must fail */
+    uint64_t *records;     /* unordered, with repetitions */
+    struct grounds unread; /* of the further records that it relies on without reading them */
+    bool out_of_memory;    /* an allocation failed, so the query must fail */
 };
 
 struct inquiry inquiry_of(const struct entries *entries, const struct governance *governance,
@@ -40,7 +42,8 @@ static inline bool inquiry_at_level_7(const struct inquiry *inquiry)
 {
     return inquiry->governance.level >= LEVEL_AGEING;
 }
-/* The answer depends on this record. */
+/* The answer depends on this record. From feature level 7 on, summaries store the grounds of
+ * these records (current_findings.h), so a change to them changes the state. */
 void inquiry_note(struct inquiry *inquiry, uint64_t index);
 /* The answer can change at this time. Times that are not in the future are ignored. */
 void inquiry_expect(struct inquiry *inquiry, uint64_t time_ms);

@@ -30,6 +30,7 @@ struct walk {
     const struct provenance_item *user; /* whose inputs are being added; NULL at first */
     struct known_key *keys;
     struct content_cache cache;
+    bool reads_current; /* only the main entry of each key */
 };
 
 static enum tally_err read_key(struct walk *walk, const struct tally_hash *hash,
@@ -46,6 +47,7 @@ static enum tally_err read_key(struct walk *walk, const struct tally_hash *hash,
     if (key == NULL) return TALLY_E_NO_MEMORY;
     *key = (struct known_key){.hash = *hash, .number = walk->provenance->keys_count++};
     *ret_key = *link = key;
+    if (walk->reads_current) return content_get_current(walk->entries, hash, &key->content);
     return content_get_cached(walk->entries, &walk->cache, hash, &key->content);
 }
 
@@ -275,19 +277,15 @@ static void mark_carriers(const struct walk *walk)
     }
 }
 
-enum tally_err provenance_read(const struct entries *entries, uint32_t level,
-                               const char *subject, const struct registration *registration,
-                               const struct found_keys *found,
+static enum tally_err read_all(struct walk walk, const char *subject,
+                               const struct registration *registration,
                                struct provenance *ret_provenance)
 {
-    struct walk walk = {.entries = entries,
-                        .level = level,
-                        .provenance = ret_provenance,
-                        .found = found,
-                        .count_max = 1};
     enum tally_err err;
 
     *ret_provenance = (struct provenance){.count = 0};
+    walk.provenance = ret_provenance;
+    walk.count_max = 1;
     err = registration == NULL ? add_input(&walk, subject)
                                : add_item(&walk, subject, registration);
     /* Declared inputs are never cut off: leaving one out could give a wrong yes. */
@@ -297,9 +295,31 @@ enum tally_err provenance_read(const struct entries *entries, uint32_t level,
         mark_carriers(&walk);
     if (err == TALLY_OK)
         err = add_all(&walk, LINK_BY_MAKER,
-                      level >= LEVEL_AGEING ? INT32_MAX : PROVENANCE_BY_MAKER_MAX);
+                      walk.level >= LEVEL_AGEING ? INT32_MAX : PROVENANCE_BY_MAKER_MAX);
     ret_provenance->established_count = ret_provenance->count;
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
+}
+
+enum tally_err provenance_read(const struct entries *entries, uint32_t level,
+                               const char *subject, const struct registration *registration,
+                               const struct found_keys *found,
+                               struct provenance *ret_provenance)
+{
+    const struct walk walk = {.entries = entries, .level = level, .found = found};
+
+    return read_all(walk, subject, registration, ret_provenance);
+}
+
+enum tally_err provenance_read_current(const struct entries *entries, uint32_t level,
+                                       const char *subject,
+                                       const struct registration *registration,
+                                       const struct found_keys *found,
+                                       struct provenance *ret_provenance)
+{
+    const struct walk walk = {
+        .entries = entries, .level = level, .found = found, .reads_current = true};
+
+    return read_all(walk, subject, registration, ret_provenance);
 }
 
 const struct provenance_item *provenance_find(const struct provenance *provenance,

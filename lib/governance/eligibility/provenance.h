@@ -109,6 +109,12 @@ TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries, ui
                                                const struct registration *registration,
                                                const struct found_keys *found,
                                                struct provenance *ret_provenance);
+/* The same with content_get_current(), so the lists of findings are incomplete. */
+TALLY_NODISCARD enum tally_err provenance_read_current(const struct entries *entries,
+                                                       uint32_t level, const char *subject,
+                                                       const struct registration *registration,
+                                                       const struct found_keys *found,
+                                                       struct provenance *ret_provenance);
 /* Does the authority cover the subject or one of its declared inputs? */
 bool provenance_covered(const struct provenance *provenance, const struct authority *authority);
 

@@ -4,23 +4,27 @@
 #include "governance/state/data_files.h"
 #include "governance/state/test_sets.h"
 
-static enum tally_err has_open_stop(const struct inquiry *inquiry, const struct tally_hash *key,
+static enum tally_err has_open_stop(struct inquiry *inquiry, const struct tally_hash *key,
                                     bool *ret_has)
 {
-    struct content content;
+    struct findings findings;
     bool ended = true;
-    enum tally_err err = content_get(inquiry->entries, key, &content);
+    enum tally_err err = current_findings_of_key(inquiry, key, &findings);
 
-    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK && ended; i++)
-        if (test_set_is_stopped_by(&content.findings.items[i]))
-            err =
-                inquiry_ended(inquiry, &content.findings.items[i], ENDING_ENTIRELY, "", &ended);
+    for (uint32_t i = 0; i < findings.count && err == TALLY_OK && ended; i++) {
+        const struct finding *finding = &findings.items[i];
+
+        if (!test_set_is_stopped_by(finding)) continue;
+        err = inquiry_ended(inquiry, finding, ENDING_ENTIRELY, "", &ended);
+        for (uint32_t k = 0; k < finding->endings_count; k++)
+            inquiry_note(inquiry, finding->endings[k].index);
+    }
     *ret_has = !ended;
     return err;
 }
 
 /* Leave out the sets whose sources need no search, because no stop of them is open. */
-static enum tally_err select_stoppable(const struct inquiry *inquiry, const struct names *sets,
+static enum tally_err select_stoppable(struct inquiry *inquiry, const struct names *sets,
                                        struct names *ret_sets)
 {
     enum tally_err err = TALLY_OK;

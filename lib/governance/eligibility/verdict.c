@@ -245,8 +245,8 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
     if (err == TALLY_OK && inquiry_at_level_6(inquiry) && verdict->stage.approved)
         err = read_location(inquiry->entries, verdict);
     if (err == TALLY_OK)
-        err = concerns_find_for(inquiry, version, &verdict->registration, &verdict->terms,
-                                &verdict->concerns);
+        err = concerns_of_approval(inquiry, version, &verdict->registration, environment,
+                                   &verdict->terms, &verdict->concerns);
     if (err != TALLY_OK) return err;
     verdict->deadlines_ms = arena_zalloc(inquiry->entries->arena, verdict->concerns.count,
                                          sizeof *verdict->deadlines_ms);

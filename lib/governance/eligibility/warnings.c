@@ -375,15 +375,6 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
 
 /* ---- findings -------------------------------------------------------------------------- */
 
-/* A finding can concern a version through several inputs. Is it binding through one of them? */
-static bool binds(const struct concerns *concerns, const struct finding *finding)
-{
-    for (uint32_t i = 0; i < concerns->count; i++)
-        if (concerns->items[i].binding && concerns->items[i].finding->index == finding->index)
-            return true;
-    return false;
-}
-
 void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings)
 {
     const unsigned long long index = inquiry->governance.recovery.index;
@@ -400,6 +391,8 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
                           struct warnings *warnings)
 {
     const struct concern *last = NULL; /* that could give a warning */
+    const bool omits =
+        (verdict->concerns.current.summary.omitted_effects & EFFECT_OF_OUTSIDE_FINDING) != 0;
 
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
@@ -413,7 +406,7 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
             continue;
         last = concern;
         if (!concern->binding &&
-            (concern->spares_served || binds(&verdict->concerns, concern->finding)))
+            (concern->spares_served || concerns_bind(&verdict->concerns, concern->finding)))
             continue;
         text = concern_text(inquiry, &verdict->concerns, concern);
         if (concern->binding)
@@ -425,11 +418,12 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
         else
             WARNINGS_PRINTF(inquiry, warnings, "outside_finding", index,
                             "%s; that finding is not binding for this version, so it "
-                            "only blocks a new approval%s",
+                            "only blocks a new approval%s%s",
                             text,
                             concern->of_other_behaviour
                                 ? "; to clear it, repeat that test on this version"
-                                : "");
+                                : "",
+                            omits ? "; there may be further such findings" : "");
     }
 }
 

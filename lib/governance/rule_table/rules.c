@@ -180,7 +180,8 @@ static const struct rule_info rules[] = {
                "or 'tally key enrol'"},
     {RULE_BASIS_LIMIT, "basis_limit", AUTHORITY,
      .text = "the event's authorisation depends on more than 256 keys (a key and its "
-             "replacements by rotation count as one)",
+             "replacements by rotation count as one); from feature level 7 on, a failure and "
+             "the retraction of a pass are exempt",
      .remedy = "sign with a key whose enrolment depends on fewer other keys"},
     {RULE_KEY_UNASKED, "key_unasked", PRECONDITION,
      .text = "the event enrols another key for a person who has had a key before, but that "
@@ -230,7 +231,8 @@ static const struct rule_info rules[] = {
     {RULE_RETAINED, "retained", PRECONDITION, .text = "a retention period covers the subject",
      .remedy = "wait until the retention period has ended"},
     {RULE_HOLD_LIMIT, "hold_limit", PRECONDITION,
-     .text = "16 holds with exactly this scope exist and are not released"},
+     .text =
+         "below feature level 7, 16 holds with exactly this scope exist and are not released"},
     {RULE_RETENTION_SHORTER, "retention_shorter", PRECONDITION,
      .text = "the event would shorten the subject's retention period"},
     {RULE_BYTES_REVOKED, "bytes_revoked", AUTHORITY,
@@ -347,7 +349,8 @@ static const struct rule_info rules[] = {
     {RULE_BYTES_FAILED, "bytes_failed", AUTHORITY,
      .text = "an evaluation of the weights or of a source version failed, under any name, and "
              "the failure is not cleared",
-     .remedy = "record a newer passing result of the same test, or train a new version",
+     .remedy = "record a newer passing result of the same test, train a new version, or have "
+               "two people end the failure with 'tally override'",
      .since = LEVEL_STATUS_PROOFS},
     {RULE_INPUT_WITHDRAWN, "input_withdrawn", AUTHORITY,
      .text = "an input is in quarantine, or is withdrawn and no grace period applies",

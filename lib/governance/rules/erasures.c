@@ -113,7 +113,8 @@ enum tally_err erasures_gather(const struct event *event, struct facts *facts)
         return gather_erasure(event, facts);
     if (event->type == EVENT_HOLD_PLACED) {
         err = holds_get(facts->entries, text_bytes(event->hold_placed.scope), &facts->holds);
-        facts->facts.erasure.holds_full = facts->holds.count == HOLDS_MAX;
+        facts->facts.erasure.holds_full =
+            facts->governance.level < LEVEL_AGEING && facts->holds.count == HOLDS_MAX;
         return err;
     }
     if (facts->governance.holds == 0) return TALLY_OK;
@@ -190,11 +191,10 @@ static enum tally_err place_hold(const struct event *event, struct facts *facts)
 {
     const char *scope = event->hold_placed.scope;
     struct hold_list *holds = &facts->holds;
-    enum tally_err err;
+    const struct placed_hold hold = {event->hash, event->hold_placed.until_ms};
+    enum tally_err err = ARENA_APPEND(facts->entries->arena, holds->items, holds->count, hold);
 
-    holds->items[holds->count].event = event->hash;
-    holds->items[holds->count++].until_ms = event->hold_placed.until_ms;
-    err = holds_put(facts->entries, text_bytes(scope), holds);
+    if (err == TALLY_OK) err = holds_put(facts->entries, text_bytes(scope), holds);
     facts->governance.holds++;
     if (err == TALLY_OK) err = governance_put(facts->entries, &facts->governance);
     return err == TALLY_OK ? hold_scope_put(facts->entries, event->subject, scope) : err;

@@ -4,6 +4,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/result_uses.h"
+#include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/answer_budget.h"
@@ -138,6 +139,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->view.reviewed = (struct reviewed){.tier = 0};
     facts->withdraws = WITHDRAWS_VOTE;
     facts->usage = (struct usage){.known = false};
+    facts->changed_keys = (struct hashes){.count = 0};
     facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
     facts->compromises = compromises_of(&facts->governance);
@@ -238,6 +240,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = delegations_change(event, facts);
     if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err = evidence_retract(event, facts);
+    if (err == TALLY_OK) err = summaries_change(event, facts);
     if (err == TALLY_OK) err = people_change(event, facts);
     return err == TALLY_OK ? change_ledger(event, facts) : err;
 }

@@ -43,7 +43,7 @@ enum tally_err hosted_base_get(const struct entries *entries, const struct tally
 
     /* A base that was the first subject with its identifier needs no entry. */
     if (bytes_equal(place, text_bytes(PLACE_REGISTERED)))
-        err = content_get(entries, key, &content);
+        err = content_get_current(entries, key, &content);
     *ret_base = text_begins(content.first, "base/") ? content.first : NULL;
     if (err != TALLY_OK || *ret_base != NULL) return err;
     return value_get(entries, hosted_key(BASES, key, place, NEW_KEY), "base of a hosted model",

@@ -2,10 +2,17 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/text/text.h"
 #include "crypto/hash.h"
+
+static void code_older(struct codec *codec, struct older_findings *older)
+{
+    value_flag(codec, &older->exist);
+    VALUE_NUMBER(codec, older->newest_index, 8);
+    value_grounds(codec, &older->grounds);
+    VALUE_NUMBER(codec, older->changed_index, 8);
+    VALUE_NUMBER(codec, older->reopened_index, 8);
+}
 
 static void code_content(struct codec *codec, void *value)
 {
@@ -24,15 +31,18 @@ static void code_content(struct codec *codec, void *value)
         value_flag(codec, &claim->by_maker);
     }
     value_findings(codec, &content->findings);
-    if (!value_continues(codec, content->references_count > 0)) return;
-    VALUE_LIST(codec, content->references, content->references_count);
-    for (uint32_t i = 0; i < content->references_count; i++)
-        VALUE_NUMBER(codec, content->references[i], 8);
+    if (!value_continues(codec, content->references.count > 0 || content->older != NULL))
+        return;
+    value_indexes(codec, &content->references);
+    if (!value_continues(codec, content->older != NULL)) return;
+    uint32_t count = 1; /* a list allocates its items */
+
+    VALUE_LIST(codec, content->older, count);
+    if (value_check(codec, count == 1)) code_older(codec, content->older);
 }
 
-/* Read a content without the findings that it refers to. */
-static enum tally_err get_stored(const struct entries *entries, const struct tally_hash *key,
-                                 struct content *ret_content)
+enum tally_err content_get_current(const struct entries *entries, const struct tally_hash *key,
+                                   struct content *ret_content)
 {
     *ret_content = (struct content){.first = ""};
     return value_get(entries, KEY_OF_HASH('W', key), "list of findings about a set of weights",
@@ -63,7 +73,7 @@ static enum tally_err get_apart(const struct entries *entries, struct content_ca
     if (known == NULL) return TALLY_E_NO_MEMORY;
     if (*known == NULL) {
         content_finding_key(index, &key);
-        const enum tally_err err = get_stored(entries, &key, &apart);
+        const enum tally_err err = content_get_current(entries, &key, &apart);
 
         if (err != TALLY_OK) return err;
         *known = findings_at(&apart.findings, index);
@@ -72,20 +82,21 @@ static enum tally_err get_apart(const struct entries *entries, struct content_ca
     return TALLY_OK;
 }
 
-/* Merge the findings that the content refers to into its list, in the order of their records.
- */
-static enum tally_err resolve(const struct entries *entries, struct content_cache *cache,
-                              struct content *content)
+enum tally_err content_add_referred(const struct entries *entries, struct content_cache *cache,
+                                    struct content *content)
 {
+    const uint32_t count = content->references.count;
+
+    if (count == 0) return TALLY_OK;
     const struct findings stored = content->findings;
-    const uint32_t count = stored.count + content->references_count;
-    struct finding *all = arena_list(entries->arena, count, sizeof *all);
+    struct finding *all = arena_list(entries->arena, stored.count + count, sizeof *all);
 
     if (all == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t own = 0, referred = 0; own + referred < count;) {
+    for (uint32_t own = 0, referred = 0; own + referred < stored.count + count;) {
         const bool stored_is_next =
-            referred == content->references_count ||
-            (own < stored.count && stored.items[own].index < content->references[referred]);
+            referred == count ||
+            (own < stored.count &&
+             stored.items[own].index < content->references.items[referred]);
         struct finding *to = &all[own + referred];
         const struct finding *next = NULL;
         enum tally_err err = TALLY_OK;
@@ -93,27 +104,13 @@ static enum tally_err resolve(const struct entries *entries, struct content_cach
         if (stored_is_next)
             next = &stored.items[own++];
         else
-            err = get_apart(entries, cache, content->references[referred++], &next);
+            err = get_apart(entries, cache, content->references.items[referred++], &next);
         if (err != TALLY_OK) return err;
         if (next == NULL) return entry_damaged(entries, "reference to a finding");
         *to = *next;
     }
-    content->findings = (struct findings){count, all};
+    content->findings = (struct findings){stored.count + count, all};
     return TALLY_OK;
-}
-
-static int compare_indexes(const void *a, const void *b)
-{
-    const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
-static bool refers_to(const struct content *content, uint64_t index)
-{
-    return content->references_count > 0 &&
-           bsearch(&index, content->references, content->references_count, sizeof index,
-                   compare_indexes) != NULL;
 }
 
 /* All copies of a finding have the same endings, so the first one stands for the others. */
@@ -123,7 +120,7 @@ static enum tally_err put_apart(const struct entries *entries, const struct find
     struct tally_hash key;
 
     content_finding_key(finding->index, &key);
-    enum tally_err err = get_stored(entries, &key, &apart);
+    enum tally_err err = content_get_current(entries, &key, &apart);
 
     if (err != TALLY_OK || findings_at(&apart.findings, finding->index) != NULL) return err;
     err = findings_add(entries->arena, &apart.findings, finding);
@@ -133,24 +130,54 @@ static enum tally_err put_apart(const struct entries *entries, const struct find
 enum tally_err content_store_apart(const struct entries *entries, const struct tally_hash *key)
 {
     struct content content;
-    enum tally_err err = get_stored(entries, key, &content);
-    const uint32_t former_count = content.references_count;
+    enum tally_err err = content_get_current(entries, key, &content);
+    bool moves = false;
 
     for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
         const struct finding *finding = &content.findings.items[i];
-        const bool is_stop =
-            finding->kind == FINDING_WITHDRAWAL || finding->kind == FINDING_QUARANTINE;
 
-        if (!is_stop || !text_begins(finding->subject, "dataset/")) continue;
+        if (!finding_stops_data_set(finding)) continue;
+        moves = true;
         err = put_apart(entries, finding);
         if (err == TALLY_OK)
-            err = ARENA_APPEND(entries->arena, content.references, content.references_count,
-                               finding->index);
+            err = indexes_add(entries->arena, &content.references, finding->index);
     }
-    if (err != TALLY_OK || content.references_count == former_count) return err;
-    qsort(content.references, content.references_count, sizeof *content.references,
-          compare_indexes);
-    return content_put(entries, key, &content);
+    return err == TALLY_OK && moves ? content_put(entries, key, &content) : err;
+}
+
+/* ---- older findings ---- */
+
+#define OLDER_KEY(key) KEY_OF_HASH_AND('W', key, 'o', 1)
+
+static void code_findings(struct codec *codec, void *value)
+{
+    value_findings(codec, value);
+}
+
+enum tally_err content_begin_older(struct arena *arena, struct content *content)
+{
+    if (content->older != NULL) return TALLY_OK;
+    content->older = arena_zalloc(arena, 1, sizeof *content->older);
+    if (content->older == NULL) return TALLY_E_NO_MEMORY;
+    content->older->are_read = true;
+    return TALLY_OK;
+}
+
+enum tally_err content_add_older(const struct entries *entries, const struct tally_hash *key,
+                                 struct content *content)
+{
+    struct older_findings *older = content->older;
+    struct findings findings = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (older == NULL) return TALLY_OK;
+    if (older->exist)
+        err = value_require(entries, OLDER_KEY(key), "list of older findings", code_findings,
+                            &findings);
+    older->are_read = true;
+    for (uint32_t i = 0; i < findings.count && err == TALLY_OK; i++)
+        err = indexes_add(entries->arena, &older->members, findings.items[i].index);
+    return err == TALLY_OK ? findings_merge(entries->arena, &content->findings, findings) : err;
 }
 
 /* ---- contents ---- */
@@ -158,10 +185,10 @@ enum tally_err content_store_apart(const struct entries *entries, const struct t
 enum tally_err content_get_cached(const struct entries *entries, struct content_cache *cache,
                                   const struct tally_hash *key, struct content *ret_content)
 {
-    const enum tally_err err = get_stored(entries, key, ret_content);
+    enum tally_err err = content_get_current(entries, key, ret_content);
 
-    if (err != TALLY_OK || ret_content->references_count == 0) return err;
-    return resolve(entries, cache, ret_content);
+    if (err == TALLY_OK) err = content_add_referred(entries, cache, ret_content);
+    return err == TALLY_OK ? content_add_older(entries, key, ret_content) : err;
 }
 
 enum tally_err content_get(const struct entries *entries, const struct tally_hash *key,
@@ -176,14 +203,21 @@ enum tally_err content_put(const struct entries *entries, const struct tally_has
                            const struct content *content)
 {
     struct content stored = *content;
+    struct findings older = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    if (content->references_count > 0) {
-        stored.findings = (struct findings){.count = 0};
-        for (uint32_t i = 0; i < content->findings.count && err == TALLY_OK; i++)
-            if (!refers_to(content, content->findings.items[i].index))
-                err =
-                    findings_add(entries->arena, &stored.findings, &content->findings.items[i]);
+    stored.findings = (struct findings){.count = 0};
+    for (uint32_t i = 0; i < content->findings.count && err == TALLY_OK; i++) {
+        const struct finding *finding = &content->findings.items[i];
+
+        if (content->older != NULL && indexes_have(&content->older->members, finding->index))
+            err = findings_add(entries->arena, &older, finding);
+        else if (!indexes_have(&content->references, finding->index))
+            err = findings_add(entries->arena, &stored.findings, finding);
+    }
+    if (err == TALLY_OK && stored.older != NULL && stored.older->are_read) {
+        stored.older->exist = older.count > 0;
+        if (older.count > 0) err = value_put(entries, OLDER_KEY(key), code_findings, &older);
     }
     return err == TALLY_OK ? value_put(entries, KEY_OF_HASH('W', key), code_content, &stored)
                            : err;
@@ -198,7 +232,7 @@ enum tally_err content_registration(const struct entries *entries, const char *s
 
     if (err != TALLY_OK || hash_equal(&ret_registration->root, root)) return err;
     *ret_registration = (struct registration){.root = *root};
-    err = content_get(entries, root, &content);
+    err = content_get_current(entries, root, &content);
     if (err != TALLY_OK || content.first[0] == '\0') return err;
     return registration_get(entries, content.first, ret_registration);
 }

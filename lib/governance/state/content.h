@@ -4,10 +4,13 @@
  * A content key is a manifest root, or is derived from a weight digest by content_key().
  *
  * From feature level 7 on, a finding that many files of a data set have is stored once, as the
- * content of content_finding_key(), and the content of each file refers to it.
+ * content of content_finding_key(), and the content of each file refers to it. Findings that have
+ * ended, and all but the newest of those that summaries cover, are in a second entry, which an
+ * answer usually does not read (eligibility/current_findings.h).
  *
  *   key                                              value
  *   'W' content key                                  struct content
+ *   'W' content key, 'o'                             struct findings: its older findings
  *   'F' test digest, evidence kind u8, suite         1 u8: this test has failed somewhere
  *   'P' list of results, the same three parts        struct passes */
 #ifndef GOVERNANCE_STATE_CONTENT_H
@@ -36,6 +39,19 @@ struct input_claim {
     bool by_maker;
 };
 
+/* What the main entry of a key tells about its older findings. */
+struct older_findings {
+    bool exist;
+    uint64_t newest_index;  /* of those that may concern a version; 0: all have ended */
+    struct grounds grounds; /* of the endings of the others */
+    /* The last record that ended or removed any finding of the key, and the last one that
+     * took away a pass which had cleared one; or 0. */
+    uint64_t changed_index, reopened_index;
+    /* Not stored: are they in the content's list, and which of its findings are they? */
+    bool are_read;
+    struct indexes members;
+};
+
 /* Strings are never NULL. */
 struct content {
     const char *first;     /* the first subject registered with it; "": there is none */
@@ -46,11 +62,11 @@ struct content {
     struct findings findings;
     /* The records of those findings that are stored apart, in ascending order. content_put()
      * does not store a change to one of them. */
-    uint32_t references_count;
-    uint64_t *references;
+    struct indexes references;
+    struct older_findings *older; /* or NULL */
 };
 
-/* Empty if nothing is recorded. */
+/* Read a content with all its findings. It is empty if nothing is recorded. */
 TALLY_NODISCARD enum tally_err content_get(const struct entries *entries,
                                            const struct tally_hash *key,
                                            struct content *ret_content);
@@ -67,6 +83,22 @@ TALLY_NODISCARD enum tally_err content_get_cached(const struct entries *entries,
                                                   struct content_cache *cache,
                                                   const struct tally_hash *key,
                                                   struct content *ret_content);
+/* Read only the main entry, without older findings and those that are stored apart. It has all
+ * breaches, incidents and withdrawals of approvals. content_put() keeps what was not read. */
+TALLY_NODISCARD enum tally_err content_get_current(const struct entries *entries,
+                                                   const struct tally_hash *key,
+                                                   struct content *ret_content);
+/* Add the findings that such a content refers to, or its older ones. */
+TALLY_NODISCARD enum tally_err content_add_referred(const struct entries *entries,
+                                                    struct content_cache *cache,
+                                                    struct content *content);
+TALLY_NODISCARD enum tally_err content_add_older(const struct entries *entries,
+                                                 const struct tally_hash *key,
+                                                 struct content *content);
+/* Allocate content->older if it is NULL. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err content_begin_older(struct arena *arena,
+                                                   struct content *content);
+
 /* The key under which the finding of this record is stored apart, if it is. An ending must be
  * added there as well as under the keys of the finding's subject. */
 void content_finding_key(uint64_t index, struct tally_hash *ret_key);

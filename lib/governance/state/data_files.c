@@ -48,7 +48,7 @@ enum tally_err data_sets_identified(const struct entries *entries,
     for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
         struct content content;
 
-        err = content_get(entries, &keys[i], &content);
+        err = content_get_current(entries, &keys[i], &content);
         if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
             err = names_add(entries->arena, sets, content.first);
     }

@@ -226,8 +226,13 @@ static void code_holds(struct codec *codec, void *value)
 {
     struct hold_list *holds = value;
 
-    if (codec->reads) holds->count = (uint32_t)min_u64(codec->in.size / HOLD_SIZE, HOLDS_MAX);
-    ASSERT(holds->count <= HOLDS_MAX);
+    if (codec->reads && codec->in.size >= HOLD_SIZE) {
+        const uint32_t count = (uint32_t)(codec->in.size / HOLD_SIZE);
+
+        holds->items = arena_list(codec->arena, count, sizeof *holds->items);
+        codec->out_of_memory = holds->items == NULL;
+        holds->count = value_check(codec, holds->items != NULL) ? count : 0;
+    }
     for (uint32_t i = 0; i < holds->count; i++) {
         value_hash(codec, &holds->items[i].event);
         VALUE_NUMBER(codec, holds->items[i].until_ms, 8);
@@ -237,7 +242,7 @@ static void code_holds(struct codec *codec, void *value)
 enum tally_err holds_get(const struct entries *entries, struct bytes scope,
                          struct hold_list *ret_holds)
 {
-    ret_holds->count = 0;
+    *ret_holds = (struct hold_list){.count = 0};
     return value_get(entries, KEY_OF_BYTES('o', scope.data, scope.size), "list of holds",
                      code_holds, ret_holds);
 }

@@ -75,13 +75,13 @@ TALLY_NODISCARD enum tally_err erasure_put(const struct entries *entries,
                                            const struct tally_hash *request,
                                            const struct tally_hash *target);
 
-enum { HOLDS_MAX = 16 };
+enum { HOLDS_MAX = 16 }; /* below feature level 7 */
 struct hold_list {
     uint32_t count;
-    struct {
+    struct placed_hold {
         struct tally_hash event; /* that placed it */
         uint64_t until_ms;       /* 0: until it is released */
-    } items[HOLDS_MAX];
+    } *items;
 };
 TALLY_NODISCARD enum tally_err holds_get(const struct entries *entries, struct bytes scope,
                                          struct hold_list *ret_holds);

@@ -1,5 +1,74 @@
 #include "governance/state/finding.h"
 
+#include <stdlib.h>
+
+#include "base/text/text.h"
+
+/* ---- sets of records ---- */
+
+/* The position at which the index is, or would be inserted. */
+static uint32_t position_of(const struct indexes *indexes, uint64_t index)
+{
+    uint32_t low = 0, high = indexes->count;
+
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+
+        if (indexes->items[middle] < index)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+bool indexes_have(const struct indexes *indexes, uint64_t index)
+{
+    const uint32_t at = position_of(indexes, index);
+
+    return at < indexes->count && indexes->items[at] == index;
+}
+
+enum tally_err indexes_add(struct arena *arena, struct indexes *indexes, uint64_t index)
+{
+    const uint32_t at = position_of(indexes, index), later = indexes->count - at;
+
+    if (later > 0 && indexes->items[at] == index) return TALLY_OK;
+    const enum tally_err err = ARENA_APPEND(arena, indexes->items, indexes->count, index);
+
+    if (err != TALLY_OK) return err;
+    memmove(&indexes->items[at + 1], &indexes->items[at], later * sizeof index);
+    indexes->items[at] = index;
+    return TALLY_OK;
+}
+
+void indexes_remove(struct indexes *indexes, uint64_t index)
+{
+    const uint32_t at = position_of(indexes, index);
+
+    if (at == indexes->count || indexes->items[at] != index) return;
+    indexes->count--;
+    memmove(&indexes->items[at], &indexes->items[at + 1], (indexes->count - at) * sizeof index);
+}
+
+void value_indexes(struct codec *codec, struct indexes *indexes)
+{
+    VALUE_LIST(codec, indexes->items, indexes->count);
+    for (uint32_t i = 0; i < indexes->count; i++) {
+        VALUE_NUMBER(codec, indexes->items[i], 8);
+        value_check(codec, i == 0 || indexes->items[i - 1] < indexes->items[i]);
+    }
+}
+
+void value_grounds(struct codec *codec, struct grounds *grounds)
+{
+    VALUE_LIST(codec, grounds->items, grounds->count);
+    for (uint32_t i = 0; i < grounds->count; i++) {
+        VALUE_NUMBER(codec, grounds->items[i].line, 4);
+        VALUE_NUMBER(codec, grounds->items[i].index, 8);
+    }
+}
+
 /* ---- authority ---- */
 
 bool authority_covers(const struct authority *authority, const char *subject)
@@ -41,6 +110,21 @@ void value_authority(struct codec *codec, struct authority *authority)
     }
 }
 
+/* ---- kinds ---- */
+
+bool finding_stops_data_set(const struct finding *finding)
+{
+    return (finding->kind == FINDING_WITHDRAWAL || finding->kind == FINDING_QUARANTINE) &&
+           text_begins(finding->subject, "dataset/");
+}
+
+bool finding_is_summarised(const struct finding *finding)
+{
+    if (text_begins(finding->subject, "dataset/")) return finding_stops_data_set(finding);
+    return finding->kind <= FINDING_FAILURE || finding->kind == FINDING_ASSESSMENT ||
+           finding->kind == FINDING_ROLLBACK;
+}
+
 /* ---- lists ---- */
 
 struct finding *findings_at(const struct findings *findings, uint64_t index)
@@ -54,6 +138,30 @@ enum tally_err findings_add(struct arena *arena, struct findings *findings,
                             const struct finding *finding)
 {
     return ARENA_APPEND(arena, findings->items, findings->count, *finding);
+}
+
+static int compare_findings(const void *a, const void *b)
+{
+    const uint64_t left = ((const struct finding *)a)->index,
+                   right = ((const struct finding *)b)->index;
+
+    return (left > right) - (left < right);
+}
+
+enum tally_err findings_merge(struct arena *arena, struct findings *findings,
+                              struct findings others)
+{
+    const uint32_t count = findings->count + others.count;
+
+    if (others.count == 0) return TALLY_OK;
+    struct finding *all = arena_list(arena, count, sizeof *all);
+
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++)
+        all[i] = i < others.count ? others.items[i] : findings->items[i - others.count];
+    qsort(all, count, sizeof *all, compare_findings);
+    *findings = (struct findings){count, all};
+    return TALLY_OK;
 }
 
 void findings_remove(struct findings *findings, uint32_t position)

@@ -4,7 +4,27 @@
 #ifndef GOVERNANCE_STATE_FINDING_H
 #define GOVERNANCE_STATE_FINDING_H
 
+#include "governance/state/auth_chain.h"
 #include "governance/state/value.h"
+
+/* A set of record indexes, in ascending order. */
+struct indexes {
+    uint32_t count;
+    uint64_t *items;
+};
+bool indexes_have(const struct indexes *indexes, uint64_t index);
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err indexes_add(struct arena *arena, struct indexes *indexes,
+                                           uint64_t index);
+void indexes_remove(struct indexes *indexes, uint64_t index);
+void value_indexes(struct codec *codec, struct indexes *indexes);
+
+/* The merged authorisation chains of some records (authority/grounds.h). */
+struct grounds {
+    uint32_t count;
+    struct auth_chain_item *items;
+};
+void value_grounds(struct codec *codec, struct grounds *grounds);
 
 /* The subjects against which the signers of an event could have recorded it. Of the scopes that
  * contain a subject, the longest one decides; without one the subject is not covered. */
@@ -71,6 +91,11 @@ struct finding {
     struct ending *endings;
 };
 
+/* Is it the quarantine or the withdrawal of a data set? */
+bool finding_stops_data_set(const struct finding *finding);
+/* Is it of a kind that summaries cover (finding_summary.h)? */
+bool finding_is_summarised(const struct finding *finding);
+
 /* In the order of their records. */
 struct findings {
     uint32_t count;
@@ -81,6 +106,9 @@ struct finding *findings_at(const struct findings *findings, uint64_t index);
 /* Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err findings_add(struct arena *arena, struct findings *findings,
                                             const struct finding *finding);
+/* Merge other findings into a copy of the list. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err findings_merge(struct arena *arena, struct findings *findings,
+                                              struct findings others);
 void findings_remove(struct findings *findings, uint32_t position);
 void value_findings(struct codec *codec, struct findings *findings);
 

@@ -18,6 +18,7 @@
 #include "formats/record/genesis.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
+#include "governance/state/content.h"
 #include "governance/state/member.h"
 #include "governance/state/serving.h"
 #include "ledger/answers/check.h"
@@ -423,6 +424,17 @@ static enum tally_err mark_mismatch(struct store *store, const struct entries *e
     return ever_deployed ? endpoint_index_read_marker(entries, question->endpoint) : err;
 }
 
+/* Each failure of a version is stored under each of its own keys, so one key shows them all. */
+static enum tally_err read_older_findings(const struct entries *entries, const char *version)
+{
+    struct registration registration;
+    struct content content;
+    const enum tally_err err = registration_get(entries, version, &registration);
+
+    if (err != TALLY_OK || registration.keys.count == 0) return err;
+    return content_get(entries, &registration.keys.items[0], &content);
+}
+
 enum tally_err replay_prove_answer(struct ledger_replay *replay,
                                    const struct eligibility_question *question,
                                    enum proof_limit limit, struct arena *arena,
@@ -447,6 +459,9 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     err = governance.level < LEVEL_AGEING
               ? mark_mismatch(replay->store, &entries, &now)
               : mismatch_judge(&entries, &now, &answer.eligibility.answer);
+    if (err == TALLY_OK && now.with_history && now.version != NULL &&
+        governance.level >= LEVEL_AGEING)
+        err = read_older_findings(&entries, now.version);
     /* A verifier may not know the endpoint, or the model that is deployed there. */
     if (err == TALLY_OK && now.endpoint != NULL) {
         now.endpoint = NULL;

@@ -143,6 +143,7 @@ START_TEST(a_miss_has_the_reach_of_a_failure)
     else
         evidence_measured("m/4", "0.4");
     evidence_must_be_denied("m/5", "version/4, which it is built from, failed");
+    evidence_must_be_denied("m/5", "'tally override --subject=model/m/version/4 --event=");
 }
 END_TEST
 

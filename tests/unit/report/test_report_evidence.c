@@ -149,6 +149,25 @@ START_TEST(the_miss_of_a_copy_is_a_failure)
 }
 END_TEST
 
+/* The answer no longer reads the miss, because many newer failures have ended too. */
+START_TEST(a_pack_marks_an_old_miss_as_an_ended_failure)
+{
+    enum { LATER = 9 };
+    unsigned marked = 0;
+
+    measure("a/1", "measured", "0.4");
+    measure("a/1", "measured", "0.85");
+    for (int i = 0; i < 2 * LATER; i++)
+        AS("everyone", 0,
+           "evaluate --category=safety --suite=s%d --tests=report --version=a/1 --result=%s",
+           i / 2, i % 2 == 0 ? "failed" : "passed");
+    const char *at = page_of("pack --out=pack --version=a/1");
+
+    while ((at = strstr(at + 1, "as a failure, which has ended")) != NULL) marked++;
+    ck_assert_uint_eq(marked, 1 + LATER);
+}
+END_TEST
+
 START_TEST(a_derived_version_has_the_thresholds_of_its_source)
 {
     cli_fleet_register("c/2", 2, "--merges=a/1");
@@ -254,6 +273,7 @@ int main(void)
     tcase_add_loop_test(all, a_pack_shows_every_limit, 0, 2);
     tcase_add_test(all, a_pass_under_another_model_renews_nothing);
     tcase_add_test(all, the_miss_of_a_copy_is_a_failure);
+    tcase_add_test(all, a_pack_marks_an_old_miss_as_an_ended_failure);
     tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);
     tcase_add_test(all, the_withdrawal_of_a_copy_is_in_the_bundle);
     tcase_add_test(all, an_approval_that_ended_with_a_copy_is_not_renewed);

@@ -463,6 +463,7 @@ static enum tally_err add_from_state(struct report *report, struct bundle *bundl
     if (err == TALLY_OK && provenance.items->registration.hosted != NULL) {
         struct inquiry inquiry = inquiry_of(entries, &governance, report_moment(report));
 
+        inquiry.with_history = true;
         err = add_located(&inquiry, provenance.items, bundle);
     }
     add_subject(bundle, SUBJECT_TOP(report->subject));

@@ -13,7 +13,7 @@ enum tally_err legacy_hosted_contain(const struct entries *entries, const struct
     for (uint32_t i = 0; i < id->count && !id->hosted.is_tuned && err == TALLY_OK; i++) {
         struct content content;
 
-        err = content_get(entries, &id->keys[i], &content);
+        err = content_get_current(entries, &id->keys[i], &content);
         if (err == TALLY_OK && content.claims_count > 0)
             err = hashes_add(entries->arena, &application->keys, &id->keys[i]);
     }

@@ -16,7 +16,7 @@ static enum tally_err running_keys(const struct entries *entries, const struct t
 
     *ret_keys = (struct hashes){.count = 0};
     if (err == TALLY_OK) err = hashes_add_all(entries->arena, ret_keys, own);
-    if (err == TALLY_OK) err = content_get(entries, root, &artifact);
+    if (err == TALLY_OK) err = content_get_current(entries, root, &artifact);
     for (uint32_t i = 0; i < artifact.versions.count && err == TALLY_OK; i++) {
         struct registration version, weights;
 
@@ -38,7 +38,7 @@ enum tally_err breaches_keys(const struct entries *entries, const struct finding
     enum tally_err err = registrations_keys_of(entries, &breach->root, ret_keys);
 
     if (err != TALLY_OK || ret_keys->count == 0) return err;
-    err = content_get(entries, &ret_keys->items[0], &content);
+    err = content_get_current(entries, &ret_keys->items[0], &content);
     if (err != TALLY_OK || findings_at(&content.findings, breach->index) != NULL) return err;
     /* A hosted version of feature level 5 was registered again as an application. */
     err = content_registration(entries, breach->subject, &breach->root, &first);
@@ -107,7 +107,7 @@ enum tally_err breaches_of_report(const struct entries *entries, uint32_t level,
     for (uint32_t i = 0; i < keys.count && (widely || i == 0) && err == TALLY_OK; i++) {
         struct content content;
 
-        err = content_get(entries, &keys.items[i], &content);
+        err = content_get_current(entries, &keys.items[i], &content);
         for (uint32_t k = 0; k < content.findings.count && err == TALLY_OK; k++) {
             const struct finding *breach = &content.findings.items[k];
             bool ends = hash_equal(&breach->root, root) &&

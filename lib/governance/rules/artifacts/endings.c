@@ -135,7 +135,12 @@ static enum tally_err gather_retraction(struct search *search, const struct even
     const enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
                                                  &ref->event_hash, &failure);
 
-    if (err != TALLY_OK || failure == NULL || failure->kind != FINDING_FAILURE) return err;
+    if (err != TALLY_OK) return err;
+    if (failure == NULL || failure->kind != FINDING_FAILURE) {
+        /* The retraction of a pass counts whichever key is compromised. */
+        if (inquiry_at_level_7(&search->inquiry)) facts->facts.trust.too_deep = false;
+        return TALLY_OK;
+    }
     facts->facts.objection.not_own = strcmp(failure->actor, event->actor) != 0;
     /* It is not retracted while it still counts for some version. */
     return inquiry_ended(&search->inquiry, failure, ENDING_ENTIRELY, "",

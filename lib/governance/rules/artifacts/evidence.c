@@ -206,7 +206,7 @@ enum tally_err evidence_gather(const struct event *event, struct facts *facts)
     return err;
 }
 
-static enum tally_err put_result(const struct event *event, const struct facts *facts,
+static enum tally_err put_result(const struct event *event, struct facts *facts,
                                  const struct test_data *data)
 {
     const struct entries *entries = facts->entries;
@@ -227,7 +227,7 @@ static enum tally_err put_result(const struct event *event, const struct facts *
 
 /* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
  * lack of space there. From level 4 on findings.h stores what follows the weights. */
-enum tally_err evidence_change(const struct event *event, const struct facts *facts)
+enum tally_err evidence_change(const struct event *event, struct facts *facts)
 {
     const struct entries *entries = facts->entries;
     const struct result result = facts->result;

@@ -17,7 +17,7 @@ bool evidence_clears(const struct event *event, const struct facts *facts);
 /* Does the event add such a result? Call the next two functions only if it does. */
 bool evidence_adds(const struct event *event);
 govern_step evidence_gather;
-govern_const_step evidence_change;
+govern_step evidence_change;
 /* Note who retracts a result. As with a typed failure, only its recorder can remove a result
  * that misses a threshold. */
 govern_const_step evidence_retract;

@@ -16,19 +16,22 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/signers_authority.h"
+#include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
 #include "governance/state/content.h"
 #include "governance/state/finding.h"
+#include "governance/state/finding_summary.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
 
 /* ---- limits ---------------------------------------------------------------------------- */
 
 enum {
-    FAILURES_OF_TEST_MAX = 8, /* by one principal, who could retract all of them anyway */
-    FINDINGS_OF_ACTOR_MAX = 256,
+    FAILURES_OF_TEST_MAX = 8,    /* by one principal, who could retract all of them anyway */
+    FINDINGS_OF_ACTOR_MAX = 256, /* below feature level 7 */
     PASSES_OF_ACTOR_MAX = 4,
+    CLEARING_PASSES_MAX = 4, /* from feature level 7 on, in addition to those */
 };
 /* Values of BaseStatus in event.proto. */
 enum { STATUS_ADVISORY = 1, STATUS_DEPRECATED = 2 };
@@ -182,7 +185,9 @@ enum tally_err findings_gather(const struct event *event, struct facts *facts)
                   event->type == EVENT_DATASET_RELEASED;
     enum tally_err err = TALLY_OK;
 
-    if (finding.kind == FINDING_FAILURE && level >= LEVEL_ELIGIBILITY)
+    if (finding.kind == FINDING_FAILURE && level >= LEVEL_AGEING)
+        facts->facts.trust.too_deep = false; /* it counts whichever key is compromised */
+    else if (finding.kind == FINDING_FAILURE && level >= LEVEL_ELIGIBILITY)
         err = check_limit(event, &finding, facts);
     if (finding.kind == 0 && evidence_adds(event) && evidence_clears(event, facts)) {
         const struct test test = evidence_test(event);
@@ -207,11 +212,33 @@ static bool shorten_series(struct findings *findings, const struct finding *newe
     return findings->count < count;
 }
 
+/* Store a content after a finding was added to it, or was ended or removed (`is_altered`). */
+static enum tally_err put_changed(struct facts *facts, const struct tally_hash *key,
+                                  struct content *content, const struct finding *finding,
+                                  bool is_altered)
+{
+    struct arena *arena = facts->entries->arena;
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level < LEVEL_AGEING)
+        return content_put(facts->entries, key, content);
+    if (finding_is_summarised(finding) || finding->endings_count > 0)
+        err = hashes_add(arena, &facts->changed_keys, key);
+    /* A summary may have a copy of the finding. */
+    if (err == TALLY_OK && is_altered && finding_is_summarised(finding) &&
+        !finding_stops_data_set(finding)) {
+        err = content_begin_older(arena, content);
+        if (err == TALLY_OK) content->older->changed_index = facts->govern->index;
+    }
+    return err == TALLY_OK ? content_put(facts->entries, key, content) : err;
+}
+
 /* Store a finding under some content keys. If `adds` is false, only remove the earlier findings
  * of its series. */
-static enum tally_err attach_finding(const struct entries *entries, const struct hashes *keys,
+static enum tally_err attach_finding(struct facts *facts, const struct hashes *keys,
                                      const struct finding *finding, bool adds)
 {
+    const struct entries *entries = facts->entries;
     const uint32_t keep = finding->kind == FINDING_FAILURE ? FAILURES_OF_TEST_MAX - 1 : 0;
     enum tally_err err = TALLY_OK;
 
@@ -219,15 +246,18 @@ static enum tally_err attach_finding(const struct entries *entries, const struct
         struct content content;
 
         err = content_get(entries, &keys->items[i], &content);
-        if (err != TALLY_OK || (!shorten_series(&content.findings, finding, keep) && !adds))
-            continue;
+        if (err != TALLY_OK) return err;
+        const bool removes = shorten_series(&content.findings, finding, keep);
+
+        if (!removes && !adds) continue;
         if (adds) err = findings_add(entries->arena, &content.findings, finding);
-        if (err == TALLY_OK) err = content_put(entries, &keys->items[i], &content);
+        if (err == TALLY_OK)
+            err = put_changed(facts, &keys->items[i], &content, finding, removes);
     }
     return err;
 }
 
-static enum tally_err add_finding(const struct event *event, const struct facts *facts,
+static enum tally_err add_finding(const struct event *event, struct facts *facts,
                                   struct finding *finding)
 {
     const bool of_request =
@@ -250,10 +280,66 @@ static enum tally_err add_finding(const struct event *event, const struct facts 
     if (environment.size > 0)
         finding->label = (const char *)arena_copy(facts->entries->arena, environment).data;
     if (finding->label == NULL) return TALLY_E_NO_MEMORY;
-    return err == TALLY_OK ? attach_finding(facts->entries, &keys, finding, true) : err;
+    return err == TALLY_OK ? attach_finding(facts, &keys, finding, true) : err;
 }
 
-static enum tally_err add_pass(const struct event *event, const struct facts *facts)
+/* The actor's newest pass has the rank 1. Returns NULL if the actor has fewer. */
+static struct pass *pass_of_rank(const struct passes *passes, const char *actor, uint32_t rank)
+{
+    for (uint32_t i = passes->count; i > 0; i--)
+        if (strcmp(passes->items[i - 1].actor, actor) == 0 && --rank == 0)
+            return &passes->items[i - 1];
+    return NULL;
+}
+
+/* Make space for another pass of the actor. One that has cleared a failure for an approval
+ * stays, so that later passes which turn out not to count do not bring the failure back. */
+static enum tally_err drop_old_pass(struct facts *facts, const char *actor,
+                                    struct passes *passes)
+{
+    struct pass *old = pass_of_rank(passes, actor, PASSES_OF_ACTOR_MAX);
+    struct hashes cleared = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (old != NULL && facts->governance.level >= LEVEL_AGEING)
+        err = cleared_keys_get(facts->entries, AMONG_PASSES, old->index, &cleared);
+    if (err == TALLY_OK && cleared.count > 0) {
+        old = pass_of_rank(passes, actor, PASSES_OF_ACTOR_MAX + CLEARING_PASSES_MAX);
+        if (old != NULL) err = summaries_lose_pass(facts, AMONG_PASSES, old->index);
+    }
+    if (err != TALLY_OK || old == NULL) return err;
+    passes->count--;
+    memmove(old, old + 1, (size_t)(&passes->items[passes->count] - old) * sizeof *old);
+    return TALLY_OK;
+}
+
+/* Set facts->changed_keys if the event may be the actor's first pass since a failure. */
+static enum tally_err note_first_pass(const struct event *event, struct facts *facts,
+                                      const struct passes *passes)
+{
+    const struct pass *previous = pass_of_rank(passes, event->actor, 1);
+    const uint64_t since = previous == NULL ? 0 : previous->index;
+    const struct test test = evidence_test(event);
+    struct content content;
+    struct hashes keys;
+    enum tally_err err = keys_of_subject(facts->entries, event, facts, &keys);
+
+    if (err != TALLY_OK || keys.count == 0) return err;
+    err = content_get_current(facts->entries, &keys.items[0], &content);
+    if (err == TALLY_OK && content.older != NULL && content.older->newest_index > since)
+        err = content_add_older(facts->entries, &keys.items[0], &content);
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
+        const struct finding *failure = &content.findings.items[i];
+
+        if (failure->kind == FINDING_FAILURE && failure->index > since &&
+            hash_equal(&failure->test_digest, &test.digest) &&
+            strcmp(failure->label, test.suite) == 0)
+            return hashes_add_all(facts->entries->arena, &facts->changed_keys, keys);
+    }
+    return err;
+}
+
+static enum tally_err add_pass(const struct event *event, struct facts *facts)
 {
     const struct entries *entries = facts->entries;
     const struct test test = evidence_test(event);
@@ -262,7 +348,6 @@ static enum tally_err add_pass(const struct event *event, const struct facts *fa
                         .actor = event->actor,
                         .authority = facts->authority};
     struct passes passes;
-    uint32_t own = 0, oldest = 0;
     enum tally_err err = passes_get(entries, &facts->result.list, &test, &passes);
 
     if (err == TALLY_OK && facts->result.has_roles) {
@@ -270,14 +355,10 @@ static enum tally_err add_pass(const struct event *event, const struct facts *fa
         pass.metrics = event->metrics;
         err = tested_data_of(entries, event, facts->governance.level, &pass.data);
     }
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
+        err = note_first_pass(event, facts, &passes);
+    if (err == TALLY_OK) err = drop_old_pass(facts, event->actor, &passes);
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < passes.count; i++)
-        if (strcmp(passes.items[i].actor, event->actor) == 0 && own++ == 0) oldest = i;
-    if (own == PASSES_OF_ACTOR_MAX) {
-        passes.count--;
-        memmove(&passes.items[oldest], &passes.items[oldest + 1],
-                (passes.count - oldest) * sizeof *passes.items);
-    }
     err = ARENA_APPEND(entries->arena, passes.items, passes.count, pass);
     return err == TALLY_OK ? passes_put(entries, &facts->result.list, &test, &passes) : err;
 }
@@ -326,7 +407,7 @@ static bool is_premature(const struct event *event, uint64_t time_ms)
 }
 
 /* Remove the breaches that a report within the limits ends. */
-static enum tally_err end_breaches(const struct event *event, const struct facts *facts)
+static enum tally_err end_breaches(const struct event *event, struct facts *facts)
 {
     const struct entries *entries = facts->entries;
     const struct period own = period_of(event, facts->govern->time_ms);
@@ -344,17 +425,17 @@ static enum tally_err end_breaches(const struct event *event, const struct facts
             own.end_ms <= standing.end_ms)
             continue;
         err = breaches_keys(entries, &breaches.items[i], &keys);
-        if (err == TALLY_OK) err = attach_finding(entries, &keys, &breaches.items[i], false);
+        if (err == TALLY_OK) err = attach_finding(facts, &keys, &breaches.items[i], false);
     }
     return err;
 }
 
 /* One breach stands for all of its series, so only a report that is later than all ends it. */
-static enum tally_err add_breach(const struct govern *govern, const struct event *event,
+static enum tally_err add_breach(struct facts *facts, const struct event *event,
                                  const struct hashes *keys, const struct finding *report)
 {
-    const struct entries *entries = &govern->entries;
-    struct period own = period_of(event, govern->time_ms), standing = {0, 0};
+    const struct entries *entries = facts->entries;
+    struct period own = period_of(event, facts->govern->time_ms), standing = {0, 0};
     struct findings series;
     enum tally_err err = breaches_of_report(entries, LEVEL_EVIDENCE, event, &series);
     const uint64_t index = series.count == 0 ? 0 : series.items[series.count - 1].index;
@@ -365,11 +446,11 @@ static enum tally_err add_breach(const struct govern *govern, const struct event
     if (own.end_ms < standing.end_ms)
         return period_put(entries, index, (struct period){own.start_ms, standing.end_ms});
     err = period_put(entries, report->index, own);
-    return err == TALLY_OK ? attach_finding(entries, keys, report, true) : err;
+    return err == TALLY_OK ? attach_finding(facts, keys, report, true) : err;
 }
 
 /* `report` holds the members that every finding of the event has, and is completed here. */
-static enum tally_err add_report(const struct event *event, const struct facts *facts,
+static enum tally_err add_report(const struct event *event, struct facts *facts,
                                  struct finding *report)
 {
     const enum policy_report judged =
@@ -388,11 +469,11 @@ static enum tally_err add_report(const struct event *event, const struct facts *
 
     if (err != TALLY_OK) return err;
     return facts->governance.level < LEVEL_EVIDENCE
-               ? attach_finding(facts->entries, &keys, report, is_breach)
-               : add_breach(facts->govern, event, &keys, report);
+               ? attach_finding(facts, &keys, report, is_breach)
+               : add_breach(facts, event, &keys, report);
 }
 
-static enum tally_err add_rollback(const struct entries *entries, const struct event *event,
+static enum tally_err add_rollback(struct facts *facts, const struct event *event,
                                    struct finding *report)
 {
     struct hashes keys;
@@ -401,19 +482,22 @@ static enum tally_err add_rollback(const struct entries *entries, const struct e
     report->detail = (uint8_t)event->deployment.cause;
     report->root = event->deployment.manifest_root;
     if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED) return TALLY_OK;
-    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
+    const enum tally_err err = registrations_keys_of(facts->entries, &report->root, &keys);
 
-    return err == TALLY_OK ? attach_finding(entries, &keys, report, true) : err;
+    return err == TALLY_OK ? attach_finding(facts, &keys, report, true) : err;
 }
 
 /* ---- ending ---------------------------------------------------------------------------- */
 
 /* Add an ending to the finding of a record. `actor` must be NULL or the finding's actor. */
-static enum tally_err add_ending(const struct entries *entries, struct hashes keys,
-                                 uint64_t index, const char *actor, struct ending ending)
+static enum tally_err add_ending(struct facts *facts, struct hashes keys, uint64_t index,
+                                 const char *actor, struct ending ending)
 {
+    const struct entries *entries = facts->entries;
+    struct tally_hash apart;
     enum tally_err err = TALLY_OK;
 
+    content_finding_key(index, &apart);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         struct content content;
         struct finding *finding;
@@ -428,13 +512,16 @@ static enum tally_err add_ending(const struct entries *entries, struct hashes ke
              authority_includes(&ending.authority, &finding->authority)))
             ending.extent = ENDING_ENTIRELY;
         err = ARENA_APPEND(entries->arena, finding->endings, finding->endings_count, ending);
-        if (err == TALLY_OK) err = content_put(entries, &keys.items[i], &content);
+        if (err != TALLY_OK) return err;
+        err = hash_equal(&keys.items[i], &apart)
+                  ? content_put(entries, &apart, &content)
+                  : put_changed(facts, &keys.items[i], &content, finding, true);
     }
     return err;
 }
 
 /* Add an ending to the finding that the event `ended` recorded against the same subject. */
-static enum tally_err end_finding(const struct event *event, const struct facts *facts,
+static enum tally_err end_finding(const struct event *event, struct facts *facts,
                                   const struct tally_hash *ended, struct ending ending)
 {
     const struct entries *entries = facts->entries;
@@ -450,14 +537,18 @@ static enum tally_err end_finding(const struct event *event, const struct facts 
     content_finding_key(position.index, &apart);
     if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
         err = hashes_add(entries->arena, &keys, &apart);
+    if (err == TALLY_OK && retracts)
+        err = summaries_lose_pass(facts, AMONG_PASSES, position.index);
+    if (err == TALLY_OK && retracts)
+        err = summaries_lose_pass(facts, AMONG_RESULTS, position.index);
     if (err != TALLY_OK) return err;
     /* Below level 4 others could retract a failure. That does not end it. */
-    return add_ending(entries, keys, position.index, retracts ? event->actor : NULL, ending);
+    return add_ending(facts, keys, position.index, retracts ? event->actor : NULL, ending);
 }
 
 /* End a rejection of the same behaviour if the rejecter voted for the new approval. The ending
  * names the vote, so that it stops counting if the vote depends on a compromised key. */
-static enum tally_err end_rejection(const struct event *event, const struct facts *facts,
+static enum tally_err end_rejection(const struct event *event, struct facts *facts,
                                     const struct finding *rejection)
 {
     const struct inquiry inquiry = facts_inquiry(facts);
@@ -473,15 +564,14 @@ static enum tally_err end_rejection(const struct event *event, const struct fact
     err = terms_get(facts->entries, event->subject, text_bytes(event->environment), &terms);
     for (uint32_t i = 0; err == TALLY_OK && i < terms.voters_count; i++)
         if (terms.voters[i].index > rejection->index)
-            err = add_ending(facts->entries, registration_own(&rejected), rejection->index,
-                             terms.voters[i].principal,
-                             (struct ending){.extent = ENDING_ENTIRELY,
-                                             .index = terms.voters[i].index,
-                                             .version = ""});
+            err = add_ending(
+                facts, registration_own(&rejected), rejection->index, terms.voters[i].principal,
+                (struct ending){
+                    .extent = ENDING_ENTIRELY, .index = terms.voters[i].index, .version = ""});
     return err;
 }
 
-static enum tally_err end_rejections(const struct event *event, const struct facts *facts)
+static enum tally_err end_rejections(const struct event *event, struct facts *facts)
 {
     const struct provenance_item *version = facts->usage.provenance.items;
     enum tally_err err = TALLY_OK;
@@ -500,7 +590,7 @@ static enum tally_err end_rejections(const struct event *event, const struct fac
     return err;
 }
 
-enum tally_err findings_change(const struct event *event, const struct facts *facts)
+enum tally_err findings_change(const struct event *event, struct facts *facts)
 {
     const struct ending entirely = {.extent = ENDING_ENTIRELY, .version = ""};
     const struct ending release = {
@@ -523,7 +613,7 @@ enum tally_err findings_change(const struct event *event, const struct facts *fa
     case EVENT_MONITORING_REPORTED:
         return add_report(event, facts, &finding);
     case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return add_rollback(facts->entries, event, &finding);
+        return add_rollback(facts, event, &finding);
     default:
         break;
     }

@@ -18,10 +18,11 @@ TALLY_NODISCARD enum tally_err findings_of_event(const struct entries *entries,
                                                  const struct tally_hash *event,
                                                  const struct finding **ret_finding);
 
-/* Set facts->authority, and check the limit on failures. Call it after the policy's view was
+/* Set facts->authority, and apply the limits on failures. Call it after the policy's view was
  * gathered. */
 govern_step findings_gather;
-govern_const_step findings_change;
+/* It also sets facts->changed_keys. */
+govern_step findings_change;
 
 /* Links each open incident to the subjects and weights that it is about, so that
  * eligibility answers can warn of it. This state is maintained at every feature level. */

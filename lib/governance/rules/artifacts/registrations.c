@@ -261,7 +261,7 @@ enum tally_err registrations_keys_of(const struct entries *entries,
 {
     struct registration first, newest = {.index = 0};
     struct content content;
-    enum tally_err err = content_get(entries, root, &content);
+    enum tally_err err = content_get_current(entries, root, &content);
 
     *ret_keys = (struct hashes){.count = 0};
     if (err != TALLY_OK) return err;

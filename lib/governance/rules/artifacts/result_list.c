@@ -5,6 +5,7 @@
 #include "crypto/hash.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/concerns.h"
+#include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/govern.h"
 #include "governance/state/data_files.h"
 
@@ -12,7 +13,7 @@ enum { NO_SLOT = RESULTS_MAX };
 
 /* The list of the event's result, as it was before the event. */
 struct list {
-    const struct facts *facts;
+    struct facts *facts;
     const struct entries *entries;
     const struct tally_hash *name;
     uint32_t count;
@@ -25,7 +26,7 @@ struct list {
 
 /* ---- reading ---- */
 
-static enum tally_err open_list(const struct facts *facts, struct list *ret_list)
+static enum tally_err open_list(struct facts *facts, struct list *ret_list)
 {
     *ret_list =
         (struct list){.facts = facts, .entries = facts->entries, .name = &facts->result.list};
@@ -235,10 +236,10 @@ static enum tally_err put_full(const struct entries *entries, const struct full_
 }
 
 /* Append the result, or replace the oldest one of its series or of a full archive. */
-static enum tally_err put_in_archive(const struct entries *entries,
-                                     const struct tally_hash *archive,
+static enum tally_err put_in_archive(struct facts *facts, const struct tally_hash *archive,
                                      const struct full_result *one)
 {
+    const struct entries *entries = facts->entries;
     struct full_result copy = *one;
     struct oldest {
         uint64_t index;
@@ -260,6 +261,9 @@ static enum tally_err put_in_archive(const struct entries *entries,
     copy.result.has_former = false;
     copy.number = count < RESULTS_MAX ? count : any.number;
     if (own_count >= RESULTS_ARCHIVED_MAX) copy.number = own.number;
+    if (err == TALLY_OK && copy.number < count)
+        err = summaries_lose_pass(facts, AMONG_RESULTS,
+                                  copy.number == any.number ? any.index : own.index);
     if (err == TALLY_OK) err = put_full(entries, &copy);
     return err == TALLY_OK ? result_put_archived(entries, &copy.result) : err;
 }
@@ -293,7 +297,9 @@ static enum tally_err remove_result(struct list *list, const struct full_result 
 
     list->is_free[one->number] = true;
     if (err == TALLY_OK && one->fate == FATE_ARCHIVED)
-        err = put_in_archive(entries, &archive, one);
+        err = put_in_archive(list->facts, &archive, one);
+    else if (err == TALLY_OK)
+        err = summaries_lose_pass(list->facts, AMONG_RESULTS, one->result.index);
     if (err != TALLY_OK || !result_may_pass(&one->result) ||
         one->measurement.metrics.count == 0)
         return err;
@@ -366,7 +372,7 @@ static enum tally_err add_to_list(struct list *list, struct full_result *added)
     return close_gaps(list);
 }
 
-enum tally_err result_list_add(const struct event *event, const struct facts *facts,
+enum tally_err result_list_add(const struct event *event, struct facts *facts,
                                const struct test_data *data)
 {
     struct full_result added = {.result = facts->result,

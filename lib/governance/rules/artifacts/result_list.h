@@ -18,8 +18,7 @@
  * a failure. */
 govern_step result_list_gather;
 /* Store facts->result with the data that it was measured on. */
-TALLY_NODISCARD enum tally_err result_list_add(const struct event *event,
-                                               const struct facts *facts,
+TALLY_NODISCARD enum tally_err result_list_add(const struct event *event, struct facts *facts,
                                                const struct test_data *data);
 /* Mark that the event retracts a result that has left this list. */
 TALLY_NODISCARD enum tally_err result_list_retract(const struct event *event,

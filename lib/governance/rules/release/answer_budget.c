@@ -3,6 +3,7 @@
 #include "governance/rules/release/answer_budget.h"
 
 #include "governance/proof/status.h"
+#include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/govern.h"
 
 enum {
@@ -145,8 +146,9 @@ enum tally_err answer_budget_measure(const struct event *event, struct facts *fa
                                       .diag = facts->entries->diag};
     *copy = *facts;
     facts_bind(copy, &govern);
-    const enum tally_err err = stages_change(event, copy);
+    enum tally_err err = stages_change(event, copy);
 
+    if (err == TALLY_OK) err = summaries_change(event, copy);
     if (err != TALLY_OK) return err;
     return measure_answer(&govern, event, &facts->facts.stage.answer_cost);
 }

@@ -209,7 +209,7 @@ enum tally_err approval_terms_gather(const struct event *event, struct facts *fa
     for (uint32_t i = 0; err == TALLY_OK && i < concerns.count; i++) {
         if (concerns.items[i].reason != REASON_EVALUATION_FAILED) continue;
         facts->facts.assertion.failed = true;
-        facts->failure_text = concern_text(&inquiry, &concerns, &concerns.items[i]);
+        facts->failure_text = concern_denial_text(&inquiry, &concerns, &concerns.items[i]);
     }
     return err;
 }

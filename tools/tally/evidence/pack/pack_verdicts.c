@@ -58,6 +58,37 @@ static void raise_use(const struct pack *pack, uint64_t index, enum pack_use use
     if (record != NULL && use > record->use) record->use = use;
 }
 
+/* If the summary omits open findings, the proof does not tell which of those since the approval
+ * have ended. */
+static void take_ended(const struct pack *pack, const struct verdict *verdict,
+                       const struct findings *findings)
+{
+    const struct finding_summary *summary = &verdict->concerns.current.summary;
+
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const uint64_t index = findings->items[i].index;
+        const bool may_be_open = (summary->omitted_effects & EFFECT_OF_OUTSIDE_FINDING) != 0 &&
+                                 index > verdict->terms.changed_index &&
+                                 finding_summary_skips(summary, index);
+
+        if (findings->items[i].kind == FINDING_FAILURE && !may_be_open)
+            raise_use(pack, index, PACK_ENDED_FAILURE);
+    }
+}
+
+/* The proof in a pack also has the version's older findings, which the verdict did not need. */
+static enum tally_err take_older(const struct entries *entries, const struct pack *pack,
+                                 const struct verdict *verdict)
+{
+    struct content content;
+
+    if (verdict->registration.keys.count == 0) return TALLY_OK;
+    const enum tally_err err = content_get(entries, verdict->registration.keys.items, &content);
+
+    if (err == TALLY_OK) take_ended(pack, verdict, &content.findings);
+    return err;
+}
+
 static void take_uses(const struct pack *pack, const struct verdict *verdict)
 {
     const struct concerns *concerns = &verdict->concerns;
@@ -65,13 +96,8 @@ static void take_uses(const struct pack *pack, const struct verdict *verdict)
 
     for (uint32_t i = 0; verdict->stage.approved && i < verdict->terms.passes_count; i++)
         raise_use(pack, verdict->terms.passes[i].index, PACK_RELIED_ON);
-    for (uint32_t i = 0; i < own->registration.keys.count; i++) {
-        const struct findings *findings = &own->contents[i].findings;
-
-        for (uint32_t k = 0; k < findings->count; k++)
-            if (findings->items[k].kind == FINDING_FAILURE)
-                raise_use(pack, findings->items[k].index, PACK_ENDED_FAILURE);
-    }
+    for (uint32_t i = 0; i < own->registration.keys.count; i++)
+        take_ended(pack, verdict, &own->contents[i].findings);
     for (uint32_t i = 0; i < concerns->count; i++)
         if (concerns->items[i].reason == REASON_EVALUATION_FAILED)
             raise_use(pack, concerns->items[i].finding->index, PACK_FAILURE);
@@ -113,6 +139,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
             verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
     if (err == TALLY_OK) take_uses(pack, &found);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->arena, verdict);
+    if (err == TALLY_OK) err = take_older(&entries, pack, &found);
     /* A proof has only the entries that its answer needed. */
     return err == TALLY_E_PROOF ? TALLY_OK : err;
 }

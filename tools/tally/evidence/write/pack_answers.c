@@ -76,8 +76,9 @@ static void choose_grounds(struct pack_work *work, const char *version, const ch
     struct inquiry inquiry;
     struct verdict verdict;
 
-    if (!pack_work_ok(work, inquiry_open(entries, work->report->last_ms, &inquiry)) ||
-        !pack_work_ok(work, verdict_find(&inquiry, version, text_bytes(environment), &verdict)))
+    if (!pack_work_ok(work, inquiry_open(entries, work->report->last_ms, &inquiry))) return;
+    inquiry.with_history = true;
+    if (!pack_work_ok(work, verdict_find(&inquiry, version, text_bytes(environment), &verdict)))
         return;
     for (uint32_t i = 0; i < verdict.concerns.count; i++)
         pack_choose(work, verdict.concerns.items[i].finding->index);
@@ -91,6 +92,7 @@ static struct eligibility_question question_of(const struct pack_work *work,
     return (struct eligibility_question){.root = asked->root,
                                          .environment = text_bytes(asked->environment),
                                          .version = asked->version,
+                                         .with_history = true,
                                          .time_ms = work->report->last_ms};
 }
 
