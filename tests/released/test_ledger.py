@@ -238,6 +238,7 @@ def go_on(archive):
             if os.path.isdir("assistant-1"):
                 level_5.check_answers()
             if level_6.exists():
+                good("tally", "policy", "publish", *ADMINS, "--policy=default")
                 level_6.go_on(RECORDER)
             editions()
             good("tally", "export", "upgraded-log")
