@@ -4,8 +4,8 @@
  * of only its last few checkpoints, which is less than outside witnesses may need. So while
  * `checkpoint` waits for them, a second replay stops there. It saves its state in the
  * subdirectory `state` of the folder, and resumes from there. One thread owns the replay and
- * answers every request, so no worker of the HTTP server waits for it. Requests for large proofs
- * have their own queue, so another request waits for at most one of them. */
+ * answers every request, so no worker of the HTTP server waits for it. Requests for large
+ * proofs have their own queue, so another request waits for at most one of them. */
 #include "server/tiles/status.h"
 
 #include <poll.h>
