@@ -4,8 +4,8 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "client/read/newest.h"
 #include "formats/record/record.h"
-#include "status/newest.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 

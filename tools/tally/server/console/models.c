@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/history.h"
+#include "client/read/newest.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/record/record.h"
@@ -23,7 +24,6 @@
 #include "review/dossier.h"
 #include "server/api/api_mirror.h"
 #include "status/answer.h"
-#include "status/newest.h"
 
 /* ---- the scope of a model ---------------------------------------------------------------- */
 

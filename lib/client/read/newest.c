@@ -1,8 +1,7 @@
-#include "status/newest.h"
+#include "client/read/newest.h"
 
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/arena.h"
 #include "base/fail.h"
 #include "formats/record/record.h"
@@ -102,11 +101,12 @@ static enum tally_err find_end(struct range *range, uint64_t to)
 enum tally_err newest_read(struct cluster cluster, const struct newest_query *query,
                            uint64_t *ret_next, struct tally_diag *diag)
 {
-    struct range range = {.cluster = cluster, .arena = arena_or_stop(), .diag = diag};
-    enum tally_err err = find_end(&range, query->to);
+    struct range range = {.cluster = cluster, .diag = diag};
+    enum tally_err err = arena_open(0, &range.arena);
     uint64_t crowded = UINT64_MAX;
     bool stop = false;
 
+    if (err == TALLY_OK) err = find_end(&range, query->to);
     for (uint64_t length = range.to; err == TALLY_OK && range.to > 0 && !stop;) {
         range.from = range.to > length ? range.to - length : 0;
         arena_reset(range.arena, 0);

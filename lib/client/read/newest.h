@@ -3,8 +3,8 @@
  * A node lists records only in ascending order. This reader asks for ranges that end where the
  * previous one began, and adapts their length so that each holds at most one page. The number
  * of queries grows with the logarithm of the log's size. One thread. */
-#ifndef STATUS_NEWEST_H
-#define STATUS_NEWEST_H
+#ifndef READ_NEWEST_H
+#define READ_NEWEST_H
 
 #include "base/bytes.h"
 #include "client/read/cluster.h"
