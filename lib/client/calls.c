@@ -248,6 +248,16 @@ enum tally_err tally_client_log(struct tally_client *client,
     return call(client, &request, query->wait_ms, ret_result, diag);
 }
 
+enum tally_err client_search(struct tally_client *client, const struct tally_log_query *query,
+                             const struct log_filter *filter,
+                             const struct tally_log_result **ret_result,
+                             struct tally_diag *diag)
+{
+    const struct rpc_request request = {.kind = RPC_LOG, .filter = *filter, .log = *query};
+
+    return call(client, &request, 0, ret_result, diag);
+}
+
 enum tally_err tally_client_prove(struct tally_client *client, uint64_t index,
                                   uint32_t cosignatures_min, uint32_t wait_ms,
                                   const struct tally_prove_result **ret_result,

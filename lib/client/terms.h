@@ -51,6 +51,13 @@ TALLY_NODISCARD enum tally_err client_validity(struct tally_client *client,
                                                const struct validity_query *query,
                                                const struct validity_page **ret_page,
                                                struct tally_diag *diag);
+/* Works like tally_client_log(), with a filter (formats/record/log_filter.h). */
+struct log_filter;
+TALLY_NODISCARD enum tally_err client_search(struct tally_client *client,
+                                             const struct tally_log_query *query,
+                                             const struct log_filter *filter,
+                                             const struct tally_log_result **ret_result,
+                                             struct tally_diag *diag);
 /* How many nodes a caller tries to find the proofs of Configs. The URLs do not tell how many
  * nodes a load balancer has, and an outdated trust file must still fail promptly. */
 enum { CLIENT_TRIES_MAX = 12 };

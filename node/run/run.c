@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/allocated.h"
 #include "base/assert.h"
 #include "base/build_id.h"
@@ -29,6 +30,7 @@
 #include "config/node_config.h"
 #include "crypto/secret.h"
 #include "formats/event/level.h"
+#include "ledger/read/search_cache.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -607,6 +609,8 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     (void)pthread_mutex_init(&run->follow.lock, NULL);
     (void)pthread_mutex_init(&run->chain.lock, NULL);
     (void)pthread_mutex_init(&run->readers_in_use.lock, NULL);
+    run->searches = search_cache_open(SEARCH_CACHE_SIZE);
+    ALLOCATED(run->searches != NULL);
     run->proofs = proof_cache_open();
     run->large_proofs = proof_cache_open();
     (void)pthread_mutex_init(&run->turn, NULL);
@@ -786,6 +790,7 @@ void run_close(struct run *run)
     (void)pthread_mutex_destroy(&run->chain.lock);
     (void)pthread_mutex_destroy(&run->readers_in_use.lock);
     arena_close(run->chain.arena);
+    search_cache_close(run->searches);
     proof_cache_close(run->proofs);
     proof_cache_close(run->large_proofs);
     (void)pthread_mutex_destroy(&run->directory.lock);

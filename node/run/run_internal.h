@@ -154,6 +154,7 @@ struct run {
         _Atomic uint64_t searched;
     } follow; /* peers/follow.c */
     struct run_chain chain;
+    struct search_cache *searches;
     struct proof_cache *proofs;
     struct proof_cache *large_proofs; /* kept apart, so that they evict no others */
     struct {

@@ -57,6 +57,7 @@ const struct cluster_calls cluster_client_calls = {
     .free_result = tally_client_result_free,
     .answer_proven = client_answer_proven,
     .validity = client_validity,
+    .search = client_search,
     .terms = client_terms,
     .set_terms = client_set_terms,
     .next_node = client_next_node,
@@ -84,6 +85,20 @@ struct trust_memo *cluster_trust_memo(struct cluster cluster)
 void cluster_next_node(struct cluster cluster)
 {
     if (cluster.calls->next_node != NULL) cluster.calls->next_node(cluster.client);
+}
+
+enum tally_err cluster_search(struct cluster cluster, const struct tally_log_query *query,
+                              const struct log_filter *filter,
+                              const struct tally_log_result **ret_result,
+                              struct tally_diag *diag)
+{
+    if (cluster.calls->search == NULL) return TALLY_E_LEVEL;
+    const enum tally_err err =
+        cluster.calls->search(cluster.client, query, filter, ret_result, diag);
+
+    if (err != TALLY_E_MALFORMED) return err;
+    if (diag != NULL) diag->text[0] = '\0';
+    return TALLY_E_LEVEL;
 }
 
 enum tally_err cluster_ledger_id(struct cluster cluster, struct tally_hash *ret_id,

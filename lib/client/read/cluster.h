@@ -35,6 +35,7 @@ struct cluster_calls {
     /* Those of client/terms.h. A substitute may leave them NULL. */
     __typeof__(client_answer_proven) *answer_proven;
     __typeof__(client_validity) *validity;
+    __typeof__(client_search) *search;
     __typeof__(client_terms) *terms;
     __typeof__(client_set_terms) *set_terms;
     __typeof__(client_next_node) *next_node;
@@ -52,6 +53,14 @@ struct client_terms cluster_terms(struct cluster cluster);
 void cluster_set_terms(struct cluster cluster, struct client_terms terms);
 void cluster_next_node(struct cluster cluster);
 struct trust_memo *cluster_trust_memo(struct cluster cluster);
+
+/* Read a page of records with a filter. Errors: those of tally_client_log(), and TALLY_E_LEVEL
+ * without a message if the node is too old for that. */
+TALLY_NODISCARD enum tally_err cluster_search(struct cluster cluster,
+                                              const struct tally_log_query *query,
+                                              const struct log_filter *filter,
+                                              const struct tally_log_result **ret_result,
+                                              struct tally_diag *diag);
 
 /* Get the ledger's id from the node that responds. Errors: those of tally_client_status(). */
 TALLY_NODISCARD enum tally_err cluster_ledger_id(struct cluster cluster,

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "client/read/search.h"
 #include "crypto/hash.h"
 #include "formats/record/record.h"
 
@@ -93,6 +94,18 @@ static int compare_indexes(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
+void history_sort(struct history *history)
+{
+    uint32_t kept = 1;
+
+    if (history->count < 2) return;
+    qsort(history->events, history->count, sizeof *history->events, compare_indexes);
+    for (uint32_t i = 1; i < history->count; i++)
+        if (history->events[i].index != history->events[kept - 1].index)
+            history->events[kept++] = history->events[i];
+    history->count = kept;
+}
+
 enum tally_err history_read_types(struct cluster cluster, const char *subject,
                                   const enum event_type *types, struct arena *arena,
                                   struct history *ret_history, struct tally_diag *diag)
@@ -104,9 +117,7 @@ enum tally_err history_read_types(struct cluster cluster, const char *subject,
     for (; *types != 0 && err == TALLY_OK; types++)
         err = read_pages(cluster, (struct tally_log_query){.subject = subject, .type = *types},
                          &reading, diag);
-    if (err == TALLY_OK && ret_history->count > 1)
-        qsort(ret_history->events, ret_history->count, sizeof *ret_history->events,
-              compare_indexes);
+    history_sort(ret_history);
     return err;
 }
 
@@ -286,24 +297,37 @@ enum tally_err history_policies(struct cluster cluster, struct arena *arena,
     return TALLY_OK;
 }
 
+static bool has_version(void *version, const struct history_event *item)
+{
+    return item->event.policy_published.version == *(const uint64_t *)version;
+}
+
 enum tally_err history_policy(struct cluster cluster, uint64_t version, struct arena *arena,
                               struct history_policy *ret_policy, struct tally_diag *diag)
 {
-    struct history history;
+    const struct history_search published = {.types = SEARCH_TYPES(EVENT_POLICY_PUBLISHED),
+                                             .accept = has_version,
+                                             .context = &version};
+    const struct history_search genesis = {.types = SEARCH_TYPES(EVENT_LEDGER_GENESIS)};
+    const struct history_event *item = NULL;
 
     *ret_policy = (struct history_policy){0};
     if (version == 0) return TALLY_OK;
-    const enum tally_err err = history_policies(cluster, arena, &history, diag);
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        const struct event *event = &history.events[i].event;
+    enum tally_err err = search_first(cluster, &published, arena, &item, diag);
 
-        if (event->policy_published.version != version) continue;
-        ret_policy->is_any = true;
-        ret_policy->version = version;
-        policy_digest(event->policy_published.policy, &ret_policy->digest);
-        return policy_decode(event->policy_published.policy, arena, &ret_policy->policy, diag);
-    }
-    return err == TALLY_OK ? TALLY_E_NOT_FOUND : err;
+    if (err == TALLY_OK && item == NULL && version == 1)
+        err = search_first(cluster, &genesis, arena, &item, diag);
+    if (err != TALLY_OK) return err;
+    if (item == NULL) return TALLY_E_NOT_FOUND;
+    const struct bytes policy = item->event.type == EVENT_LEDGER_GENESIS
+                                    ? item->event.genesis.policy
+                                    : item->event.policy_published.policy;
+
+    if (policy.size == 0) return TALLY_E_NOT_FOUND;
+    ret_policy->is_any = true;
+    ret_policy->version = version;
+    policy_digest(policy, &ret_policy->digest);
+    return policy_decode(policy, arena, &ret_policy->policy, diag);
 }
 
 enum tally_err history_policy_now(struct cluster cluster, struct arena *arena,

@@ -1,8 +1,8 @@
 /* history - Fetches the allowed events of a subject from a node, and searches them.
  *
  * The results are unverified responses: they come without proofs. Commands use them to fill in
- * fields that the user did not give, and to show an approver the facts of a request. One
- * thread. */
+ * fields that the user did not give, and to show an approver the facts of a request. For
+ * events that accumulate over the years, use search.h instead. One thread. */
 #ifndef READ_HISTORY_H
 #define READ_HISTORY_H
 
@@ -74,6 +74,8 @@ TALLY_NODISCARD enum tally_err history_event(struct cluster cluster,
 TALLY_NODISCARD enum tally_err history_since(struct cluster cluster, uint64_t time_ms,
                                              struct arena *arena, uint64_t *ret_index,
                                              struct tally_diag *diag);
+/* Sort the events by index, and remove duplicates. */
+void history_sort(struct history *history);
 /* The event with this hash, or NULL. */
 const struct history_event *history_find(const struct history *history,
                                          const struct tally_hash *event_hash);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "formats/record/record.h"
 
@@ -40,10 +41,10 @@ static enum tally_err copy_records(struct range *range, const struct tally_log_r
     return TALLY_OK;
 }
 
-static enum tally_err read_filter(struct range *range, struct newest_filter filter)
+static enum tally_err read_type(struct range *range, const char *subject, uint32_t type)
 {
     struct tally_log_query query = {
-        .from = range->from, .to = range->to, .subject = filter.subject, .type = filter.type};
+        .from = range->from, .to = range->to, .subject = subject, .type = type};
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && !range->overflows && query.from < query.to) {
@@ -56,6 +57,20 @@ static enum tally_err read_filter(struct range *range, struct newest_filter filt
         query.from = result->next > query.from ? result->next : query.to;
         range->cluster.calls->free_result(result);
     }
+    return err;
+}
+
+/* Most types of a long list have no record, so one query for all types is cheaper. */
+static enum tally_err read_filter(struct range *range, struct newest_filter filter)
+{
+    struct bytes_reader types = bytes_reader(filter.types.data, filter.types.size);
+    const size_t count = filter.types.size / sizeof(uint32_t);
+    enum tally_err err = TALLY_OK;
+
+    if (count == 0 || count > NEWEST_FILTERS_MAX)
+        return read_type(range, filter.subject, filter.type);
+    for (size_t i = 0; i < count && err == TALLY_OK; i++)
+        err = read_type(range, filter.subject, bytes_get_u32(&types));
     return err;
 }
 
@@ -75,6 +90,7 @@ static enum tally_err visit_range(struct range *range, const struct newest_query
     qsort(range->found, range->count, sizeof *range->found, newest_first);
     for (uint32_t i = 0; i < range->count && err == TALLY_OK && !*ret_stop; i++) {
         if (range->found[i].index >= range->to) continue; /* it matches two filters */
+        if (range->found[i].index < range->from) break;
         range->to = range->found[i].index;
         err = query->visit(query->context, range->found[i].record, ret_stop);
     }
@@ -82,7 +98,7 @@ static enum tally_err visit_range(struct range *range, const struct newest_query
     return err;
 }
 
-static enum tally_err find_end(struct range *range, uint64_t to)
+static enum tally_err find_end(struct range *range)
 {
     const struct tally_log_query query = {.to = 1, .limit = 1};
     const struct tally_log_result *result = NULL;
@@ -90,7 +106,7 @@ static enum tally_err find_end(struct range *range, uint64_t to)
         range->cluster.calls->log(range->cluster.client, &query, &result, range->diag);
 
     if (err != TALLY_OK) return err;
-    range->to = to == 0 || to > result->size ? result->size : to;
+    range->to = min_u64(range->to, result->size);
     range->cluster.calls->free_result(result);
     return TALLY_OK;
 }
@@ -98,38 +114,110 @@ static enum tally_err find_end(struct range *range, uint64_t to)
 /* The first range is the whole log, because most filters match less than a page. If it
  * overflows, ranges start short and grow while they are sparse. `crowded` is the start of the
  * last range that overflowed, and a later range covers at most half of the distance to it. */
-enum tally_err newest_read(struct cluster cluster, const struct newest_query *query,
-                           uint64_t *ret_next, struct tally_diag *diag)
+static enum tally_err read_ranges(struct range *range, const struct newest_query *query)
 {
-    struct range range = {.cluster = cluster, .diag = diag};
-    enum tally_err err = arena_open(0, &range.arena);
+    enum tally_err err = find_end(range);
     uint64_t crowded = UINT64_MAX;
     bool stop = false;
 
-    if (err == TALLY_OK) err = find_end(&range, query->to);
-    for (uint64_t length = range.to; err == TALLY_OK && range.to > 0 && !stop;) {
-        range.from = range.to > length ? range.to - length : 0;
-        arena_reset(range.arena, 0);
-        range.count = 0;
-        range.overflows = false;
+    for (uint64_t length = range->to; err == TALLY_OK && range->to > query->from && !stop;) {
+        range->from = range->to - min_u64(length, range->to - query->from);
+        arena_reset(range->arena, 0);
+        range->count = 0;
+        range->overflows = false;
         for (uint32_t i = 0; i < query->filters_count && err == TALLY_OK; i++)
-            err = read_filter(&range, query->filters[i]);
-        if (err == TALLY_OK && range.overflows && range.to - range.from == 1) {
-            err = fail(diag, TALLY_E_MALFORMED,
+            err = read_filter(range, query->filters[i]);
+        if (err == TALLY_OK && range->overflows && range->to - range->from == 1) {
+            err = fail(range->diag, TALLY_E_MALFORMED,
                        "the node listed more records than the range has");
-        } else if (err == TALLY_OK && range.overflows) {
-            length = crowded == UINT64_MAX ? PAGE : (range.to - range.from) / 2;
-            crowded = range.from;
+        } else if (err == TALLY_OK && range->overflows) {
+            length = crowded == UINT64_MAX ? PAGE : (range->to - range->from) / 2;
+            crowded = range->from;
         } else if (err == TALLY_OK) {
-            err = visit_range(&range, query, &stop);
-            if (range.count < PAGE / 2) length *= range.count < PAGE / GROWTH ? GROWTH : 2;
-            if (range.count == 0 && range.to > crowded + PAGE &&
-                length > (range.to - crowded) / 2)
-                length = (range.to - crowded) / 2;
-            if (length > range.to) length = range.to;
+            err = visit_range(range, query, &stop);
+            if (range->count < PAGE / 2) length *= range->count < PAGE / GROWTH ? GROWTH : 2;
+            if (range->count == 0 && range->to > crowded + PAGE &&
+                length > (range->to - crowded) / 2)
+                length = (range->to - crowded) / 2;
+            if (length > range->to) length = range->to;
         }
+    }
+    return err;
+}
+
+/* Reads the newest page of each filter, and sets range->from to the index from which on all of
+ * them are complete. `ends` has, for each filter, the index from which on it has no record
+ * left. TALLY_E_LEVEL: the node is too old. */
+static enum tally_err read_pages(struct range *range, const struct newest_query *query,
+                                 uint32_t limit, uint64_t *ends)
+{
+    arena_reset(range->arena, 0);
+    range->count = 0;
+    range->from = query->from;
+    for (uint32_t i = 0; i < query->filters_count; i++) {
+        const struct newest_filter *one = &query->filters[i];
+        const struct tally_log_query asked = {.from = query->from,
+                                              .to = min_u64(range->to, ends[i]),
+                                              .subject = one->subject,
+                                              .type = one->type,
+                                              .limit = limit};
+        const struct log_filter filter = {one->types, one->terms, .newest_first = true};
+        const struct tally_log_result *page = NULL;
+
+        if (asked.to <= asked.from) continue;
+        enum tally_err err =
+            cluster_search(range->cluster, &asked, &filter, &page, range->diag);
+
+        if (err != TALLY_OK) return err;
+        if (page->records_count > limit || page->next >= asked.to)
+            err = fail(range->diag, TALLY_E_MALFORMED,
+                       "the node's list of records does not match the request");
+        else
+            err = copy_records(range, page);
+        range->from = max_u64(range->from, page->next);
+        if (page->records_count == 0) ends[i] = page->next;
+        range->cluster.calls->free_result(page);
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}
+
+enum tally_err newest_read(struct cluster cluster, const struct newest_query *query,
+                           uint64_t *ret_next, struct tally_diag *diag)
+{
+    struct range range = {
+        .cluster = cluster, .diag = diag, .to = query->to == 0 ? UINT64_MAX : query->to};
+    uint32_t limit = query->first_page == 0 ? PAGE : query->first_page;
+    uint64_t ends[NEWEST_FILTERS_MAX];
+    enum tally_err err = arena_open(0, &range.arena);
+
+    for (size_t i = 0; i < COUNT(ends); i++) ends[i] = UINT64_MAX;
+    for (bool stop = false; err == TALLY_OK && range.to > query->from && !stop;) {
+        limit = (uint32_t)min_u64(limit, PAGE / max_u64(query->filters_count, 1));
+        err = read_pages(&range, query, limit, ends);
+        if (err == TALLY_E_LEVEL) {
+            err = read_ranges(&range, query);
+            break;
+        }
+        if (err == TALLY_OK) err = visit_range(&range, query, &stop);
+        if (range.count > 0) limit *= GROWTH;
     }
     arena_close(range.arena);
     *ret_next = range.to;
     return err;
+}
+
+enum tally_err newest_encode_list(const struct event_terms *list, struct arena *arena,
+                                  struct bytes *ret_bytes)
+{
+    const uint32_t count = list->count > LOG_FILTER_TERMS_MAX ? 0 : list->count;
+    const size_t size = count * sizeof(uint32_t);
+    uint8_t *data = arena_alloc(arena, size);
+
+    if (data == NULL || list->out_of_memory) return TALLY_E_NO_MEMORY;
+    struct bytes_writer writer = bytes_writer(data, size);
+
+    for (uint32_t i = 0; i < count; i++) bytes_put_u32(&writer, list->items[i]);
+    *ret_bytes = bytes_of(data, size);
+    return TALLY_OK;
 }

@@ -91,6 +91,34 @@ static enum tally_err check_question(const struct rpc_request *request, struct t
     return TALLY_OK;
 }
 
+static bool is_number_list(struct bytes list, size_t count_max)
+{
+    return list.size % sizeof(uint32_t) == 0 && list.size / sizeof(uint32_t) <= count_max;
+}
+
+static enum tally_err check_log(const struct tally_log_query *query,
+                                const struct log_filter *filter, struct tally_diag *diag)
+{
+    const size_t subject_size = text_bytes(query->subject).size;
+
+    if (query->limit == 0 || query->limit > RPC_LOG_LIMIT_MAX)
+        return invalid(diag, "limit must be between 1 and 1000");
+    if (query->wait_ms > RPC_WAIT_MS_MAX) return invalid(diag, "wait_ms must be at most 60000");
+    if (subject_size > LIMIT_SUBJECT_SIZE)
+        return invalid(diag, "the subject is longer than 256 bytes");
+    if (!is_number_list(filter->types, LOG_FILTER_TYPES_MAX))
+        return invalid(diag, "types must have at most 256 numbers of four bytes");
+    if (!is_number_list(filter->terms, LOG_FILTER_TERMS_MAX))
+        return invalid(diag, "terms must have at most 16384 numbers of four bytes");
+    if (filter->types.size > 0 && (subject_size == 0 || query->type != 0))
+        return invalid(diag, "types needs a subject, and cannot be used with type");
+    if (filter->terms.size > 0 && filter->types.size == 0 && query->type == 0)
+        return invalid(diag, "terms needs type or types");
+    if (query->wait_ms > 0 && (filter->terms.size > 0 || filter->newest_first))
+        return invalid(diag, "wait_ms cannot be used with terms or newest_first");
+    return TALLY_OK;
+}
+
 enum tally_err rpc_request_check(const struct rpc_request *request, struct tally_diag *diag)
 {
     switch (request->kind) {
@@ -108,13 +136,7 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
             return invalid(diag, "timeout_ms must be between 1 and 3600000");
         return TALLY_OK;
     case RPC_LOG:
-        if (request->log.limit == 0 || request->log.limit > RPC_LOG_LIMIT_MAX)
-            return invalid(diag, "limit must be between 1 and 1000");
-        if (request->log.wait_ms > RPC_WAIT_MS_MAX)
-            return invalid(diag, "wait_ms must be at most 60000");
-        if (request->log.subject != NULL && strlen(request->log.subject) > LIMIT_SUBJECT_SIZE)
-            return invalid(diag, "the subject is longer than 256 bytes");
-        return TALLY_OK;
+        return check_log(&request->log, &request->filter, diag);
     case RPC_PROVE:
         if (request->prove.cosignatures_min > LIMIT_MEMBERS)
             return invalid(diag, "cosignatures_min exceeds the maximum number of members");
@@ -206,9 +228,15 @@ static const struct binding_row get_request_rows[] = {
 
 #define LOG_QUERY Tally__LogRequest, struct rpc_request
 static const struct binding_row log_request_rows[] = {
-    U64(LOG_QUERY, from, log.from),        U64(LOG_QUERY, to, log.to),
-    TEXT(LOG_QUERY, subject, log.subject), U32(LOG_QUERY, type, log.type),
-    U32(LOG_QUERY, limit, log.limit),      U32(LOG_QUERY, wait_ms, log.wait_ms),
+    U64(LOG_QUERY, from, log.from),
+    U64(LOG_QUERY, to, log.to),
+    TEXT(LOG_QUERY, subject, log.subject),
+    U32(LOG_QUERY, type, log.type),
+    U32(LOG_QUERY, limit, log.limit),
+    U32(LOG_QUERY, wait_ms, log.wait_ms),
+    BYTES(LOG_QUERY, types, filter.types),
+    BYTES(LOG_QUERY, terms, filter.terms),
+    FLAG(LOG_QUERY, newest_first, filter.newest_first),
 };
 
 static bool fill_prove(const void *value, void *message, struct arena *arena)

@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "formats/record/log_filter.h"
 #include "formats/record/validity.h"
 
 enum {
@@ -77,6 +78,7 @@ struct rpc_request {
     uint64_t earlier_size_min; /* RPC_CHECK: see struct proof_terms */
     bool large_proof;          /* RPC_CHECK: the client accepts PROOF_LIMIT_FULL */
     uint64_t known_config, known_recovery_ms; /* RPC_CHECK: see struct proof_terms */
+    struct log_filter filter;                 /* RPC_LOG */
     union {
         struct rpc_append append;
         struct rpc_get get;

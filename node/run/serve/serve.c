@@ -18,6 +18,7 @@
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
+#include "ledger/read/search.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -352,22 +353,21 @@ static enum tally_err read_log(struct run *run, struct served_request *request,
     struct tally_bytes *records =
         allocated(arena_zalloc(request->arena, RPC_LOG_LIMIT_MAX, sizeof *records));
     struct ledger_leaf leaf = {.block = 0};
-    uint32_t count = 0;
+    struct ledger_found found = {.indexes = indexes};
     size_t size = 0;
     enum tally_err err = ledger_read_size(run->store, &ret_log->size, diag);
 
-    if (err == TALLY_OK) {
-        err = ledger_read_list(run->store, query->subject, query->type, query->from,
-                               query->to == 0 ? UINT64_MAX : query->to, query->limit, indexes,
-                               &count, &ret_log->next, diag);
-    }
+    if (err == TALLY_OK)
+        err =
+            ledger_search(run->store, run->searches, query, &request->rpc.filter, &found, diag);
+    ret_log->next = found.next;
     ret_log->records = records;
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++) {
         err = ledger_read_next_leaf(run->store, indexes[i], request->arena, &leaf, diag);
         if (err != TALLY_OK) break;
         size += leaf.record.size;
         if (i > 0 && size > LOG_SIZE_MAX) {
-            ret_log->next = indexes[i];
+            ret_log->next = request->rpc.filter.newest_first ? indexes[i] + 1 : indexes[i];
             break;
         }
         records[ret_log->records_count++] = serve_lend(leaf.record);

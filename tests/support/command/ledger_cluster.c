@@ -7,12 +7,14 @@
 #include "formats/record/batch.h"
 #include "formats/record/validity.h"
 #include "governance/state/subject.h"
+#include "ledger/read/search.h"
 #include "log/cluster.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, RULES_OF_ONE = 256 };
 
 struct ledger_cluster ledger_cluster;
 
+static struct search_cache *searches;
 static struct arena *arena; /* of results */
 
 /* A client is never looked into. */
@@ -169,32 +171,51 @@ static enum tally_err event_of(struct tally_client *client, const uint8_t event_
     return TALLY_OK;
 }
 
+static enum tally_err read_page(const struct tally_log_query *query,
+                                const struct log_filter *filter,
+                                const struct tally_log_result **ret_result,
+                                struct tally_diag *diag)
+{
+    struct store *store = ledger_cluster.run.store;
+    struct tally_log_result *result = must_alloc(sizeof *result);
+    struct tally_log_query asked = *query;
+    struct ledger_found found = {.indexes = must_alloc(query->limit * sizeof(uint64_t))};
+    struct ledger_leaf leaf = {.block = 0};
+
+    if (asked.subject == NULL) asked.subject = "";
+    enum tally_err err = ledger_search(store, searches, &asked, filter, &found, diag);
+    struct tally_bytes *records = must_alloc(found.count * sizeof *records);
+
+    for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++) {
+        err = ledger_read_next_leaf(store, found.indexes[i], arena, &leaf, diag);
+        if (err != TALLY_OK) break;
+        records[i] = (struct tally_bytes){.data = leaf.record.data, .size = leaf.record.size};
+    }
+    ledger_cluster.records_read += found.count;
+    ledger_cluster.entries_indexed += found.indexed;
+    *result = (struct tally_log_result){records, found.count, .next = found.next};
+    if (err == TALLY_OK) err = ledger_read_size(store, &result->size, diag);
+    *ret_result = result;
+    return err;
+}
+
 static enum tally_err read_log(struct tally_client *client, const struct tally_log_query *query,
                                const struct tally_log_result **ret_result,
                                struct tally_diag *diag)
 {
-    struct store *store = ledger_cluster.run.store;
-    struct tally_log_result *result = must_alloc(sizeof *result);
-    struct tally_bytes *records = must_alloc(query->limit * sizeof *records);
-    uint64_t *indexes = must_alloc(query->limit * sizeof *indexes);
-    struct ledger_leaf leaf = {.block = 0};
-    uint32_t count = 0;
-    enum tally_err err =
-        ledger_read_list(store, query->subject == NULL ? "" : query->subject, query->type,
-                         query->from, query->to == 0 ? UINT64_MAX : query->to, query->limit,
-                         indexes, &count, &result->next, diag);
-
     (void)client;
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        err = ledger_read_next_leaf(store, indexes[i], arena, &leaf, diag);
-        if (err != TALLY_OK) break;
-        records[i] = (struct tally_bytes){.data = leaf.record.data, .size = leaf.record.size};
-    }
-    result->records = records;
-    result->records_count = count;
-    if (err == TALLY_OK) err = ledger_read_size(store, &result->size, diag);
-    *ret_result = result;
-    return err;
+    return read_page(query, &(struct log_filter){0}, ret_result, diag);
+}
+
+static enum tally_err search_log(struct tally_client *client,
+                                 const struct tally_log_query *query,
+                                 const struct log_filter *filter,
+                                 const struct tally_log_result **ret_result,
+                                 struct tally_diag *diag)
+{
+    (void)client;
+    return ledger_cluster.lacks_search ? TALLY_E_MALFORMED
+                                       : read_page(query, filter, ret_result, diag);
 }
 
 /* The clock of this node is that of the next block. */
@@ -328,6 +349,7 @@ static const struct cluster_calls calls = {
     .subject = subject,
     .event = event_of,
     .log = read_log,
+    .search = search_log,
     .check = check,
     .live = live,
     .answer = answer,
@@ -349,6 +371,8 @@ void ledger_cluster_open_level(uint32_t feature_level)
     memset(&ledger_cluster, 0, sizeof ledger_cluster);
     ledger_run_open_level(&ledger_cluster.run, feature_level);
     ASSERT(arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK);
+    searches = search_cache_open(SEARCH_CACHE_SIZE);
+    ASSERT(searches != NULL);
     cluster_calls = &calls;
 }
 
@@ -360,5 +384,6 @@ void ledger_cluster_free_results(void)
 void ledger_cluster_close(void)
 {
     ledger_run_close(&ledger_cluster.run);
+    search_cache_close(searches);
     arena_close(arena);
 }

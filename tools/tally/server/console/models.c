@@ -292,7 +292,7 @@ static void add_filter(struct listing *listing, uint32_t type, bool related,
         outside |= related && related_types[i] == type;
     listing->related |= outside;
     query->filters[query->filters_count++] =
-        (struct newest_filter){outside ? NULL : listing->subject, type};
+        (struct newest_filter){.subject = outside ? NULL : listing->subject, .type = type};
 }
 
 static enum tally_err add_filters(struct listing *listing, const char *types, bool related,
