@@ -145,31 +145,44 @@ static enum tally_err check_failure(struct workflow_run *run)
     return listed ? TALLY_OK : check_retracted(run);
 }
 
-/* Below feature level 5, a node does not tell which results are failures. */
-static enum tally_err check_newest(struct workflow_run *run, const struct history *history)
+static bool is_of_repeated_suite(void *context, const struct history_event *item)
 {
-    const struct history_event *same = run->repeated;
+    const struct workflow_run *run = context;
+    const struct event *same = &run->repeated->event;
+
+    return item->event.judged.kind == same->judged.kind &&
+           strcmp(item->event.judged.suite, same->judged.suite) == 0;
+}
+
+/* Below feature level 5, a node does not tell which results are failures. */
+static enum tally_err check_newest(struct workflow_run *run)
+{
+    const struct history_event *same = run->repeated, *newer = NULL;
+    const struct history_search later = {
+        .subject = run->subject,
+        .types = SEARCH_TYPES(EVENT_EVALUATION_RECORDED),
+        .terms = SEARCH_TERM(term_of_text(same->event.judged.suite)),
+        .from = same->index + 1,
+        .oldest_first = true,
+        .accept = is_of_repeated_suite,
+        .context = run};
     struct history retractions;
+    enum tally_err err = find_first(run, &later, &newer);
 
-    for (const struct history_event *newer = same + 1; newer < history->events + history->count;
-         newer++)
-        if (newer->event.judged.kind == same->event.judged.kind &&
-            strcmp(newer->event.judged.suite, same->event.judged.suite) == 0)
-            return context_failf(run->context, TALLY_E_INVALID,
-                                 "record %llu has the same result, but record %llu has a newer "
-                                 "result of the suite; if you ran the test again, omit --once",
-                                 (unsigned long long)same->index,
-                                 (unsigned long long)newer->index);
-    const enum tally_err err =
-        find_history(run, run->subject, EVENT_EVALUATION_RETRACTED, &retractions);
-
+    if (err != TALLY_OK) return err;
+    if (newer != NULL)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "record %llu has the same result, but record %llu has a newer "
+                             "result of the suite; if you ran the test again, omit --once",
+                             (unsigned long long)same->index, (unsigned long long)newer->index);
+    err = find_history(run, run->subject, EVENT_EVALUATION_RETRACTED, &retractions);
     return err == TALLY_OK && history_is_retracted(&retractions, &same->event.hash)
                ? check_retracted(run)
                : err;
 }
 
 /* Clears run->repeated if the ledger must decide about the event again. */
-static enum tally_err check_repeated(struct workflow_run *run, const struct history *history)
+static enum tally_err check_repeated(struct workflow_run *run)
 {
     uint32_t level = 0;
 
@@ -178,23 +191,54 @@ static enum tally_err check_repeated(struct workflow_run *run, const struct hist
     const enum tally_err err = find_level(run, &level);
 
     if (err != TALLY_OK) return err;
-    return level < LEVEL_EVIDENCE ? check_newest(run, history) : check_failure(run);
+    return level < LEVEL_EVIDENCE ? check_newest(run) : check_failure(run);
 }
 
-static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
+struct comparison {
+    json_t *wanted;
+    struct arena *scratch;
+    bool out_of_memory;
+};
+
+static bool is_repeated(void *context, const struct history_event *item)
 {
-    struct history history = {0};
-    const enum tally_err err = find_history(run, run->subject, run->row->type, &history);
+    struct comparison *comparison = context;
 
-    for (uint32_t i = history.count; err == TALLY_OK && i > 0 && run->repeated == NULL; i--) {
-        json_t *earlier = event_json_tree(history.events[i - 1].event.bytes, run->arena);
+    arena_reset(comparison->scratch, 0);
+    json_t *earlier = event_json_tree(item->event.bytes, comparison->scratch);
+    const bool same = earlier != NULL && is_same(item->event.type, earlier, comparison->wanted);
 
-        if (earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-        /* cppcheck-suppress autoVariables ; the events are in the arena */
-        if (is_same(run->row->type, earlier, wanted)) run->repeated = &history.events[i - 1];
-        json_decref(earlier);
+    comparison->out_of_memory |= earlier == NULL;
+    json_decref(earlier);
+    return same;
+}
+
+/* The search covers all earlier events, because a pass that was recorded twice could clear a
+ * later failure. */
+static enum tally_err find_same(struct workflow_run *run, struct bytes event)
+{
+    struct comparison comparison = {.wanted = event_json_tree(event, run->arena)};
+    struct history_search search = {.subject = run->subject,
+                                    .types = SEARCH_TYPES(run->row->type),
+                                    .accept = is_repeated,
+                                    .context = &comparison};
+    struct event_terms terms = {0};
+    struct event decoded;
+    enum tally_err err = TALLY_OK;
+
+    if (run->row->type == EVENT_EVALUATION_RECORDED &&
+        event_decode(event, run->arena, &decoded, NULL) == TALLY_OK) {
+        event_terms_add(&terms, run->arena, term_of_evaluation(&decoded));
+        search.terms = &terms;
     }
-    return run->repeated == NULL ? err : check_repeated(run, &history);
+    if (comparison.wanted != NULL && arena_open(0, &comparison.scratch) == TALLY_OK)
+        err = find_first(run, &search, &run->repeated);
+    else
+        comparison.out_of_memory = true;
+    arena_close(comparison.scratch);
+    json_decref(comparison.wanted);
+    if (comparison.out_of_memory) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return err != TALLY_OK || run->repeated == NULL ? err : check_repeated(run);
 }
 
 enum tally_err once_find(struct workflow_run *run)
@@ -212,11 +256,7 @@ enum tally_err once_find(struct workflow_run *run)
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     /* A stop is recorded without its credentials. Another event is refused only if new. */
     (void)!event_screen(&event, run->arena, NULL);
-    json_t *wanted = event_json_tree(event, run->arena);
-
-    if (wanted == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    err = find_same(run, wanted);
-    json_decref(wanted);
+    err = find_same(run, event);
     /* An interrupted attempt is completed, so that it gets its receipt. */
     if (run->repeated != NULL && run->before != NULL &&
         hash_equal(&run->before->hash, &run->repeated->event.hash))

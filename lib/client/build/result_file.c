@@ -96,28 +96,76 @@ static void consider_use(struct search *search, const json_t *test, enum rank ra
     if (better) search->same = use;
 }
 
+/* The results that can decide about the digest. */
+struct uses {
+    const struct search *search;
+    struct history retractions, found;
+    const struct tally_hash *digest; /* of the results that are being read; NULL: any */
+    struct arena *scratch;
+};
+
+static bool is_use(void *context, const struct history_event *item)
+{
+    const struct uses *uses = context;
+    const json_t *own = uses->search->run->payload;
+    const struct event *event = &item->event;
+
+    if (!out_is(own, "suite", event->judged.suite) ||
+        history_is_retracted(&uses->retractions, &event->hash) ||
+        (uses->digest != NULL && !hash_equal(uses->digest, &event->judged.suite_digest)))
+        return false;
+    arena_reset(uses->scratch, 0);
+    json_t *payload = event_json_payload(event, uses->scratch);
+    const bool same = out_same(payload, own, "category");
+
+    json_decref(payload);
+    return same;
+}
+
+/* Reads the suite's newest result, and the first one with each digest of the task. */
+static enum tally_err read_uses(struct uses *uses, const char *subject, struct tally_diag *diag)
+{
+    const struct search *search = uses->search;
+    const struct results_task *task = search->task;
+    uint32_t term = term_of_text(out_text_in(search->run->payload, "suite"));
+    struct history_search results = {.subject = subject,
+                                     .types = SEARCH_TYPES(EVENT_EVALUATION_RECORDED),
+                                     .terms = &(struct event_terms){.count = 1, .items = &term},
+                                     .accept = is_use,
+                                     .context = uses};
+
+    uses->digest = NULL;
+    enum tally_err err =
+        search_add(search->run->cluster, &results, 1, search->arena, &uses->found, NULL, diag);
+
+    results.oldest_first = true;
+    for (size_t i = 0; i <= task->aliases_count && err == TALLY_OK; i++) {
+        uses->digest = i == 0 ? &task->digest : &task->aliases[i - 1];
+        term = term_of_digest(uses->digest);
+        err = search_add(search->run->cluster, &results, 1, search->arena, &uses->found, NULL,
+                         diag);
+    }
+    return err;
+}
+
 static enum tally_err search_results(struct search *search, struct tally_diag *diag)
 {
     const struct workflow_run *run = search->run;
-    const char *suite = out_text_or_null(run->payload, "suite");
-    static const enum event_type types[] = {EVENT_EVALUATION_RECORDED,
-                                            EVENT_EVALUATION_RETRACTED, 0};
-    struct history history = {0};
-    const enum tally_err err =
-        history_read_types(run->cluster, search->model, types, search->arena, &history, diag);
+    struct uses uses = {.search = search};
+    enum tally_err err = history_read(run->cluster, search->model, EVENT_EVALUATION_RETRACTED,
+                                      search->arena, &uses.retractions, diag);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        const struct event *event = &history.events[i].event;
-
-        if (event->type != EVENT_EVALUATION_RECORDED ||
-            strcmp(event->judged.suite, suite) != 0 ||
-            history_is_retracted(&history, &event->hash))
-            continue;
+    if (err == TALLY_OK) err = arena_open(0, &uses.scratch);
+    if (err == TALLY_OK) err = read_uses(&uses, run->subject, diag);
+    if (err == TALLY_OK) err = read_uses(&uses, search->model, diag);
+    arena_close(uses.scratch);
+    for (uint32_t i = 0; err == TALLY_OK && i < uses.found.count; i++) {
+        const struct event *event = &uses.found.events[i].event;
         json_t *payload = event_json_payload(event, search->arena);
 
         consider_use(search, payload,
                      strcmp(event->subject, run->subject) == 0 ? RANK_VERSION : RANK_MODEL,
-                     history.events[i].index);
+                     uses.found.events[i].index);
         json_decref(payload);
     }
     return err;
@@ -236,7 +284,9 @@ struct question {
     const struct results *results;
     const char *name;            /* the adapter, or else the model */
     const struct event *version; /* the registration of the evaluated version */
-    struct history versions;     /* the registrations of its model */
+    bool hashed;                 /* the name is a folder, which has `weights` */
+    struct weight_digests weights;
+    const struct history_event *measured; /* the version of this model that it names, or NULL */
 };
 
 static const char *last_segment(const char *name)
@@ -346,27 +396,59 @@ static bool names_base(const struct question *question)
     return named;
 }
 
+/* The content of a folder has priority over its name. */
+static bool is_measured(void *context, const struct history_event *item)
+{
+    const struct question *question = context;
+
+    return question->hashed ? has_weights(&item->event, &question->weights)
+                            : names_version(question->name, item->event.subject);
+}
+
+/* Sets `version` and the members after it, unless the version is not registered. */
+static enum tally_err find_measured_version(struct question *question)
+{
+    struct workflow_run *run = question->run;
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    struct history_search versions = {.subject = run->subject,
+                                      .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED),
+                                      .oldest_first = true};
+    struct event_terms terms = {0};
+    const enum tally_err err = find_first(run, &versions, &question->measured);
+
+    if (err != TALLY_OK || question->measured == NULL) return err;
+    question->version = &question->measured->event;
+    question->hashed = event_own_artifact(question->version)->primary_count > 0 &&
+                       read_weights(question, &question->weights);
+    if (is_measured(question, question->measured)) return TALLY_OK;
+    question->measured = NULL;
+    versions.subject = find_model(run->subject, model);
+    versions.accept = is_measured;
+    versions.context = question;
+    if (question->hashed) {
+        const struct weight_digests followed = weights_follow(&question->weights);
+
+        event_terms_add(&terms, run->arena, term_of_digest(&question->weights.digests[0]));
+        event_terms_add(&terms, run->arena, term_of_digest(&followed.digests[0]));
+        versions.terms = &terms;
+    } else if (strcasestr(question->name, last_segment(model)) == NULL) {
+        return TALLY_OK;
+    }
+    return find_first(run, &versions, &question->measured);
+}
+
 /* Say why the measured model may not be the version. The text stays empty without a sign of
- * that. The content of a folder has priority over its name. Returns whether the model is
- * recognisably another version or the base. */
+ * that. Returns whether the model is recognisably another version or the base. */
 static bool put_remark(const struct question *question, struct text *text)
 {
     const struct results *results = question->results;
-    struct weight_digests weights;
-    const bool hashed = event_own_artifact(question->version)->primary_count > 0 &&
-                        read_weights(question, &weights);
+    const bool hashed = question->hashed;
 
-    if (hashed ? has_weights(question->version, &weights)
-               : names_version(question->name, question->version->subject))
-        return false;
-    for (uint32_t i = 0; i < question->versions.count; i++) {
-        const struct event *other = &question->versions.events[i].event;
-
-        if (hashed ? !has_weights(other, &weights)
-                   : !names_version(question->name, other->subject))
-            continue;
+    if (question->measured != NULL) {
+        if (&question->measured->event == question->version) return false;
         text_put(text, "%s version %s, not of this version",
-                 hashed ? "the weights of" : "the name of", last_segment(other->subject));
+                 hashed ? "the weights of" : "the name of",
+                 last_segment(question->measured->event.subject));
         return true;
     }
     if (results->adapter[0] == '\0' && names_base(question)) {
@@ -447,14 +529,9 @@ static enum tally_err take_measured_model(struct workflow_run *run,
         return context_failf(run->context, TALLY_E_INVALID,
                              "%s names the measured model; leave out --measured-model",
                              file->path);
-    char model[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = find_history(run, find_model(run->subject, model),
-                                      EVENT_VERSION_REGISTERED, &question.versions);
+    enum tally_err err = find_measured_version(&question);
 
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < question.versions.count; i++)
-        if (strcmp(question.versions.events[i].event.subject, run->subject) == 0)
-            question.version = &question.versions.events[i].event;
     const bool is_other = question.version != NULL && put_remark(&question, &why);
 
     if (has_model) put_name(&text, results->model);

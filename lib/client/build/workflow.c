@@ -686,8 +686,10 @@ static enum tally_err find_answered(struct workflow_run *run)
     const char *field = run->row->answers_field;
     char option[WORKFLOW_OPTION_SIZE], nothing[64];
     struct find_choice choice = {0};
-    struct history history;
-    enum tally_err err = find_history(run, run->subject, 0, &history);
+    const struct history_search search = {
+        run->subject, .types = SEARCH_TYPES(run->row->answers, run->row->type)};
+    struct history history = {0};
+    enum tally_err err = find_more(run, &search, SEARCH_ALL, &history, NULL);
 
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < history.count; i++) {

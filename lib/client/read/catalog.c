@@ -12,6 +12,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
+#include "client/read/search.h"
 #include "formats/event/event_values.h"
 #include "governance/policy/policy_words.h"
 
@@ -91,33 +92,46 @@ static enum tally_err take_model(void *context, const struct history_event *item
     return err;
 }
 
-static enum tally_err take_rejection(const struct catalog *catalog, const struct event *event,
-                                     const json_t *row)
+static bool is_in_environment(void *request, const struct history_event *item)
 {
+    return strcmp(item->event.environment, ((const struct event *)request)->environment) == 0;
+}
+
+/* A rejection is reported until the version is next approved in that environment. */
+static enum tally_err take_rejection(void *context, const struct history_event *item)
+{
+    const struct catalog *catalog = context;
+    const struct event *event = &item->event;
+    const json_t *row = json_object_get(catalog->versions, event->subject);
+    const struct history_event *approval = NULL;
     struct history_event asked;
+    const struct history_search later = {.subject = event->subject,
+                                         .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
+                                         .from = item->index,
+                                         .accept = is_in_environment,
+                                         .context = &asked.event};
 
     arena_reset(catalog->arena, 0);
-    const enum tally_err err = history_event(catalog->cluster, history_answered(event),
-                                             catalog->arena, &asked, catalog->diag);
+    enum tally_err err = history_event(catalog->cluster, history_answered(event),
+                                       catalog->arena, &asked, catalog->diag);
 
-    if (err == TALLY_OK && asked.event.type == EVENT_APPROVAL_REQUESTED)
+    if (err != TALLY_OK || asked.event.type != EVENT_APPROVAL_REQUESTED)
+        return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    err = search_first(catalog->cluster, &later, catalog->arena, &approval, catalog->diag);
+    if (err == TALLY_OK && approval == NULL)
         (void)json_object_set_new(
             state_in(row, asked.event.environment), "rejection",
             json_pack("{s:s, s:s*}", "by", event->actor, "cause",
                       event_value_text(event->bytes, "cause", catalog->arena)));
-    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    return err;
 }
 
-/* A rejection is reported until the version is next approved in that environment. */
 static enum tally_err take_version(void *context, const struct history_event *item)
 {
     const struct catalog *catalog = context;
     const struct event *event = &item->event;
     const json_t *row = json_object_get(catalog->versions, event->subject);
 
-    if (event->type == EVENT_APPROVAL_REJECTED) return take_rejection(catalog, event, row);
-    if (event->type == EVENT_STAGE_TRANSITIONED)
-        (void)json_object_del(state_in(row, event->environment), "rejection");
     if (event->type != EVENT_VERSION_REGISTERED || row != NULL) return TALLY_OK;
     const struct event_artifact *artifact = event_artifact(event, "adapter");
 
@@ -149,9 +163,9 @@ static enum tally_err read_records(struct catalog *catalog)
         (void)snprintf(model, sizeof model, "model/%.*s%.0s", CATALOG_SHORT(subject));
     for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)
         err = scan(catalog, model, types[i], take_model);
-    if (err == TALLY_OK)
-        err = scan(catalog, subject, subject == NULL ? EVENT_VERSION_REGISTERED : 0,
-                   take_version);
+    if (err == TALLY_OK) err = scan(catalog, subject, EVENT_VERSION_REGISTERED, take_version);
+    if (err == TALLY_OK && subject != NULL)
+        err = scan(catalog, subject, EVENT_APPROVAL_REJECTED, take_rejection);
     if (err != TALLY_OK) return err;
     if (catalog->environment != NULL && json_array_size(catalog->environments) == 0)
         return fail(catalog->diag, TALLY_E_NOT_FOUND, "the environment '%s' is not registered",
@@ -358,7 +372,7 @@ enum tally_err catalog_add_reviews(struct cluster cluster, const char *version, 
     enum tally_err err = arena_open(0, &catalog.arena);
 
     if (err == TALLY_OK) err = read_requests(&catalog);
-    if (err == TALLY_OK) err = scan(&catalog, version, 0, take_version);
+    if (err == TALLY_OK) err = scan(&catalog, version, EVENT_APPROVAL_REJECTED, take_rejection);
     json_decref(catalog.versions);
     arena_close(catalog.arena);
     return err;

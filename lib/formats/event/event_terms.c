@@ -7,8 +7,6 @@
 #include "formats/event/event_documents.h"
 #include "formats/event/outcome.h"
 
-enum { OUTCOME_WARNING = 2 }; /* MonitoringOutcome */
-
 void event_terms_add(struct event_terms *terms, struct arena *arena, uint32_t term)
 {
     if (ARENA_APPEND(arena, terms->items, terms->count, term) != TALLY_OK)
@@ -137,6 +135,8 @@ static void add_result(const struct event *event, struct arena *arena,
 void event_terms_of(const struct event *event, struct arena *arena, struct event_terms *terms)
 {
     switch (event->type) {
+    case EVENT_BASE_MODEL_REGISTERED:
+    case EVENT_CODE_REGISTERED:
     case EVENT_DATASET_REGISTERED:
     case EVENT_VERSION_REGISTERED:
         add_registration(event, arena, terms);

@@ -6,7 +6,7 @@
 
 enum { RESULT_PASSED = 1, RESULT_FAILED = 2, RESULT_INCONCLUSIVE = 3 }; /* Result */
 enum { ATTESTATION_VERIFIED = 1, ATTESTATION_FAILED = 3 };              /* AttestationVerdict */
-enum { OUTCOME_BREACH = 3 };                                            /* MonitoringOutcome */
+enum { OUTCOME_WARNING = 2, OUTCOME_BREACH = 3 };                       /* MonitoringOutcome */
 enum { STATUS_NONE = 0, STATUS_REVOKED = 3 };                           /* BaseStatus */
 
 /* Does the event retire a version for a cause, which is any but `replaced` and `age`? */

@@ -161,6 +161,7 @@ static enum tally_err event_of(struct tally_client *client, const uint8_t event_
     struct ledger_leaf leaf;
     struct tally_hash hash;
 
+    ledger_cluster.records_read++;
     (void)client;
     memcpy(hash.bytes, event_hash, sizeof hash.bytes);
     enum tally_err err = ledger_read_event_index(store, &hash, &result->index, diag);

@@ -92,7 +92,7 @@ START_TEST(every_record_once)
     uint64_t seed = (uint64_t)_i + 1;
     struct reader reader;
     /* The third filter overlaps the first. */
-    struct newest_query query = {.filters = {{NULL, 1}, {NULL, 2}, {NULL, 1}},
+    struct newest_query query = {.filters = {{.type = 1}, {.type = 2}, {.type = 1}},
                                  .filters_count = 2 + (uint32_t)_i % 2,
                                  .visit = visit,
                                  .context = &reader};

@@ -107,11 +107,21 @@ static enum tally_err judge_absent(struct newer *newer, json_t *input)
     return TALLY_OK;
 }
 
+static json_t *by_subject(const json_t *inputs)
+{
+    json_t *index = json_object();
+
+    JSON_EACH (inputs, input)
+        (void)json_object_set(index, out_text_in(input, "subject"), input);
+    return index;
+}
+
 enum tally_err diff_add_inputs(struct records records, const struct diff_query *query,
                                struct json_t *diff)
 {
     const json_t *from = query->from, *to = query->to;
     json_t *items = inputs_of(to), *old = inputs_of(from), *absent = json_array();
+    json_t *in_new = by_subject(items), *in_old = by_subject(old);
     struct newer newer = {.records = records, .dossier = to, .older = from, .inputs = items};
     const json_t *doubt = json_object_get(to, "inputs_incomplete");
     bool differs = false;
@@ -119,7 +129,7 @@ enum tally_err diff_add_inputs(struct records records, const struct diff_query *
 
     if (doubt == NULL) doubt = json_object_get(from, "inputs_incomplete");
     JSON_EACH (items, input) {
-        const json_t *was = out_find(old, "subject", out_text_in(input, "subject"));
+        const json_t *was = json_object_get(in_old, out_text_in(input, "subject"));
 
         out_set_text(input, "change", was == NULL ? "added" : "kept");
         (void)json_object_set(input, "was_inherited", json_object_get(was, "inherited"));
@@ -129,7 +139,7 @@ enum tally_err diff_add_inputs(struct records records, const struct diff_query *
         json_t *input = json_array_get(old, i);
         const char *subject = out_text_in(input, "subject");
 
-        if (out_find(items, "subject", subject) != NULL) continue;
+        if (json_object_get(in_new, subject) != NULL) continue;
         differs = true;
         if (strcmp(subject, out_text_in(to, "version")) == 0) continue;
         err = judge_absent(&newer, input);
@@ -141,6 +151,8 @@ enum tally_err diff_add_inputs(struct records records, const struct diff_query *
                  : doubt != NULL ? "unknown"
                                  : "same",
                  "reason", doubt, "items", items);
+    json_decref(in_new);
+    json_decref(in_old);
     json_decref(old);
     json_decref(absent);
     return err;
@@ -440,7 +452,7 @@ static enum tally_err take_completed(void *context, const struct history_event *
 
     if (same && is_by_other(search, &item->event) &&
         strcmp(item->event.subject, search->own->started->event.subject) != 0)
-        out_push(search->found, json_string(item->event.subject));
+        (void)json_array_insert_new(search->found, 0, json_string(item->event.subject));
     return TALLY_OK;
 }
 
@@ -472,9 +484,11 @@ static enum tally_err add_repeats(struct records records, const json_t *dossier,
                                   const struct run *own, json_t *training)
 {
     struct search search = {dossier, own, json_array()};
+    const struct event_terms roots = records_root_terms(records, dossier, term_of_digest);
+    const struct history_search runs = {.types = SEARCH_TYPES(EVENT_RUN_COMPLETED),
+                                        .terms = &roots};
     bool cut = false;
-    enum tally_err err =
-        records_scan(records, NULL, EVENT_RUN_COMPLETED, take_completed, &search, &cut);
+    enum tally_err err = records_scan(records, runs, take_completed, &search, &cut);
 
     JSON_EACH (search.found, subject)
         if (err == TALLY_OK && subject_at < REPEATS_MAX)

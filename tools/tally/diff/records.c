@@ -1,5 +1,8 @@
 #include "diff/records.h"
 
+#include <jansson.h>
+
+#include "base/text/out_values.h"
 #include "formats/event/prompts.h"
 #include "governance/rules/subjects.h"
 
@@ -31,8 +34,8 @@ enum tally_err records_of_subject(struct records records, const char *subject,
                                   struct history *ret_history,
                                   const struct event **ret_registered)
 {
-    const enum tally_err err =
-        history_read(records.cluster, subject, 0, records.arena, ret_history, records.diag);
+    const enum tally_err err = search_without_results(records.cluster, subject, records.arena,
+                                                      ret_history, records.diag);
 
     *ret_registered = NULL;
     for (uint32_t i = 0; err == TALLY_OK && i < ret_history->count; i++) {
@@ -56,38 +59,51 @@ enum tally_err records_of_run(struct records records, const struct event *regist
     return history_read(records.cluster, subject, 0, records.arena, ret_history, records.diag);
 }
 
+enum tally_err records_add(struct records records, const struct history_search *search,
+                           uint32_t most, struct history *history, bool *ret_cut)
+{
+    return search_add(records.cluster, search, most, records.arena, history, ret_cut,
+                      records.diag);
+}
+
 struct scan {
     history_visit *visit;
     void *context;
     uint32_t count;
 };
 
-static enum tally_err visit_counted(void *context, const struct history_event *item)
+static enum tally_err visit_counted(void *context, const struct history_event *item,
+                                    bool *ret_stop)
 {
     struct scan *scan = context;
 
-    return ++scan->count > RECORDS_SCAN_MAX ? TALLY_E_TOO_LARGE
-                                            : scan->visit(scan->context, item);
+    *ret_stop = ++scan->count > RECORDS_SCAN_MAX;
+    return *ret_stop ? TALLY_OK : scan->visit(scan->context, item);
 }
 
-enum tally_err records_scan(struct records records, const char *subject, enum event_type type,
+enum tally_err records_scan(struct records records, struct history_search search,
                             history_visit *visit, void *context, bool *ret_cut)
 {
-    const struct tally_log_result *first = NULL;
-    struct tally_log_query query = {.subject = subject, .type = type, .limit = 1};
     struct scan scan = {visit, context, 0};
-    enum tally_err err =
-        records.cluster.calls->log(records.cluster.client, &query, &first, records.diag);
 
-    *ret_cut = false;
-    if (err != TALLY_OK) return err;
-    query.from = first->records_count == 0 ? 0 : first->size;
-    records.cluster.calls->free_result(first);
-    for (uint64_t part = RECORDS_SCAN_MAX; query.from > 0 && err == TALLY_OK; part *= 2) {
-        query.to = query.from;
-        query.from = query.to > part ? query.to - part : 0;
-        err = history_scan_query(records.cluster, &query, visit_counted, &scan, records.diag);
-    }
+    search.context = &scan;
+    const enum tally_err err =
+        search_each(records.cluster, &search, visit_counted, records.diag);
+
     *ret_cut = scan.count > RECORDS_SCAN_MAX;
-    return *ret_cut ? TALLY_OK : err;
+    return err;
+}
+
+struct event_terms records_root_terms(struct records records, const struct json_t *dossier,
+                                      uint32_t (*term_of)(const struct tally_hash *))
+{
+    struct event_terms terms = {0};
+    struct tally_hash root;
+
+    if (out_hash_in(dossier, "manifest_root", &root))
+        event_terms_add(&terms, records.arena, term_of(&root));
+    JSON_EACH (json_object_get(dossier, "same_weights"), other)
+        if (out_hash_in(other, "manifest_root", &root))
+            event_terms_add(&terms, records.arena, term_of(&root));
+    return terms;
 }

@@ -6,7 +6,7 @@
 #ifndef DIFF_RECORDS_H
 #define DIFF_RECORDS_H
 
-#include "client/read/history.h"
+#include "client/read/search.h"
 
 enum { RECORDS_SCAN_MAX = 2000 }; /* records that one search reads */
 
@@ -16,7 +16,7 @@ struct records {
     struct tally_diag *diag;
 };
 
-/* Read the events of a subject, and find the one that registered a version, a base or a data
+/* Read the events of a subject except for SEARCH_RESULTS, and find the one that registered a version, a base or a data
  * set; *ret_registered is NULL if there is none. */
 TALLY_NODISCARD enum tally_err records_of_subject(struct records records, const char *subject,
                                                   struct history *ret_history,
@@ -25,11 +25,18 @@ TALLY_NODISCARD enum tally_err records_of_subject(struct records records, const 
 TALLY_NODISCARD enum tally_err records_of_run(struct records records,
                                               const struct event *registered,
                                               struct history *ret_history);
-/* Visit at most RECORDS_SCAN_MAX events of a type below a subject (NULL: any), newer parts of
- * the log first. *ret_cut tells whether there are more. */
-TALLY_NODISCARD enum tally_err records_scan(struct records records, const char *subject,
-                                            enum event_type type, history_visit *visit,
+/* Like search_add(). */
+TALLY_NODISCARD enum tally_err records_add(struct records records,
+                                           const struct history_search *search, uint32_t most,
+                                           struct history *history, bool *ret_cut);
+/* Visit the newest RECORDS_SCAN_MAX events of a search that has no `accept`, newest first.
+ * *ret_cut tells whether there are more. */
+TALLY_NODISCARD enum tally_err records_scan(struct records records,
+                                            struct history_search search, history_visit *visit,
                                             void *context, bool *ret_cut);
+/* Return a term for the artifact of a dossier, and one for each of its `same_weights`. */
+struct event_terms records_root_terms(struct records records, const struct json_t *dossier,
+                                      uint32_t (*term_of)(const struct tally_hash *));
 /* Find the registration of the weights that a version's prompts are for; NULL if it has
  * none. */
 TALLY_NODISCARD enum tally_err records_of_source(struct records records,

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/out_values.h"
@@ -24,6 +25,7 @@
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/level.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/state/subject.h"
 #include "log/cluster.h"
@@ -275,7 +277,8 @@ json_t *dossier_decision(const struct history_event *item, struct arena *arena)
  * inputs that the ledger attributes to the weights, and the findings under other names, so its
  * list is added afterwards and its states prevail. */
 
-enum { INPUTS_MAX = 512 };
+/* The records can name more inputs than the ledger follows. One with a finding is always listed. */
+enum { INPUTS_MAX = 2 * PROVENANCE_INPUTS_MAX };
 
 /* The latest status of a base model, a data set or a source version under this subject. Only
  * the node knows whether an override is valid. `checked` means that it reports the subject's
@@ -321,7 +324,8 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
     struct history history;
 
     if (kind != SUBJECT_VERSION && kind != SUBJECT_BASE && kind != SUBJECT_DATASET) return;
-    enum tally_err err = history_read(cluster_of(client), subject, 0, arena, &history, NULL);
+    enum tally_err err =
+        search_without_results(cluster_of(client), subject, arena, &history, NULL);
     const char *own = err == TALLY_OK ? state_of(&history, false, arena) : NULL;
 
     if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
@@ -360,8 +364,10 @@ static const char *state_for(const char *reason)
 /* A breadth-first search, so that an input is described by its shortest connection. */
 struct walk {
     struct dossier_work *work;
-    const struct tally_approvals_result *known;
-    json_t *found; /* the inputs, in the order in which they were found */
+    struct records records; /* its arena is reset for each input */
+    json_t *reasons;        /* of the inputs that the node lists, by subject; "": no finding */
+    json_t *seen;           /* the set of the subjects and the referenced hashes so far */
+    json_t *found;          /* the inputs, in the order in which they were found */
     size_t visited;
     const char *how, *from; /* of the inputs that are being added; NULL: they are direct */
 };
@@ -371,10 +377,10 @@ static void add_input(struct walk *walk, const char *subject)
     const enum event_subject_kind kind = event_subject_kind(subject, NULL);
 
     if ((kind != SUBJECT_DATASET && kind != SUBJECT_BASE && kind != SUBJECT_VERSION) ||
-        out_find(walk->found, "subject", subject) != NULL ||
+        json_object_get(walk->seen, subject) != NULL ||
         strcmp(subject, out_text_in(walk->work->dossier, "version")) == 0)
         return;
-    if (json_array_size(walk->found) == INPUTS_MAX) {
+    if (json_array_size(walk->found) >= INPUTS_MAX && out_is(walk->reasons, subject, "")) {
         out_set_text(walk->work->dossier, "inputs_incomplete", "the list of inputs is cut");
         return;
     }
@@ -383,18 +389,22 @@ static void add_input(struct walk *walk, const char *subject)
     if (walk->how != NULL)
         out_put_pack(input, "inherited", "{s:s, s:s*}", "how", walk->how, "from", walk->from);
     out_push(walk->found, input);
+    out_put(walk->seen, subject, json_true());
 }
 
 static enum tally_err add_referred(struct walk *walk, const struct event *event)
 {
     for (uint32_t i = 0; i < event->refs_count; i++) {
         const enum event_rel rel = event->refs[i].rel;
+        const char *hash = OUT_HEX(event->refs[i].event_hash.bytes);
         struct history_event named;
 
         if (rel != REL_BASE && rel != REL_TRAINED_ON && rel != REL_MERGES) continue;
+        if (json_object_get(walk->seen, hash) != NULL) continue;
+        out_put(walk->seen, hash, json_true());
         const enum tally_err err =
-            history_event(walk->work->records.cluster, &event->refs[i].event_hash,
-                          walk->work->records.arena, &named, walk->work->records.diag);
+            history_event(walk->records.cluster, &event->refs[i].event_hash,
+                          walk->records.arena, &named, walk->records.diag);
         if (err != TALLY_OK) return err;
         add_input(walk, named.event.subject);
     }
@@ -411,7 +421,7 @@ static enum tally_err add_named(struct walk *walk, const struct event *registere
 
     for (uint32_t i = 0; i < registered->version_registered.merged_count; i++)
         add_input(walk, registered->version_registered.merged[i].version);
-    if (err == TALLY_OK) err = records_of_run(walk->work->records, registered, &run);
+    if (err == TALLY_OK) err = records_of_run(walk->records, registered, &run);
     const struct history_event *started =
         err == TALLY_OK ? history_newest(&run, EVENT_RUN_STARTED) : NULL;
 
@@ -428,18 +438,16 @@ static enum tally_err visit_new(struct walk *walk)
         const struct event *registered = NULL;
         struct history history;
 
+        arena_reset(walk->records.arena, 0);
         walk->from = out_text_in(input, "subject");
-        err = records_of_subject(walk->work->records, walk->from, &history, &registered);
+        err = records_of_subject(walk->records, walk->from, &history, &registered);
         if (err != TALLY_OK) break;
-        const char *reason = NULL;
+        const char *reason = json_string_value(json_object_get(walk->reasons, walk->from));
 
-        for (size_t i = 0; i < walk->known->inputs_count; i++)
-            if (text_same(walk->known->inputs[i].subject, walk->from))
-                reason = walk->known->inputs[i].reason;
         out_set_text(input, "state",
                      reason != NULL && reason[0] != '\0'
                          ? state_for(reason)
-                         : state_of(&history, reason != NULL, walk->work->records.arena));
+                         : state_of(&history, reason != NULL, walk->records.arena));
         if (registered == NULL) continue;
         if (registered->type == EVENT_VERSION_REGISTERED) {
             walk->how = "source";
@@ -474,7 +482,11 @@ static enum tally_err add_known(struct walk *walk, const struct tally_approvals_
     if (known->inputs_count == 0 && known->licences_count > 0)
         out_set_text(walk->work->dossier, "inputs_incomplete",
                      "the node is too old to list all inherited inputs");
-    if (known->inputs_count >= PROVENANCE_BY_MAKER_MAX)
+    if (err != TALLY_OK || known->inputs_count < PROVENANCE_BY_MAKER_MAX) return err;
+    uint32_t level = 0;
+
+    err = cluster_level(walk->records.cluster, &level, walk->records.diag);
+    if (level < LEVEL_AGEING || known->inputs_count > PROVENANCE_INPUTS_MAX)
         out_set_text(walk->work->dossier, "inputs_incomplete", "the list of inputs may be cut");
     return err;
 }
@@ -484,7 +496,14 @@ static enum tally_err dossier_inputs_add(struct dossier_work *work,
                                          const struct event *registered,
                                          const struct tally_approvals_result *known)
 {
-    struct walk walk = {.work = work, .known = known, .found = json_array()};
+    struct walk walk = {.work = work,
+                        .records = {work->records.cluster, arena_or_stop(), work->records.diag},
+                        .reasons = json_object(),
+                        .seen = json_object(),
+                        .found = json_array()};
+
+    for (size_t i = 0; i < known->inputs_count; i++)
+        out_put(walk.reasons, known->inputs[i].subject, json_string(known->inputs[i].reason));
     enum tally_err err = add_named(&walk, registered);
 
     if (err == TALLY_OK) err = visit_new(&walk);
@@ -503,6 +522,9 @@ static enum tally_err dossier_inputs_add(struct dossier_work *work,
                        json_incref(input));
     }
     json_decref(walk.found);
+    json_decref(walk.seen);
+    json_decref(walk.reasons);
+    arena_close(walk.records.arena);
     return err;
 }
 
@@ -584,7 +606,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
     if (err != TALLY_OK) return err;
     err = dossier_inputs_add(work, own->registered, result);
     add_licences(result, work->dossier);
-    if (err == TALLY_OK) err = dossier_results_add(work, &own->history, result);
+    if (err == TALLY_OK) err = dossier_results_add(work, result);
     if (err == TALLY_OK && with_history) err = dossier_history_add(work, own, result);
     out_put(work->dossier, "authors", json_array());
     for (size_t i = 0; i < result->authors_count; i++)
@@ -659,8 +681,8 @@ struct search {
     struct records records;
     const char *version, *environment;
     struct dossier_usage *usage;
-    uint64_t size; /* the number of records in the ledger */
     bool others_serve;
+    json_t *checked; /* the set of the versions that were asked about */
 };
 
 /* Is `subject` another version of the same model? */
@@ -695,7 +717,6 @@ static enum tally_err find_live(struct search *search)
             usage->active =
                 json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
         }
-        search->size = pages.serving->size;
     }
     return pages.err;
 }
@@ -713,46 +734,45 @@ enum tally_err dossier_check(struct records records, const struct event *approve
 }
 
 /* Takes the version that this event approved, if it may still run. */
-static enum tally_err take_approved(const struct search *search, const struct event *event)
+static enum tally_err take_approved(void *context, const struct history_event *item,
+                                    bool *ret_stop)
 {
+    const struct search *search = context;
+    const struct event *event = &item->event;
     const struct tally_answer *answer = NULL;
 
     if (strcmp(event->environment, search->environment) != 0) return TALLY_OK;
     if (strcmp(event->subject, search->version) == 0)
         search->usage->itself |= !search->others_serve;
-    if (!is_sibling(event->subject, search->version)) return TALLY_OK;
+    if (!is_sibling(event->subject, search->version) ||
+        json_object_get(search->checked, event->subject) != NULL)
+        return TALLY_OK;
+    out_put(search->checked, event->subject, json_true());
     const enum tally_err err = dossier_check(search->records, event, &answer);
 
     if (err != TALLY_OK) return err;
-    if (answer->check.answer == TALLY_OK)
-        search->usage->active = json_pack("{s:s}", "version", event->subject);
+    *ret_stop = answer->check.answer == TALLY_OK;
+    if (*ret_stop) search->usage->active = json_pack("{s:s}", "version", event->subject);
     search->records.cluster.calls->free_result(answer);
     return TALLY_OK;
 }
 
-/* Without a live version, it searches ever larger suffixes of the log for an approved one. */
+/* Without a live version, it searches for the newest approved one. */
 enum tally_err dossier_active(struct records records, const char *version,
                               const char *environment, struct dossier_usage *ret_usage)
 {
-    enum { FIRST_PART = 256, GROWTH = 8 };
     struct search search = {
         .records = records, .version = version, .environment = environment, .usage = ret_usage};
-    const char *model = SUBJECT_TOP(version);
+    const struct history_search approvals = {.subject = SUBJECT_TOP(version),
+                                             .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
+                                             .context = &search};
 
     *ret_usage = (struct dossier_usage){0};
     enum tally_err err = find_live(&search);
-    struct tally_log_query query = {
-        .from = search.size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
 
-    for (uint64_t part = FIRST_PART; err == TALLY_OK && query.from > 0 && !ret_usage->active;
-         part *= GROWTH) {
-        struct history history = {0};
-
-        query.to = query.from;
-        query.from = query.to > part ? query.to - part : 0;
-        err = history_query(records.cluster, &query, records.arena, &history, records.diag);
-        for (uint32_t i = history.count; err == TALLY_OK && i > 0 && !ret_usage->active; i--)
-            err = take_approved(&search, &history.events[i - 1].event);
-    }
+    search.checked = json_object();
+    if (err == TALLY_OK && ret_usage->active == NULL)
+        err = search_each(records.cluster, &approvals, take_approved, records.diag);
+    json_decref(search.checked);
     return err;
 }

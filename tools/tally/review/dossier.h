@@ -8,9 +8,10 @@
  *   "derived"     the data set `from` is derived from it;
  *   "attributed"  the ledger attributes it to the same weights, or to those of an input.
  *
- * `runs` has every evaluation of the version's artifact and of its weights:
+ * `runs` has the evaluations of the version's artifact and of its weights:
  * [{kind, suite, misses, last_miss, passed_after_misses, omitted, runs [RESULT, oldest first]}]
  * `misses` counts the runs with `missed`, and `omitted` the older runs that are not listed.
+ * A suite has `partial`: true if it may have still older runs, which neither number includes.
  * A RESULT is {kind, suite, result, by, time, event, metrics, suite_digest, version, the
  * DOSSIER_RESULT_DETAILS, and the fields of struct tally_version_result}. Here it can also have
  * `missed` (why it is a miss, as text) and `retracted` {by, time, cause}. `version` is set if

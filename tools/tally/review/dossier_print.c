@@ -1,6 +1,7 @@
 #include "review/dossier_print.h"
 
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/text/text.h"
@@ -30,15 +31,55 @@ static void print_input(struct output *output, const char *label, const json_t *
              out_text_in(input, "state"), diff_inherited_text(input, inherited));
 }
 
+/* Returns what the inputs of one chain share: their state, and the model of a version, or else the
+ * subject up to its first digit. NULL: the input always has a line of its own. */
+static const char *chain_of(const json_t *input, char name[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *subject = out_text_in(input, "subject");
+    const size_t size = text_begins(subject, "model/")
+                            ? (size_t)(text_last_segment(subject) - subject)
+                            : strcspn(subject, "0123456789");
+
+    if (!out_is(input, "state", "fine") && !out_is(input, "state", "retired")) return NULL;
+    if (json_object_get(input, "inherited") == NULL) return NULL;
+    (void)snprintf(name, LIMIT_SUBJECT_SIZE + 1, "%s %.*s", out_text_in(input, "state"),
+                   (int)size, subject);
+    return name;
+}
+
+/* A long chain of inherited inputs without findings takes one line for each state. */
+static void print_input_list(struct output *output, const char *label, const json_t *inputs)
+{
+    enum { CHAIN_LINES_MAX = 8 };
+    char name[LIMIT_SUBJECT_SIZE + 1];
+    json_t *chains = json_object();
+
+    JSON_EACH (inputs, input)
+        if (chain_of(input, name) != NULL) out_append(chains, name, json_incref(input));
+    JSON_EACH (inputs, input) {
+        const json_t *chain = json_object_get(chains, chain_of(input, name));
+        const size_t count = json_array_size(chain);
+
+        if (count <= CHAIN_LINES_MAX)
+            print_input(output, label, input);
+        else if (input == json_array_get(chain, 0))
+            out_line(output, label,
+                     "%zu inherited inputs from %s to %s, each %s; --json lists them", count,
+                     out_text_in(json_array_get(chain, count - 1), "subject"),
+                     out_text_in(input, "subject"), out_text_in(input, "state"));
+    }
+    json_decref(chains);
+}
+
 static void print_inputs(struct output *output, const json_t *facts)
 {
     const json_t *data = json_object_get(facts, "data");
 
     if (json_object_get(facts, "base") != NULL)
         print_input(output, "  base", json_object_get(facts, "base"));
-    JSON_EACH (json_object_get(facts, "sources"), each) print_input(output, "  source", each);
+    print_input_list(output, "  source", json_object_get(facts, "sources"));
     if (json_array_size(data) == 0) out_line(output, "  data", "the version names no data set");
-    JSON_EACH (data, item) print_input(output, "  data", item);
+    print_input_list(output, "  data", data);
     if (!out_is(facts, "inputs_incomplete", ""))
         out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
 }
@@ -185,9 +226,11 @@ static void print_suite(struct output *output, const json_t *facts, const json_t
         (misses == 0 || out_is(newest, "outcome", "failed") ||
          out_is(newest, "result", "failed")))
         return;
-    out_line(output, "  history", "%s %s: %lld run%s, %lld miss%s", out_text_in(suite, "kind"),
-             out_text_in(suite, "suite"), (long long)count + omitted, count == 1 ? "" : "s",
-             misses, misses == 1 ? "" : "es");
+    out_line(output, "  history", "%s %s: %lld run%s, %lld miss%s%s",
+             out_text_in(suite, "kind"), out_text_in(suite, "suite"),
+             (long long)count + omitted, count == 1 ? "" : "s", misses, misses == 1 ? "" : "es",
+             out_true_in(suite, "partial") ? ", apart from older runs that were not searched"
+                                           : "");
     if (omitted > 0)
         out_line(output, "", "%lld older %s not shown; see 'tally log'", omitted,
                  omitted == 1 ? "run is" : "runs are");

@@ -136,16 +136,47 @@ static enum tally_err add_result(struct dossier_work *work, const struct history
     return TALLY_OK;
 }
 
-enum tally_err dossier_results_add(struct dossier_work *work, const struct history *history,
+/* Reads the version's newest results and those that a request would name, for a node that has
+ * judged none. The history also gets the version's other events. */
+static enum tally_err read_unjudged(struct dossier_work *work,
+                                    const struct tally_approvals_result *known,
+                                    struct history *ret_history)
+{
+    enum { SEARCHED_MAX = 256 };
+    const struct records records = work->records;
+    const struct history_search results = {out_text_in(work->dossier, "version"),
+                                           .types = SEARCH_RESULTS};
+    bool cut = false;
+    enum tally_err err = search_without_results(records.cluster, results.subject, records.arena,
+                                                ret_history, records.diag);
+
+    if (err == TALLY_OK) err = records_add(records, &results, SEARCHED_MAX, ret_history, &cut);
+    if (err == TALLY_OK && history_newest(ret_history, EVENT_VERSION_REGISTERED) == NULL)
+        return fail(records.diag, TALLY_E_BUSY, "the node has no registration of %s; try again",
+                    results.subject);
+    if (!cut) return err;
+    for (size_t i = 0; i < known->results_count && err == TALLY_OK; i++)
+        err =
+            search_add_event(records.cluster, (const struct tally_hash *)known->results[i].data,
+                             records.arena, ret_history, records.diag);
+    dossier_limit(work->dossier,
+                  "superseded results before the newest %d were not counted; see 'tally log'",
+                  SEARCHED_MAX);
+    return err;
+}
+
+enum tally_err dossier_results_add(struct dossier_work *work,
                                    const struct tally_approvals_result *known)
 {
     struct tally_approvals_result own = {.judged_count = 0};
+    struct history history = {0};
     json_t *results = json_array(), *others = json_array();
     uint32_t important = 0, further = 0, omitted = 0;
     enum tally_err err = TALLY_OK;
 
     if (known->judged_count == 0) {
-        err = older_results_list(history, work->records.arena, &own);
+        err = read_unjudged(work, known, &history);
+        if (err == TALLY_OK) err = older_results_list(&history, work->records.arena, &own);
         known = &own;
     }
     for (size_t i = 0; i < known->judged_count && err == TALLY_OK; i++) {
@@ -154,7 +185,7 @@ enum tally_err dossier_results_add(struct dossier_work *work, const struct histo
                               ? important++ < RESULTS_MAX
                               : further++ < OTHERS_MAX;
 
-        if (fits) err = add_result(work, history, judged, judged->deciding ? results : others);
+        if (fits) err = add_result(work, &history, judged, judged->deciding ? results : others);
         omitted += !fits;
     }
     out_put(work->dossier, "results", results);
@@ -181,6 +212,8 @@ struct runs {
     MAP_OF(bool) proposed;              /* the subjects of the recipes that cover the model */
     const struct event *recipes[RECIPES_MAX];
     size_t recipes_count;
+    const struct recent_runs *recent; /* of each name */
+    size_t names_count;
     /* Of the suite that is being listed: */
     const char *kind;
     struct tally_hash compared; /* the tests in which the node has compared the values */
@@ -229,11 +262,11 @@ static enum tally_err read_recipe(struct runs *runs, const char *subject, bool *
 static enum tally_err read_recipes(struct runs *runs)
 {
     const char *model = runs->own->registered->subject + strlen("model/");
+    const struct history_search proposals = {.types = SEARCH_TYPES(EVENT_RECIPE_PROPOSED)};
     bool cut = false;
 
     (void)snprintf(runs->model, sizeof runs->model, "%.*s", (int)strcspn(model, "/"), model);
-    enum tally_err err =
-        records_scan(runs->work->records, NULL, EVENT_RECIPE_PROPOSED, take_recipe, runs, &cut);
+    enum tally_err err = records_scan(runs->work->records, proposals, take_recipe, runs, &cut);
 
     MAP_EACH (&runs->proposed, recipe)
         if (err == TALLY_OK) err = read_recipe(runs, map_key(recipe), &cut);
@@ -400,6 +433,15 @@ static bool may_pass(const struct runs *runs, const struct recorded *run, const 
            !is_too_small(judged_at(runs, run->item->index), recorded);
 }
 
+/* May the suite have older runs that were not read? */
+static bool is_partial(const struct runs *runs, const char *suite)
+{
+    for (size_t i = 0; i < runs->names_count; i++)
+        if (runs->recent[i].cut && json_object_get(runs->recent[i].complete, suite) == NULL)
+            return true;
+    return false;
+}
+
 static json_t *suite_of(struct runs *runs, const struct recorded *list, uint32_t count)
 {
     const struct event *first = &list[0].item->event;
@@ -430,10 +472,10 @@ static json_t *suite_of(struct runs *runs, const struct recorded *list, uint32_t
         json_decref(last_miss);
         last_miss = miss;
     }
-    return json_pack("{s:s, s:s, s:i, s:o*, s:b, s:i, s:o}", "kind", runs->kind, "suite",
+    return json_pack("{s:s, s:s, s:i, s:o*, s:b, s:i, s:o*, s:o}", "kind", runs->kind, "suite",
                      first->judged.suite, "misses", misses, "last_miss", last_miss,
-                     "passed_after_misses", passed_after, "omitted", (int)omitted, "runs",
-                     rows);
+                     "passed_after_misses", passed_after, "omitted", (int)omitted, "partial",
+                     is_partial(runs, first->judged.suite) ? json_true() : NULL, "runs", rows);
 }
 
 static int suite_order(const struct recorded *a, const struct recorded *b)
@@ -491,9 +533,10 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
         if (!out_true_in(suite, "passed_after_misses")) continue;
         out_push_pack(warnings, "{s:s, s:o}", "type", "passed_after_misses", "text",
                       json_sprintf("the %s suite %s was run again after a miss; these weights "
-                                   "did not pass it in %lld run%s%s%s",
+                                   "did not pass it in %s%lld run%s%s%s",
                                    out_text_in(suite, "kind"), out_text_in(suite, "suite"),
-                                   misses, misses == 1 ? "" : "s",
+                                   out_true_in(suite, "partial") ? "at least " : "", misses,
+                                   misses == 1 ? "" : "s",
                                    !has_cause    ? ""
                                    : misses == 1 ? ", in which "
                                                  : "; in the latest of them, ",
@@ -511,14 +554,18 @@ struct search {
 };
 
 /* Applications on one hosted model share its identifier, but no findings or results. */
-static bool is_same(const struct event *other, const struct event *own)
+static bool is_application(const struct event *own)
 {
     struct hosted hosted;
 
+    return event_is_hosted(own) && hosted_parse(own->hosted, &hosted, NULL) == TALLY_OK &&
+           !hosted.is_tuned;
+}
+
+static bool is_same(const struct event *other, const struct event *own)
+{
     if (own == NULL || !compare_same_weights(other, own)) return false;
-    if (!event_is_hosted(own) || hosted_parse(own->hosted, &hosted, NULL) != TALLY_OK ||
-        hosted.is_tuned || hash_equal(&other->files_root, &own->files_root))
-        return true;
+    if (!is_application(own) || hash_equal(&other->files_root, &own->files_root)) return true;
     const struct tally_hash *contents = &event_own_artifact(own)->contents;
 
     return !hash_is_zero(contents) &&
@@ -535,34 +582,37 @@ static enum tally_err take_same(void *context, const struct history_event *item)
     return TALLY_OK;
 }
 
-/* The node's results can name versions that a bounded search does not reach. */
-static void take_judged(const struct search *search, const json_t *results)
+/* Every version for which is_same() holds has one of these terms. */
+static struct event_terms terms_of_same(const struct event *own, struct arena *arena)
 {
-    JSON_EACH (results, result) {
-        const char *version = out_text_in(result, "version");
+    const struct event_artifact *artifact = event_own_artifact(own);
+    const bool by_files = is_application(own);
+    const struct tally_hash *digest = by_files ? &artifact->contents : &artifact->weights;
+    struct event_terms terms = {0};
 
-        if (version[0] != '\0' && json_object_get(search->found, version) == NULL)
-            out_put(search->found, version, json_integer(0));
-    }
+    event_terms_add(&terms, arena, term_of_digest(&artifact->manifest_root));
+    if (!hash_is_zero(digest)) event_terms_add(&terms, arena, term_of_digest(digest));
+    if (by_files)
+        event_terms_add(&terms, arena, term_of_digest(&own->files_root));
+    else if (artifact->primary_count > 0)
+        event_terms_add(&terms, arena, term_of_digest(&artifact->digests[0]));
+    return terms;
 }
 
 static enum tally_err find_names(struct dossier_work *work, struct search *search)
 {
     if (search->own == NULL) return TALLY_OK;
-    const char *model = SUBJECT_TOP(search->own->subject);
-    bool cut = false, model_cut = false;
-    enum tally_err err =
-        records_scan(work->records, NULL, EVENT_VERSION_REGISTERED, take_same, search, &cut);
+    const struct event_terms terms = terms_of_same(search->own, work->records.arena);
+    const struct history_search versions = {.types = SEARCH_TYPES(EVENT_VERSION_REGISTERED),
+                                            .terms = &terms};
+    bool cut = false;
+    const enum tally_err err = records_scan(work->records, versions, take_same, search, &cut);
 
-    if (err != TALLY_OK || !cut) return err;
-    err = records_scan(work->records, model, EVENT_VERSION_REGISTERED, take_same, search,
-                       &model_cut);
-    take_judged(search, json_object_get(work->dossier, "results"));
-    take_judged(search, json_object_get(work->dossier, "other_results"));
-    dossier_limit(work->dossier,
-                  "only %d recent versions of %s were searched for the same "
-                  "weights, so the history may be incomplete",
-                  RECORDS_SCAN_MAX, model_cut ? "this model" : "other models");
+    if (cut)
+        dossier_limit(work->dossier,
+                      "only the newest %d versions with some of these weights were searched, "
+                      "so the history may be incomplete",
+                      RECORDS_SCAN_MAX);
     return err;
 }
 
@@ -650,8 +700,21 @@ static json_t *setback_of(struct dossier_work *work, const struct recorded *setb
     return row;
 }
 
-static void add_setbacks(struct dossier_work *work, struct recorded *list, uint32_t count)
+static enum tally_err add_setbacks(struct dossier_work *work, const struct dossier_name *names,
+                                   size_t names_count)
 {
+    struct recorded *list = NULL;
+    uint32_t count = 0;
+
+    for (const struct dossier_name *name = names; name < names + names_count; name++) {
+        for (uint32_t i = 0; i < name->history.count; i++) {
+            const struct recorded found = {&name->history.events[i], name};
+
+            if (is_setback(&found.item->event) &&
+                ARENA_APPEND(work->records.arena, list, count, found) != TALLY_OK)
+                return TALLY_E_NO_MEMORY;
+        }
+    }
     const uint32_t omitted = count > SETBACKS_MAX ? count - SETBACKS_MAX : 0;
 
     if (count > 1) qsort(list, count, sizeof *list, oldest_first);
@@ -663,35 +726,48 @@ static void add_setbacks(struct dossier_work *work, struct recorded *list, uint3
                       "only the newest %d of %u rejections, withdrawals and "
                       "quarantines are listed",
                       SETBACKS_MAX, count);
+    return TALLY_OK;
 }
 
-/* Adds `setbacks` and `runs`. The first name is the version's own. */
-static enum tally_err add_records(struct dossier_work *work, const struct dossier_name *names,
-                                  size_t names_count,
-                                  const struct tally_approvals_result *known)
+/* Adds `runs`. The first name is the version's own. */
+static enum tally_err add_runs(struct dossier_work *work, const struct dossier_name *names,
+                               size_t names_count, const struct tally_approvals_result *known)
 {
-    struct runs runs = {.work = work, .own = names, .known = known};
-    struct recorded *setbacks = NULL, *evaluations = NULL;
-    uint32_t setbacks_count = 0, evaluations_count = 0;
+    enum { OWN_RUNS_MAX = 256, OTHER_RUNS_MAX = 64 };
+    struct recent_runs recent[2 + NAMES_MAX] = {0};
+    struct runs runs = {.work = work,
+                        .own = names,
+                        .known = known,
+                        .recent = recent,
+                        .names_count = names_count};
+    struct recorded *list = NULL;
+    uint32_t count = 0;
+    bool cut = false;
     enum tally_err err = TALLY_OK;
 
-    for (const struct dossier_name *name = names; name < names + names_count; name++) {
-        for (uint32_t i = 0; i < name->history.count && err == TALLY_OK; i++) {
-            const struct recorded found = {&name->history.events[i], name};
+    for (size_t k = 0; k < names_count && err == TALLY_OK; k++) {
+        err = recent_runs_read(work, &names[k], known, k == 0 ? OWN_RUNS_MAX : OTHER_RUNS_MAX,
+                               &recent[k]);
+        cut |= recent[k].cut;
+        for (uint32_t i = 0; i < recent[k].history.count && err == TALLY_OK; i++) {
+            const struct recorded found = {&recent[k].history.events[i], &names[k]};
 
-            if (is_setback(&found.item->event))
-                err = ARENA_APPEND(work->records.arena, setbacks, setbacks_count, found);
-            else if (found.item->event.type == EVENT_EVALUATION_RECORDED &&
-                     hash_equal(&found.item->event.judged.manifest_root, root_of(name)))
-                err = ARENA_APPEND(work->records.arena, evaluations, evaluations_count, found);
+            if (found.item->event.type == EVENT_EVALUATION_RECORDED &&
+                hash_equal(&found.item->event.judged.manifest_root, root_of(found.name)))
+                err = ARENA_APPEND(work->records.arena, list, count, found);
         }
     }
-    add_setbacks(work, setbacks, setbacks_count);
     out_put(work->dossier, "runs", json_array());
-    if (err != TALLY_OK || evaluations_count == 0) return err;
-    err = read_recipes(&runs);
-    qsort(evaluations, evaluations_count, sizeof *evaluations, run_order);
-    if (err == TALLY_OK) add_suites(&runs, evaluations, evaluations_count);
+    if (cut)
+        dossier_limit(work->dossier,
+                      "the history covers recent runs, and the newest failed or retracted "
+                      "ones; other old runs were not searched for misses; see 'tally log'");
+    if (err == TALLY_OK && count > 0) {
+        err = read_recipes(&runs);
+        qsort(list, count, sizeof *list, run_order);
+        if (err == TALLY_OK) add_suites(&runs, list, count);
+    }
+    for (size_t k = 0; k < names_count; k++) json_decref(recent[k].complete);
     return err;
 }
 
@@ -709,9 +785,10 @@ enum tally_err dossier_history_add(struct dossier_work *work, const struct dossi
 
         source->registered = work->source;
         add_name(work, source);
-        err = history_read(work->records.cluster, work->source->subject, 0, work->records.arena,
-                           &source->history, work->records.diag);
+        err = search_without_results(work->records.cluster, work->source->subject,
+                                     work->records.arena, &source->history, work->records.diag);
         if (err == TALLY_OK) err = read_names(work, names, &count);
     }
-    return err == TALLY_OK ? add_records(work, names, count, known) : err;
+    if (err == TALLY_OK) err = add_setbacks(work, names, count);
+    return err == TALLY_OK ? add_runs(work, names, count, known) : err;
 }

@@ -16,7 +16,7 @@ struct dossier_work {
 
 /* A version with the weights of the dossier's version, or that version itself. */
 struct dossier_name {
-    struct history history;
+    struct history history; /* without SEARCH_RESULTS */
     const struct event *registered;
 };
 
@@ -38,12 +38,27 @@ void dossier_decimal(const struct json_t *decimal, char to[DOSSIER_DECIMAL_SIZE]
 /* Add `results` and `other_results`, as the node has judged them. Below feature level 5, and
  * with an older node, the version's own records take the place of `known->judged`. */
 TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work,
-                                                   const struct history *history,
                                                    const struct tally_approvals_result *known);
 /* Add `same_weights`, `setbacks` and `runs`, after the results. */
 TALLY_NODISCARD enum tally_err dossier_history_add(struct dossier_work *work,
                                                    const struct dossier_name *own,
                                                    const struct tally_approvals_result *known);
+
+/* ---- recent_runs.c ---- */
+
+/* The evaluations of one name that a review examines. */
+struct recent_runs {
+    struct history history;
+    bool cut;                /* the name has other, older ones */
+    struct json_t *complete; /* if it is cut, the set of the suites that have none of those */
+};
+/* Read all evaluations of a name if it has at most `most`. Otherwise read that many, the newest
+ * of each suite among the dossier's results, the newest failures and retracted runs, and those
+ * that the node has judged. The caller releases `complete`, even after an error. */
+TALLY_NODISCARD enum tally_err recent_runs_read(struct dossier_work *work,
+                                                const struct dossier_name *name,
+                                                const struct tally_approvals_result *known,
+                                                uint32_t most, struct recent_runs *ret_runs);
 
 /* ---- renewal.c ---- */
 

@@ -348,7 +348,7 @@ static enum tally_err add_discussion(struct inbox *inbox, json_t *row)
                        inbox->diag);
     if (err != TALLY_OK || history.count == 0 || !out_hash_in(row, "request", &request))
         return err;
-    err = history_read(cluster, version, 0, inbox->arena, &history, inbox->diag);
+    err = search_without_results(cluster, version, inbox->arena, &history, inbox->diag);
     if (err == TALLY_OK) add_thread(&history, history_find(&history, &request), inbox->me, row);
     return err;
 }
@@ -437,7 +437,7 @@ static enum tally_err list_all(struct inbox *inbox)
  * Each document is a view (document_view.h). The functions allocate in the arena, and fail with
  * the errors of the client or TALLY_E_NO_MEMORY. One thread. */
 
-/* The allowed events of one subject, which include the erasures of its documents. */
+/* The allowed events of one subject that a review shows, and the erasures of its documents. */
 struct work {
     const struct inbox *inbox;
     struct history history;
@@ -449,8 +449,8 @@ static struct work work_on(const struct inbox *inbox, const char *subject)
 {
     struct work work = {.inbox = inbox};
 
-    work.err = history_read(cluster_of(inbox->client), subject, 0, inbox->arena, &work.history,
-                            inbox->diag);
+    work.err = search_without_results(cluster_of(inbox->client), subject, inbox->arena,
+                                      &work.history, inbox->diag);
     if (work.err != TALLY_OK) work.history.count = 0;
     for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++) {
         const struct history_event *item = &work.history.events[i];
@@ -601,6 +601,37 @@ static enum tally_err add_change(const struct inbox *inbox, const struct event *
     return work_end(&work);
 }
 
+static void read_result(struct work *work, const json_t *result)
+{
+    const struct inbox *inbox = work->inbox;
+    struct tally_hash hash;
+
+    /* The erasures of another version's documents are not known here. */
+    if (work->err == TALLY_OK && out_is(result, "version", "") &&
+        out_hash_in(result, "event", &hash))
+        work->err = search_add_event(cluster_of(inbox->client), &hash, inbox->arena,
+                                     &work->history, inbox->diag);
+}
+
+/* Adds the results whose documents or comments are shown to the history. */
+static void read_results(struct work *work, json_t *facts)
+{
+    enum { COMMENTS_MAX = 64 };
+    const struct history_search commented = {.subject = out_text_in(facts, "version"),
+                                             .types = SEARCH_RESULTS,
+                                             .terms = SEARCH_TERM(term_of_text(TERM_COMMENT))};
+    bool cut = false;
+
+    if (work->err == TALLY_OK)
+        work->err = records_add(records_of(work->inbox), &commented, COMMENTS_MAX,
+                                &work->history, &cut);
+    if (cut)
+        dossier_limit(facts, "only the newest %d comments on results are shown", COMMENTS_MAX);
+    JSON_EACH (json_object_get(facts, "results"), result) read_result(work, result);
+    JSON_EACH (json_object_get(facts, "other_results"), result)
+        if (out_true_in(result, "blocks")) read_result(work, result);
+}
+
 /* Add `reason` to a request. If the request has `facts`, also add `change` {subject, kind, by,
  * time, rationale}, `model_card` (with `proven`), `comments` [{event, type, by, time,
  * comment}], and `documents` to the request itself and to each of its results. Each entry of
@@ -608,8 +639,10 @@ static enum tally_err add_change(const struct inbox *inbox, const struct event *
 static enum tally_err review_documents_add(const struct inbox *inbox, struct json_t *request)
 {
     struct work work = work_on(inbox, out_text_in(request, "version"));
+    json_t *facts = json_object_get(request, "facts");
+
+    if (facts != NULL) read_results(&work, facts);
     const struct history_event *asked = event_in(&work, request, "request");
-    const json_t *facts = json_object_get(request, "facts");
 
     out_put(request, "reason", view_of(&work, asked, NOTES_REASON));
     if (facts == NULL) return work_end(&work);
@@ -637,10 +670,12 @@ static enum tally_err load_subject(void *context, struct naming_index *index,
                                    const char *subject)
 {
     const struct inbox *inbox = context;
-    const enum tally_err err = history_scan_query(cluster_of(inbox->client),
-                                                  &(struct tally_log_query){.subject = subject},
-                                                  review_add_naming, index, inbox->diag);
+    const struct history_search search = {subject, .types = naming_types};
+    struct history history = {0};
+    enum tally_err err = records_add(records_of(inbox), &search, SEARCH_ALL, &history, NULL);
 
+    for (uint32_t i = 0; i < history.count && err == TALLY_OK; i++)
+        err = review_add_naming(index, &history.events[i]);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 

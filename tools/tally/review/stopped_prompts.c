@@ -21,6 +21,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 
 enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
 
@@ -43,9 +44,10 @@ struct search {
     json_t *request;
     const char *subjects[STOPPED]; /* of the other sides; "" if there is none */
     struct files sides[SIDES];
-    json_t *seen;   /* the set of the stopped versions so far */
-    size_t found;   /* those that share a prompt */
-    size_t unknown; /* those that could not be compared */
+    json_t *seen;     /* the set of the stopped versions so far */
+    json_t *released; /* the set of the hashes of released quarantines */
+    size_t found;     /* those that share a prompt */
+    size_t unknown;   /* those that could not be compared */
 };
 
 /* Hashes a text without its byte order mark and its white space. Returns whether it has two
@@ -221,6 +223,14 @@ static void compare(struct search *search, const struct history_event *stop)
     json_decref(paths);
 }
 
+static enum tally_err take_release(void *context, const struct history_event *item)
+{
+    const struct search *search = context;
+
+    out_put(search->released, OUT_HEX(history_answered(&item->event)->bytes), json_true());
+    return TALLY_OK;
+}
+
 /* The other sides are opened at the first stop, because many ledgers have none. */
 static enum tally_err take_stop(void *context, const struct history_event *item)
 {
@@ -229,7 +239,8 @@ static enum tally_err take_stop(void *context, const struct history_event *item)
     const char *subject = item->event.subject;
     enum tally_err err = TALLY_OK;
 
-    if (text_same(subject, search->subjects[OWN]) || json_object_get(search->seen, subject))
+    if (text_same(subject, search->subjects[OWN]) || json_object_get(search->seen, subject) ||
+        json_object_get(search->released, OUT_HEX(item->event.hash.bytes)))
         return TALLY_OK;
     if (json_object_set_new(search->seen, subject, json_true()) != 0) return TALLY_E_NO_MEMORY;
     if (json_object_size(search->seen) > VERSIONS_MAX) return TALLY_OK;
@@ -278,18 +289,25 @@ enum tally_err stopped_prompts_warn(struct records records, const struct documen
         .store = store,
         .request = request,
         .subjects = {[OWN] = version, [BASE] = base, [IN_USE] = renews ? version : active},
-        .seen = json_object()};
+        .seen = json_object(),
+        .released = json_object()};
     const char *model = SUBJECT_TOP(version);
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = history_scan_type(records.cluster, EVENT_VERSION_RELEASED,
+                                           take_release, &search, records.diag);
     bool cut[4] = {false};
 
     /* The versions of the same model come first, so that a limit affects them last. */
-    for (int i = 0; i < 4 && err == TALLY_OK; i++)
-        err = records_scan(records, i < 2 ? model : NULL,
-                           i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED,
-                           take_stop, &search, &cut[i]);
+    for (int i = 0; i < 4 && err == TALLY_OK; i++) {
+        const struct history_search stops = {
+            .subject = i < 2 ? model : NULL,
+            .types =
+                SEARCH_TYPES(i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED)};
+
+        err = records_scan(records, stops, take_stop, &search, &cut[i]);
+    }
     add_limits(&search, cut[2] || cut[3], facts); /* these two searches include the others */
     for (int i = OWN; i < STOPPED; i++) close_files(&search.sides[i]);
     json_decref(search.seen);
+    json_decref(search.released);
     return err;
 }

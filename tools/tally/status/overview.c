@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "client/read/delegations.h"
 #include "client/read/history.h"
+#include "client/read/search.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event_types.h"
 #include "governance/eligibility/mismatch.h"
@@ -46,15 +47,16 @@ static enum tally_err find_deployed(struct tally_client *client, const char *sub
                                     const struct endpoint *endpoint, bool *ret_ever,
                                     struct tally_diag *diag)
 {
-    struct history started = {.count = 0};
+    const struct history_search starts = {subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED)};
+    const struct history_event *started = NULL;
 
     *ret_ever = endpoint_count(endpoint, SERVED_OBSERVED) < endpoint->count;
     if (*ret_ever) return TALLY_OK;
     struct arena *arena = arena_or_stop();
-    const enum tally_err err = history_read(cluster_of(client), subject,
-                                            EVENT_DEPLOYMENT_STARTED, arena, &started, diag);
+    const enum tally_err err = search_first(cluster_of(client), &starts, arena, &started, diag);
 
-    *ret_ever = started.count > 0;
+    *ret_ever = started != NULL;
     arena_close(arena);
     return err;
 }

@@ -18,6 +18,7 @@
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
+#include "client/read/search.h"
 #include "crypto/hash.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
@@ -262,17 +263,18 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index, bool *
  * pending rollback's target nor the result of another rollback, such as an earlier retry. */
 static bool may_stop_again(struct submit *submit)
 {
-    static const enum event_type types[] = {EVENT_DEPLOYMENT_ACTIVATED,
-                                            EVENT_DEPLOYMENT_ROLLED_BACK, 0};
     const struct event *stop = &submit->pending.event;
-    struct history history;
+    const struct history_search changes = {
+        stop->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK)};
+    const struct history_event *item = NULL;
 
     if (stop->type != EVENT_DEPLOYMENT_ROLLED_BACK) return true;
-    if (history_read_types(cluster_of(submit->client), stop->subject, types, submit->arena,
-                           &history, NULL) != TALLY_OK ||
-        history.count == 0)
+    if (search_first(cluster_of(submit->client), &changes, submit->arena, &item, NULL) !=
+            TALLY_OK ||
+        item == NULL)
         return false;
-    const struct event *last = &history.events[history.count - 1].event;
+    const struct event *last = &item->event;
 
     return last->type == EVENT_DEPLOYMENT_ACTIVATED &&
            !hash_equal(&last->deployment.manifest_root, &stop->deployment.to_root);

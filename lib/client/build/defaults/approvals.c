@@ -76,22 +76,57 @@ enum tally_err find_proposal(struct workflow_run *run)
 
 enum { LISTED_MAX = 5 };
 
-/* Adds the events of a subject that have this type (0: any), and its erasures. */
-static enum tally_err add_documents_of(struct workflow_run *run, const char *subject,
-                                       enum event_type type, struct inventory *inventory,
-                                       struct tally_diag *diag)
+/* Is it the approval of another version for the request's environment? */
+static bool approves_other(void *context, const struct history_event *item)
 {
-    struct history history;
-    enum tally_err err = history_read(run->cluster, subject, 0, run->arena, &history, diag);
+    const struct workflow_run *run = context;
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        const struct history_event *item = &history.events[i];
+    return strcmp(item->event.environment, workflow_environment(run->context)) == 0 &&
+           strcmp(item->event.subject, run->subject) != 0;
+}
 
-        if (type == 0 || item->event.type == type ||
-            item->event.type == EVENT_ERASURE_REQUESTED ||
-            item->event.type == EVENT_ERASURE_EXECUTED)
-            err = inventory_add(inventory, item->index, &item->event);
-    }
+/* Adds the registration and the erasures of the version that was approved before. */
+static enum tally_err add_predecessor(struct workflow_run *run, struct history *shown,
+                                      struct tally_diag *diag)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    const struct history_search approvals = {.subject = find_model(run->subject, model),
+                                             .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
+                                             .accept = approves_other,
+                                             .context = run};
+    const struct history_event *before = NULL;
+    const enum tally_err err =
+        search_first(run->cluster, &approvals, run->arena, &before, diag);
+
+    if (err != TALLY_OK || before == NULL) return err;
+    const struct history_search files = {.subject = before->event.subject,
+                                         .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED,
+                                                               EVENT_ERASURE_REQUESTED,
+                                                               EVENT_ERASURE_EXECUTED)};
+
+    return search_add(run->cluster, &files, SEARCH_ALL, run->arena, shown, NULL, diag);
+}
+
+/* Adds the version's events. A review shows no documents of superseded results. */
+static enum tally_err add_reviewed(struct workflow_run *run, struct history *shown,
+                                   struct tally_diag *diag)
+{
+    const struct tally_approvals_result *known = run->approvals;
+    enum tally_err err =
+        search_without_results(run->cluster, run->subject, run->arena, shown, diag);
+    uint32_t kept = 0;
+
+    for (size_t i = 0; i < known->results_count && err == TALLY_OK; i++)
+        err = search_add_event(run->cluster, (const struct tally_hash *)known->results[i].data,
+                               run->arena, shown, diag);
+    for (size_t i = 0; i < known->judged_count && err == TALLY_OK; i++)
+        if (known->judged[i].deciding || known->judged[i].blocks)
+            err = search_add_record(run->cluster, known->judged[i].index, run->arena, shown,
+                                    diag);
+    for (uint32_t i = 0; i < shown->count; i++) /* nor does it show those of other versions */
+        if (strcmp(shown->events[i].event.subject, run->subject) == 0)
+            shown->events[kept++] = shown->events[i];
+    shown->count = kept;
     return err;
 }
 
@@ -100,24 +135,16 @@ static enum tally_err add_documents_of(struct workflow_run *run, const char *sub
 static enum tally_err list_review(struct workflow_run *run, const struct history_event *change,
                                   struct inventory *inventory, struct tally_diag *diag)
 {
-    const char *environment = workflow_environment(run->context), *before = NULL;
-    char model[LIMIT_SUBJECT_SIZE + 1];
-    struct history approved;
-    enum tally_err err = history_read(run->cluster, find_model(run->subject, model),
-                                      EVENT_STAGE_TRANSITIONED, run->arena, &approved, diag);
+    struct history shown;
+    enum tally_err err = add_reviewed(run, &shown, diag);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < approved.count; i++) {
-        const struct event *event = &approved.events[i].event;
-
-        if (strcmp(event->environment, environment) == 0 &&
-            strcmp(event->subject, run->subject) != 0)
-            before = event->subject;
-    }
-    if (err == TALLY_OK) err = add_documents_of(run, run->subject, 0, inventory, diag);
     if (err == TALLY_OK && change != NULL)
-        err = add_documents_of(run, change->event.subject, 0, inventory, diag);
-    if (err == TALLY_OK && before != NULL)
-        err = add_documents_of(run, before, EVENT_VERSION_REGISTERED, inventory, diag);
+        err =
+            search_add(run->cluster, &(struct history_search){.subject = change->event.subject},
+                       SEARCH_ALL, run->arena, &shown, NULL, diag);
+    if (err == TALLY_OK) err = add_predecessor(run, &shown, diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < shown.count; i++)
+        err = inventory_add(inventory, shown.events[i].index, &shown.events[i].event);
     inventory_finish(inventory);
     return err;
 }
@@ -586,7 +613,7 @@ enum tally_err find_question(struct workflow_run *run)
     struct history history;
     enum tally_err err = find_discussed(run, &row);
 
-    if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
+    if (err == TALLY_OK) err = find_without_results(run, run->subject, &history);
     if (err != TALLY_OK) return err;
     memcpy(hash.bytes, row->request, sizeof hash.bytes);
     const struct history_event *request = history_find(&history, &hash);

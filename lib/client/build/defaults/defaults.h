@@ -8,6 +8,7 @@
 
 #include "client/build/workflow.h"
 #include "client/read/history.h"
+#include "client/read/search.h"
 
 /* ---- people.c ---------------------------------------------------------------------------- */
 
@@ -151,6 +152,7 @@ enum { FIND_CHOICES_MAX = 32 };
 struct find_choice {
     uint32_t count;
     const struct history_event *items[FIND_CHOICES_MAX]; /* the first ones */
+    bool incomplete; /* older events were not searched, so the user must name one */
 };
 void find_add(struct find_choice *choice, const struct history_event *item);
 /* Is this principal's subject that of the command's signer? */
@@ -185,6 +187,15 @@ enum tally_err find_may_run(struct workflow_run *run, const struct tally_check_q
 /* Read the history of a subject, for one event type (0: all), into the run's arena. */
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history);
+/* Like search_first(), search_add() and search_without_results(); errors are reported. */
+enum tally_err find_first(struct workflow_run *run, const struct history_search *search,
+                          const struct history_event **ret_item);
+enum tally_err find_more(struct workflow_run *run, const struct history_search *search,
+                         uint32_t most, struct history *history, bool *ret_cut);
+enum tally_err find_without_results(struct workflow_run *run, const char *subject,
+                                    struct history *ret_history);
+/* Add the event that find_is_named() accepts, if there is one. It can have any subject. */
+enum tally_err find_named(struct workflow_run *run, const char *name, struct history *history);
 /* The manifest root that a subject is registered with. */
 enum tally_err find_root(struct workflow_run *run, const char *subject,
                          struct tally_hash *ret_root);

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/count.h"
+#include "base/map.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/defaults.h"
@@ -75,47 +76,69 @@ enum tally_err find_under_way(struct workflow_run *run)
 
 /* ---- log segments ------------------------------------------------------------------------ */
 
+struct segment_search {
+    const char *kind;
+    struct arena *scratch;
+    json_t *root; /* of the newest segment of that kind */
+};
+
+static enum tally_err take_segment(void *context, const struct history_event *item,
+                                   bool *ret_stop)
+{
+    struct segment_search *search = context;
+
+    arena_reset(search->scratch, 0);
+    json_t *payload = event_json_payload(&item->event, search->scratch);
+
+    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    if (out_is(payload, "kind", search->kind))
+        search->root = json_incref(json_object_get(payload, "root"));
+    json_decref(payload);
+    *ret_stop = search->root != NULL;
+    return TALLY_OK;
+}
+
 enum tally_err find_previous_segment(struct workflow_run *run)
 {
-    const char *kind = out_text_or_null(run->payload, "kind");
-    json_t *root = NULL;
-    struct history history;
+    struct segment_search found = {.kind = out_text_or_null(run->payload, "kind")};
+    const struct history_search anchors = {.subject = run->subject,
+                                           .types = SEARCH_TYPES(EVENT_OPLOG_ANCHORED),
+                                           .context = &found};
     enum tally_err err = workflow_default(run, "to_ms", out_json_number(run->now_ms));
 
-    if (err == TALLY_OK) err = find_history(run, run->subject, EVENT_OPLOG_ANCHORED, &history);
     if (err != TALLY_OK || workflow_has(run, "previous_root")) return err;
-    for (uint32_t i = history.count; i > 0 && root == NULL; i--) {
-        json_t *payload = event_json_payload(&history.events[i - 1].event, run->arena);
-
-        if (out_is(payload, "kind", kind)) root = json_incref(json_object_get(payload, "root"));
-        json_decref(payload);
-    }
-    return root == NULL ? TALLY_OK : workflow_set(run, "previous_root", root);
+    err = arena_open(0, &found.scratch);
+    if (err == TALLY_OK) err = search_each(run->cluster, &anchors, take_segment, &run->diag);
+    arena_close(found.scratch);
+    return found.root == NULL ? find_checked(run, err)
+                              : workflow_set(run, "previous_root", found.root);
 }
 
 /* ---- aliases ----------------------------------------------------------------------------- */
 
+static bool is_same_alias(void *context, const struct history_event *item)
+{
+    const struct workflow_run *run = context;
+    const char *environment = workflow_environment(run->context);
+
+    return strcmp(item->event.alias.alias, context_text(run->context, "alias")) == 0 &&
+           strcmp(item->event.environment, environment == NULL ? "" : environment) == 0;
+}
+
 enum tally_err find_alias(struct workflow_run *run)
 {
-    static const enum event_type types[] = {EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, 0};
+    const struct history_search changes = {
+        .subject = run->subject,
+        .types = SEARCH_TYPES(EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED),
+        .accept = is_same_alias,
+        .context = run};
     const char *version = out_text_or_null(run->payload, "version");
-    const char *environment = workflow_environment(run->context);
-    const struct event *last = NULL;
+    const struct history_event *last = NULL;
     struct tally_hash root;
-    struct history history;
-    enum tally_err err =
-        history_read_types(run->cluster, run->subject, types, run->arena, &history, &run->diag);
+    enum tally_err err = find_first(run, &changes, &last);
 
-    if (err != TALLY_OK) return find_checked(run, err);
-    for (uint32_t i = 0; i < history.count; i++) {
-        const struct event *event = &history.events[i].event;
-
-        if (strcmp(event->alias.alias, context_text(run->context, "alias")) == 0 &&
-            strcmp(event->environment, environment == NULL ? "" : environment) == 0)
-            last = event;
-    }
-    if (last != NULL && last->type == EVENT_ALIAS_SET)
-        err = workflow_set_hash(run, "old_root", last->alias.new_root.bytes);
+    if (err == TALLY_OK && last != NULL && last->event.type == EVENT_ALIAS_SET)
+        err = workflow_set_hash(run, "old_root", last->event.alias.new_root.bytes);
     if (err != TALLY_OK || version == NULL) return err; /* alias.removed */
     err = find_root(run, version, &root);
     return err == TALLY_OK ? workflow_set_hash(run, "new_root", root.bytes) : err;
@@ -132,101 +155,167 @@ enum tally_err find_alias(struct workflow_run *run)
 
 enum { TRIES_MAX = 32 }; /* targets that are checked */
 
-/* The artifact that an event makes live, or NULL. */
-static const struct tally_hash *made_live(const struct event *event)
+/* What the newest event about an artifact at the endpoint did with it. */
+enum last_change { NOT_SEEN, MADE_LIVE, ROLLED_BACK };
+
+struct rollback {
+    struct workflow_run *run;
+    const struct tally_serving *from;
+    MAP_OF(enum last_change) changes; /* by manifest root */
+    bool earlier;    /* the search has passed the last event that made `from` live */
+    bool same_model; /* the endpoint is known to have served several versions at once */
+    uint32_t tries;
+    struct tally_hash target; /* set by the first try */
+    bool skipped;             /* a newer target may not run */
+};
+
+struct deployed {
+    const struct tally_hash *root;
+    const char *like; /* unless it is "", only versions of the same model as this one count */
+    char version[LIMIT_SUBJECT_SIZE + 1];
+};
+
+static enum tally_err take_deployed(void *context, const struct history_event *item,
+                                    bool *ret_stop)
 {
-    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) return &event->deployment.to_root;
-    return event->type == EVENT_DEPLOYMENT_ACTIVATED ? &event->deployment.manifest_root : NULL;
+    struct deployed *deployed = context;
+    const struct event_deployment *started = &item->event.deployment;
+    const size_t size = (size_t)(text_last_segment(deployed->like) - deployed->like);
+
+    *ret_stop = hash_equal(&started->manifest_root, deployed->root) &&
+                strncmp(started->version, deployed->like, size) == 0;
+    if (*ret_stop)
+        (void)snprintf(deployed->version, sizeof deployed->version, "%s", started->version);
+    return TALLY_OK;
 }
 
-/* The version as which this artifact was last deployed here, or "". Unless `like` is "", only
- * the versions of the same model as that version count. */
-static const char *version_of(const struct history *history, const struct tally_hash *root,
-                              const char *like)
+/* Sets the version as which the artifact was last deployed here, if there is one. */
+static enum tally_err read_deployed(const struct rollback *rollback, struct deployed *deployed)
 {
-    const size_t size = (size_t)(text_last_segment(like) - like);
+    const struct history_search starts = {.subject = rollback->from->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+                                          .terms = SEARCH_TERM(term_of_digest(deployed->root)),
+                                          .context = deployed};
 
-    for (uint32_t i = history->count; i > 0; i--) {
-        const struct event *event = &history->events[i - 1].event;
-
-        if (event->type == EVENT_DEPLOYMENT_STARTED &&
-            hash_equal(&event->deployment.manifest_root, root) &&
-            strncmp(event->deployment.version, like, size) == 0)
-            return event->deployment.version;
-    }
-    return "";
+    return search_each(rollback->run->cluster, &starts, take_deployed, &rollback->run->diag);
 }
 
-/* Was this artifact rolled back, and not made live again since? */
-static bool is_rolled_back(const struct history *history, const struct tally_hash *root)
+static enum tally_err take_mode(void *context, const struct history_event *item, bool *ret_stop)
 {
-    for (uint32_t i = history->count; i > 0; i--) {
-        const struct event *event = &history->events[i - 1].event;
+    struct rollback *rollback = context;
 
-        if (made_live(event) == NULL) continue;
-        if (hash_equal(made_live(event), root)) return false;
-        if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
-            hash_equal(&event->deployment.manifest_root, root))
-            return true;
-    }
-    return false;
+    *ret_stop = rollback->same_model = item->event.deployment.mode != 0;
+    return TALLY_OK;
+}
+
+/* Sets `same_model`. This search can cover all deployments, so it is made only if it matters. */
+static enum tally_err read_mode(struct rollback *rollback)
+{
+    const struct history_search beside = {.subject = rollback->from->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED),
+                                          .terms = SEARCH_TERM(term_of_text(TERM_BESIDE)),
+                                          .context = rollback};
+
+    if (rollback->same_model) return TALLY_OK;
+    return search_each(rollback->run->cluster, &beside, take_mode, &rollback->run->diag);
+}
+
+static enum tally_err is_candidate(struct rollback *rollback, const struct tally_hash *root,
+                                   enum last_change change, bool *ret_candidate)
+{
+    struct deployed deployed = {.root = root, .like = rollback->from->version};
+    enum tally_err err = change == ROLLED_BACK ? TALLY_OK : read_deployed(rollback, &deployed);
+
+    *ret_candidate = deployed.version[0] != '\0';
+    if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
+    err = read_mode(rollback);
+    *ret_candidate = !rollback->same_model;
+    return err;
+}
+
+static enum tally_err try_target(struct rollback *rollback, const struct tally_hash *root,
+                                 bool *ret_stop)
+{
+    struct workflow_run *run = rollback->run;
+    const struct tally_check_query query = {.manifest_root = root->bytes,
+                                            .endpoint = rollback->from->subject};
+    const struct tally_check_result *result = NULL;
+    const enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &result, &run->diag);
+
+    if (err != TALLY_OK) return err;
+    const bool runs = result->answer == TALLY_OK;
+
+    run->cluster.calls->free_result(result);
+    if (runs || rollback->tries == 0) rollback->target = *root;
+    rollback->skipped = runs && rollback->tries > 0;
+    *ret_stop = ++rollback->tries == TRIES_MAX || runs;
+    return TALLY_OK;
+}
+
+/* Returns the artifact's last change, which is this one if it is the first that is noted. NOT_SEEN: out of memory. */
+static enum last_change note_change(struct rollback *rollback, const struct tally_hash *root,
+                                    enum last_change change)
+{
+    enum last_change *last =
+        MAP_PUT(rollback->run->arena, &rollback->changes, OUT_HEX(root->bytes));
+
+    if (last == NULL) return NOT_SEEN;
+    if (*last == NOT_SEEN) *last = change;
+    return *last;
+}
+
+/* Receives the events that made an artifact live, newest first. */
+static enum tally_err take_live(void *context, const struct history_event *item, bool *ret_stop)
+{
+    struct rollback *rollback = context;
+    const struct event_deployment *deployment = &item->event.deployment;
+    const bool rolls_back = item->event.type == EVENT_DEPLOYMENT_ROLLED_BACK;
+    const struct tally_hash *root =
+        rolls_back ? &deployment->to_root : &deployment->manifest_root;
+    const enum last_change change = note_change(rollback, root, MADE_LIVE);
+    const bool is_from =
+        memcmp(root->bytes, rollback->from->manifest_root, sizeof root->bytes) == 0;
+    bool candidate = false;
+
+    if (change == NOT_SEEN || (rolls_back && note_change(rollback, &deployment->manifest_root,
+                                                         ROLLED_BACK) == NOT_SEEN))
+        return TALLY_E_NO_MEMORY;
+    rollback->same_model |= deployment->mode != 0;
+    rollback->earlier |= is_from;
+    if (is_from || !rollback->earlier) return TALLY_OK;
+    const enum tally_err err = is_candidate(rollback, root, change, &candidate);
+
+    return err == TALLY_OK && candidate ? try_target(rollback, root, ret_stop) : err;
 }
 
 /* Set `to_root` to the target, from the events of the endpoint at which `from` is live. */
 static enum tally_err find_rollback_target(struct workflow_run *run,
                                            const struct tally_serving *from)
 {
-    static const enum event_type types[] = {
-        EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, 0};
-    struct history history;
-    bool earlier = false;    /* before the last event that made `from` live */
-    bool same_model = false; /* only versions of the same model are considered */
-    bool skipped = false;    /* a newer target may not run */
-    bool runs = false;
-    const struct tally_hash *target = NULL;
-    uint32_t tries = 0;
-    enum tally_err err = history_read_types(run->cluster, from->subject, types, run->arena,
-                                            &history, &run->diag);
+    struct rollback rollback = {.run = run, .from = from};
+    const struct history_search changes = {
+        .subject = from->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK),
+        .context = &rollback};
+    struct deployed target = {.root = &rollback.target, .like = ""};
+    enum tally_err err = search_each(run->cluster, &changes, take_live, &run->diag);
 
+    if (err == TALLY_OK && rollback.skipped) err = read_deployed(&rollback, &target);
     if (err != TALLY_OK) return find_checked(run, err);
-    for (uint32_t i = 0; i < history.count; i++)
-        if (history.events[i].event.deployment.mode != 0) same_model = true;
-    for (uint32_t i = history.count; i > 0 && !runs && tries < TRIES_MAX; i--) {
-        const struct tally_hash *root = made_live(&history.events[i - 1].event);
-
-        if (root == NULL) continue;
-        if (memcmp(root->bytes, from->manifest_root, sizeof root->bytes) == 0) {
-            earlier = true;
-            continue;
-        }
-        if (!earlier || ((same_model || target != NULL) &&
-                         (version_of(&history, root, from->version)[0] == '\0' ||
-                          is_rolled_back(&history, root))))
-            continue;
-        tries++;
-        err = find_may_run(run,
-                           &(struct tally_check_query){.manifest_root = root->bytes,
-                                                       .endpoint = from->subject},
-                           &runs);
-        if (err != TALLY_OK) return err;
-        if (target != NULL && !runs) continue;
-        skipped = target != NULL;
-        target = root;
-    }
-    if (target == NULL)
+    if (rollback.tries == 0)
         return context_failf(
             run->context, TALLY_E_NOT_FOUND,
             "cannot find a rollback target: %s was live at %s before; name the "
             "target with --to=MODEL/VERSION",
-            same_model ? "no suitable version of this model" : "nothing", run->subject);
-    const char *version = version_of(&history, target, "");
-
-    if (skipped)
+            rollback.same_model ? "no suitable version of this model" : "nothing",
+            run->subject);
+    if (rollback.skipped)
         context_note(run->context,
                      "the version that was live before may not run, so the target is an "
                      "earlier one%s%s; --to names another",
-                     version[0] == '\0' ? "" : ", ", version);
-    return workflow_set_hash(run, "to_root", target->bytes);
+                     target.version[0] == '\0' ? "" : ", ", target.version);
+    return workflow_set_hash(run, "to_root", rollback.target.bytes);
 }
 
 /* ---- the served artifact --------------------------------------------------------------- */
@@ -399,13 +488,27 @@ static enum tally_err choose_live(struct workflow_run *run, const char *field,
                          count, run->subject, option);
 }
 
+/* Did it start the deployment that the earlier attempt of a rollback names? */
+static bool starts_earlier(void *context, const struct history_event *item)
+{
+    const struct workflow_run *run = context;
+    const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+
+    return out_is(earlier, "deployment", item->event.deployment.deployment) &&
+           workflow_allows(run, "from_root", item->event.deployment.manifest_root.bytes);
+}
+
 enum tally_err find_other_live(struct workflow_run *run, const char *field, const char *option,
                                bool *ret_other)
 {
     const char *named = context_text(run->context, option);
     const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
     const struct tally_serving *item = NULL;
-    struct history started = {0};
+    const struct history_search starts = {.subject = run->subject,
+                                          .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+                                          .accept = starts_earlier,
+                                          .context = run};
+    const struct history_event *started = NULL;
 
     *ret_other = false;
     if (named == NULL) return TALLY_OK;
@@ -416,18 +519,10 @@ enum tally_err find_other_live(struct workflow_run *run, const char *field, cons
         if (fits(run, field, named, &run->serving->items[i])) item = &run->serving->items[i];
     *ret_other = item != NULL && !out_is(earlier, "deployment", item->name);
     /* The same version can be live again under a new name, which must not repeat a rollback. */
-    if (*ret_other && run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
-        *ret_other = false;
-        err = history_read(run->cluster, run->subject, EVENT_DEPLOYMENT_STARTED, run->arena,
-                           &started, &run->diag);
-    }
-    for (uint32_t i = 0; err == TALLY_OK && i < started.count; i++) {
-        const struct event *event = &started.events[i].event;
-
-        if (out_is(earlier, "deployment", event->deployment.deployment) &&
-            workflow_allows(run, field, event->deployment.manifest_root.bytes))
-            *ret_other = strcmp(event->deployment.version, item->version) != 0;
-    }
+    if (!*ret_other || run->row->type != EVENT_DEPLOYMENT_ROLLED_BACK) return TALLY_OK;
+    err = search_first(run->cluster, &starts, run->arena, &started, &run->diag);
+    *ret_other =
+        started != NULL && strcmp(started->event.deployment.version, item->version) != 0;
     return err;
 }
 

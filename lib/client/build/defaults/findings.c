@@ -280,18 +280,35 @@ enum tally_err take_override(struct workflow_run *run)
                                                   : EVENT_OVERRIDE));
 }
 
+/* Adds the event of --event, or else the newest failures. */
+static enum tally_err add_results(struct workflow_run *run, struct history *history,
+                                  bool *ret_cut)
+{
+    enum { FAILURES_MAX = 256 };
+    const char *wanted = context_text(run->context, "event");
+    const struct history_search failures = {.subject = run->subject,
+                                            .types = SEARCH_RESULTS,
+                                            .terms = SEARCH_TERM(term_of_text(TERM_FAILED))};
+
+    return wanted != NULL ? find_named(run, wanted, history)
+                          : find_more(run, &failures, FAILURES_MAX, history, ret_cut);
+}
+
 enum tally_err find_objection(struct workflow_run *run)
 {
     struct find_choice choice = {0};
     struct history history;
     uint64_t votes_since = 0;
+    bool cut = false;
     uint32_t level = 0;
     enum tally_err err = find_level(run, &level);
 
-    if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
+    if (err == TALLY_OK) err = find_without_results(run, run->subject, &history);
+    if (err == TALLY_OK) err = add_results(run, &history, &cut);
     if (err == TALLY_OK) err = find_votes_since(run, &history, level, &votes_since);
     if (err != TALLY_OK) return err;
     list_candidates(run, &history, level, votes_since, &choice);
+    choice.incomplete = cut;
     err = find_choose(run, &choice, "event",
                       "no finding is open here, or it is a missed threshold, which needs "
                       "--event=RECORD; 'tally check' names a finding's record and subject");

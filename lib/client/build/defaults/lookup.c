@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/out_values.h"
@@ -26,6 +27,41 @@ enum tally_err find_history(struct workflow_run *run, const char *subject, uint3
 {
     return find_checked(
         run, history_read(run->cluster, subject, type, run->arena, ret_history, &run->diag));
+}
+
+enum tally_err find_first(struct workflow_run *run, const struct history_search *search,
+                          const struct history_event **ret_item)
+{
+    return find_checked(run,
+                        search_first(run->cluster, search, run->arena, ret_item, &run->diag));
+}
+
+enum tally_err find_more(struct workflow_run *run, const struct history_search *search,
+                         uint32_t most, struct history *history, bool *ret_cut)
+{
+    return find_checked(
+        run, search_add(run->cluster, search, most, run->arena, history, ret_cut, &run->diag));
+}
+
+enum tally_err find_without_results(struct workflow_run *run, const char *subject,
+                                    struct history *ret_history)
+{
+    return find_checked(run, search_without_results(run->cluster, subject, run->arena,
+                                                    ret_history, &run->diag));
+}
+
+enum tally_err find_named(struct workflow_run *run, const char *name, struct history *history)
+{
+    struct tally_hash hash;
+    char *end = NULL;
+    const uint64_t index = strtoull(name, &end, 10);
+    enum tally_err err = TALLY_OK;
+
+    if (bytes_unhex(name, strlen(name), hash.bytes, sizeof hash.bytes))
+        err = search_add_event(run->cluster, &hash, run->arena, history, &run->diag);
+    else if (*end == '\0' && index < INT64_MAX)
+        err = search_add_record(run->cluster, index, run->arena, history, &run->diag);
+    return find_checked(run, err);
 }
 
 enum tally_err find_event(struct workflow_run *run, const struct tally_hash *hash,
@@ -209,10 +245,10 @@ static void put_evaluation(struct text *text, const struct event *event)
 enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
                            const char *option, const char *nothing)
 {
-    if (choice->count == 0)
+    if (choice->count == 0 && !choice->incomplete)
         return context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject,
                              OPTION_WORDS(run->context, nothing));
-    if (choice->count == 1) return TALLY_OK;
+    if (choice->count == 1 && !choice->incomplete) return TALLY_OK;
     for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
         const struct event *event = &choice->items[i]->event;
         const bool is_request_or_vote =
@@ -229,6 +265,11 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
                      environment[0] == '\0' ? "" : " for ", environment,
                      out_actor(event->actor), OUT_TIME_MS(choice->items[i]->time_ms), details);
     }
+    if (choice->incomplete)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "%s has too many matching events to list them all; select one "
+                             "with --%s, and see 'tally log' for older ones",
+                             run->subject, option);
     return context_failf(run->context, TALLY_E_INVALID,
                          "%u events match; select one with one of the options listed above",
                          choice->count);

@@ -64,7 +64,9 @@ enum tally_err find_root_keys(struct workflow_run *run)
     struct history history = {0};
 
     if (workflow_has(run, "previous")) return TALLY_OK;
-    const enum tally_err err = find_history(run, run->subject, 0, &history);
+    const struct history_search changes = {
+        run->subject, .types = SEARCH_TYPES(EVENT_ROOT_ROTATED, EVENT_LEDGER_GENESIS)};
+    const enum tally_err err = find_more(run, &changes, SEARCH_ALL, &history, NULL);
     if (err != TALLY_OK) return err;
     const struct history_event *set_by = history_newest(&history, EVENT_ROOT_ROTATED);
     if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);

@@ -45,13 +45,53 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
     return rank;
 }
 
+/* Any event can have documents, so all are searched, but only a few of each rank are kept. */
+struct targets {
+    const struct workflow_run *run;
+    bool with_plain;
+    struct arena *scratch;
+    uint32_t counts[RANK_LISTED + 1];
+};
+
+static bool keeps_target(void *context, const struct history_event *item)
+{
+    struct targets *targets = context;
+    struct event_documents named;
+
+    if (strcmp(item->event.subject, targets->run->subject) != 0) return false;
+    arena_reset(targets->scratch, 0);
+    if (event_documents(&item->event, targets->scratch, &named) != TALLY_OK)
+        return true; /* find_target() tries again */
+    const enum rank rank = rank_of(targets->run, &named, targets->with_plain);
+
+    return rank != RANK_NONE && (targets->counts[rank]++ < FIND_CHOICES_MAX ||
+                                 event_type_info(item->event.type)->artifact != NULL);
+}
+
+static enum tally_err read_targets(struct workflow_run *run, struct targets *targets,
+                                   struct history *history)
+{
+    const struct history_search search = {
+        .subject = run->subject, .accept = keeps_target, .context = targets};
+
+    if (workflow_has(run, "target"))
+        return find_named(run, out_text_in(run->payload, "target"), history);
+    if (arena_open(0, &targets->scratch) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    const enum tally_err err = find_more(run, &search, SEARCH_ALL, history, NULL);
+
+    arena_close(targets->scratch);
+    return err;
+}
+
 static enum tally_err find_target(struct workflow_run *run, bool with_plain,
                                   struct find_choice *choice)
 {
     const struct event *registration = NULL; /* if it has documents, but none of --commit */
     enum rank best = RANK_DOCUMENT;
-    struct history history;
-    const enum tally_err err = find_history(run, run->subject, 0, &history);
+    struct targets targets = {.run = run, .with_plain = with_plain};
+    struct history history = {0};
+    const enum tally_err err = read_targets(run, &targets, &history);
 
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < history.count; i++) {
@@ -71,6 +111,7 @@ static enum tally_err find_target(struct workflow_run *run, bool with_plain,
         best = rank;
         find_add(choice, &history.events[i]);
     }
+    choice->incomplete = targets.counts[best] > FIND_CHOICES_MAX;
     if (registration != NULL && best == RANK_COMMITTED)
         context_note(
             run->context,
@@ -153,7 +194,7 @@ enum tally_err find_requested(struct workflow_run *run)
     struct history history;
 
     if (workflow_has(run, "commitments")) return TALLY_OK;
-    enum tally_err err = find_history(run, run->subject, 0, &history);
+    enum tally_err err = find_history(run, run->subject, EVENT_ERASURE_REQUESTED, &history);
     if (err != TALLY_OK) return err;
     if (out_hash_in(run->payload, "request", &hash)) found = history_find(&history, &hash);
     if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)

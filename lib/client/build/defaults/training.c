@@ -139,24 +139,45 @@ enum tally_err find_tested_on(struct workflow_run *run)
     return err;
 }
 
+struct retraction {
+    const char *version, *suite; /* the suite may be NULL */
+    struct history earlier;      /* the version's retractions */
+};
+
+static bool may_retract(void *context, const struct history_event *item)
+{
+    const struct retraction *retraction = context;
+    const struct event *event = &item->event;
+
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           strcmp(event->subject, retraction->version) == 0 &&
+           !history_is_retracted(&retraction->earlier, &event->hash) &&
+           (retraction->suite == NULL || strcmp(retraction->suite, event->judged.suite) == 0);
+}
+
 enum tally_err find_retracted(struct workflow_run *run)
 {
     const char *suite = context_text(run->context, "suite");
     const char *name = context_text(run->context, "event");
+    struct retraction retraction = {.version = run->subject, .suite = suite};
+    const struct history_search results = {
+        .subject = run->subject,
+        .types = SEARCH_TYPES(EVENT_EVALUATION_RECORDED),
+        .terms = suite == NULL ? NULL : SEARCH_TERM(term_of_text(suite)),
+        .accept = may_retract,
+        .context = &retraction};
     struct find_choice choice = {0};
-    struct history history;
-    enum tally_err err = find_history(run, run->subject, 0, &history);
+    struct history history = {0};
+    enum tally_err err =
+        find_history(run, run->subject, EVENT_EVALUATION_RETRACTED, &retraction.earlier);
 
+    if (err == TALLY_OK)
+        err = name != NULL
+                  ? find_named(run, name, &history)
+                  : find_more(run, &results, FIND_CHOICES_MAX, &history, &choice.incomplete);
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < history.count; i++) {
-        const struct history_event *item = &history.events[i];
-
-        if (item->event.type == EVENT_EVALUATION_RECORDED &&
-            !history_is_retracted(&history, &item->event.hash) &&
-            (suite == NULL || strcmp(suite, item->event.judged.suite) == 0) &&
-            (name == NULL || find_is_named(item, name)))
-            find_add(&choice, item);
-    }
+    for (uint32_t i = 0; i < history.count; i++)
+        if (may_retract(&retraction, &history.events[i])) find_add(&choice, &history.events[i]);
     err = find_choose(
         run, &choice, "event",
         name == NULL

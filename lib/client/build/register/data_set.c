@@ -110,7 +110,7 @@ static size_t data_files_find(const struct data_files *files, const struct tally
 
 /* ---- the search for overlaps ------------------------------------------------------------- */
 
-enum { OVERLAPS_LISTED_MAX = 64 };
+enum { OVERLAPS_LISTED_MAX = EVENT_DATA_FILES_LISTED_MAX };
 
 /* Why the registration names a related data set, by priority. */
 enum naming { GIVEN, FLAGGED, OVERLAPPING, UNNAMED };
@@ -192,9 +192,7 @@ static enum tally_err compare_unlisted(const struct search *search, const struct
     struct arena *arena = NULL;
 
     *ret_comparison = APART;
-    if (other->files_count > 0 ? other->files_count < OVERLAPS_LISTED_MAX
-                               : other->file_count == 1 && other->primary_count > 0)
-        return TALLY_OK;
+    if (event_lists_all_files(other)) return TALLY_OK;
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK) err = read_list(search, event, arena, &list);
@@ -218,7 +216,8 @@ static enum tally_err add_related(struct search *search, const char *subject,
     return TALLY_OK;
 }
 
-static enum tally_err compare_registration(void *context, const struct history_event *item)
+static enum tally_err compare_registration(void *context, const struct history_event *item,
+                                           bool *ret_stop)
 {
     struct search *search = context;
     const char *subject = item->event.subject;
@@ -228,6 +227,7 @@ static enum tally_err compare_registration(void *context, const struct history_e
     const size_t at = common_file(search, other);
     enum comparison comparison = OVERLAP;
 
+    *ret_stop = false;
     if (strcmp(subject, search->run->subject) == 0) return TALLY_OK;
     bool connected = hash_equal(primary, &search->primary) ||
                      hash_equal(&other->manifest_root, &search->root);
@@ -253,16 +253,49 @@ static enum tally_err compare_registration(void *context, const struct history_e
                     : TALLY_OK;
 }
 
+static bool is_fully_listed(void *context, const struct history_event *item)
+{
+    (void)context;
+    return event_lists_all_files(event_artifact(&item->event, "data"));
+}
+
+/* Compares the data sets that list one of the files, or whose other files are only in a
+ * document. Then it looks for other names of those whose files are unknown. */
+static enum tally_err compare_candidates(struct search *search)
+{
+    struct workflow_run *run = search->run;
+    struct event_terms terms = {0};
+    struct history_search candidates = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED),
+                                        .terms = &terms,
+                                        .oldest_first = true,
+                                        .context = search};
+
+    event_terms_add(&terms, search->arena, term_of_text(TERM_UNLISTED));
+    event_terms_add(&terms, search->arena, term_of_digest(&search->root));
+    event_terms_add(&terms, search->arena, term_of_digest(&search->primary));
+    for (size_t i = 0; i < search->files.count; i++)
+        event_terms_add(&terms, search->arena, term_of_digest(&search->files.digests[i]));
+    const enum tally_err err =
+        search_each(run->cluster, &candidates, compare_registration, &run->diag);
+
+    if (err != TALLY_OK) return err;
+    terms = (struct event_terms){0};
+    MAP_EACH (&search->unknown, primary)
+        if (MAP_GET(&search->flagged, map_key(primary)) != NULL &&
+            MAP_GET(&search->compared, OUT_HEX(primary->bytes)) == NULL)
+            event_terms_add(&terms, search->arena, term_of_digest(primary));
+    candidates.accept = is_fully_listed;
+    return search_each(run->cluster, &candidates, compare_registration, &run->diag);
+}
+
 /* Fill in the later groups of members. Errors, reported: those of the client,
  * TALLY_E_NO_MEMORY. */
 static enum tally_err find_overlaps(struct workflow_run *run, struct search *search)
 {
     search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
     search->listed = arena_zalloc(run->arena, search->files.count, sizeof(bool));
-    enum tally_err err = search->listed == NULL
-                             ? TALLY_E_NO_MEMORY
-                             : history_scan_type(run->cluster, EVENT_DATASET_REGISTERED,
-                                                 compare_registration, search, &run->diag);
+    enum tally_err err =
+        search->listed == NULL ? TALLY_E_NO_MEMORY : compare_candidates(search);
 
     /* The same data may be registered under another name, with a list of their files. */
     MAP_EACH (&search->unknown, primary) {
@@ -321,7 +354,7 @@ static enum tally_err tell_uncompared(struct workflow_run *run, const struct sea
             MAP_GET(&search->related, subject) != NULL ||
             MAP_GET(&search->compared, OUT_HEX(primary->bytes)) != NULL)
             continue;
-        err = find_history(run, subject, 0, &history);
+        err = find_without_results(run, subject, &history);
         const struct history_event *finding =
             err == TALLY_OK ? find_open_data_finding(&history) : NULL;
 

@@ -179,7 +179,7 @@ static void print_last_approval(struct output *output, const json_t *row)
     if (!out_is(active, "endpoint", "") || (!unchanged && active != NULL))
         out_line(output, "", "%s is in use there%s", out_text_in(active, "version"),
                  unchanged ? " too" : ", and the changes below are those from it");
-    if (json_array_size(since) == 0)
+    if (json_array_size(since) == 0 && json_object_get(last, "limits") == NULL)
         out_line(output, "  since",
                  "no evaluation, monitoring report, incident or finding was found");
     JSON_EACH (since, entry) {

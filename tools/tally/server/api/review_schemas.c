@@ -66,6 +66,7 @@ SCHEMA(suite, "FactSuite", "The runs of one suite on an artifact and on its weig
        TEXT("last_miss", "Why the newest of those is a miss.", MAYBE),
        FLAG("passed_after_misses", "The suite was passed after a miss."),
        NUMBER("omitted", "The number of older runs that are not listed."),
+       FLAG("partial", "Still older runs were neither searched nor counted.", MAYBE),
        LIST("runs", &result, "The runs, oldest first."));
 
 #define RESULTS_FIELDS(...)                                                                    \
