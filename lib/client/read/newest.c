@@ -188,7 +188,7 @@ enum tally_err newest_read(struct cluster cluster, const struct newest_query *qu
     struct range range = {
         .cluster = cluster, .diag = diag, .to = query->to == 0 ? UINT64_MAX : query->to};
     uint32_t limit = query->first_page == 0 ? PAGE : query->first_page;
-    uint64_t ends[NEWEST_FILTERS_MAX];
+    uint64_t ends[NEWEST_FILTERS_MAX], count = 0;
     enum tally_err err = arena_open(0, &range.arena);
 
     for (size_t i = 0; i < COUNT(ends); i++) ends[i] = UINT64_MAX;
@@ -200,7 +200,10 @@ enum tally_err newest_read(struct cluster cluster, const struct newest_query *qu
             break;
         }
         if (err == TALLY_OK) err = visit_range(&range, query, &stop);
-        if (range.count > 0) limit *= GROWTH;
+        count += range.count;
+        if (range.count > 0)
+            limit = count < query->first_page ? query->first_page - (uint32_t)count
+                                              : limit * GROWTH;
     }
     arena_close(range.arena);
     *ret_next = range.to;

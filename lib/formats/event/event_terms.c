@@ -98,6 +98,7 @@ static void add_registration(const struct event *event, struct arena *arena,
     const struct event_artifact *artifact = event_own_artifact(event);
 
     if (artifact == NULL) return;
+    event_terms_add(terms, arena, term_of_digest(&event->hash));
     event_terms_add(terms, arena, term_of_digest(&artifact->manifest_root));
     add_digest(terms, arena, &artifact->weights);
     add_digest(terms, arena, &artifact->contents);

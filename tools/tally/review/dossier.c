@@ -278,7 +278,7 @@ json_t *dossier_decision(const struct history_event *item, struct arena *arena)
  * list is added afterwards and its states prevail. */
 
 /* The records can name more inputs than the ledger follows. One with a finding is always listed. */
-enum { INPUTS_MAX = 2 * PROVENANCE_INPUTS_MAX };
+enum { INPUTS_MAX = 4096 };
 
 /* The latest status of a base model, a data set or a source version under this subject. Only
  * the node knows whether an override is valid. `checked` means that it reports the subject's
