@@ -21,7 +21,7 @@ from test_eligibility import PRODUCTION, approved_version, people, promote  # no
 from test_transformers import Job, lora
 
 import tally_ledger
-from tally_ledger import _deployments, _recording, aio
+from tally_ledger import _deployments, _pages, _recording, aio
 from tally_ledger._service import Service
 from tally_ledger.errors import DeadlineError, DeniedError, NotFoundError
 
@@ -59,7 +59,7 @@ def folders(people, made, tmp_path_factory):  # noqa: F811
 
 def types(ledger, subject, verdict="VERDICT_ALLOW"):
     """The types of the events about a subject since its registration."""
-    pages, found = _deployments.Pages(ledger, 0, subject, wait=False, fresh=True), []
+    pages, found = _pages.Pages(ledger, 0, subject, wait=False, fresh=True), []
     while (page := pages.read()) is not None:
         found += [record["event"] for record in page]
     chosen = (one["type"] for one in found if one["decision"]["verdict"] == verdict)

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 from . import _recording
 from ._calls import chars, digest, text, waits
-from ._pages import Pages
 from ._present import subject
 from ._receipt import trusted
+from ._search import Type, every, newest
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, NotFoundError, TallyError
 
@@ -229,17 +229,18 @@ def _removal(
     ledger: Ledger, version: str | None, endpoint: str, observed: set[str]
 ) -> Receipt | None:
     """Return the caller's receipt for ending the version's last deployment, unless it is seen."""
-    pages = Pages(ledger, 0, str(subject("endpoint", endpoint)), wait=False, fresh=True)
-    last, index = None, None
-    while (page := pages.read()) is not None:
-        for record in page:
-            if record.get("event", {}).get("decision", {}).get("verdict") != "VERDICT_ALLOW":
-                continue
-            event = record["event"].get("event", {})
-            started = event.get("deployment_started")
-            ended = event.get("deployment_retired") or event.get("deployment_failed")
-            if started and started["version"] == version:
-                last, index = (started["deployment"], started["manifest_root"]), None
-            elif ended and (ended["deployment"], ended["manifest_root"]) == last:
-                index = record["index"]
-    return None if last is None or index is None or last[1] in observed else _own(ledger, index)
+    place = str(subject("endpoint", endpoint))
+    last = newest(
+        ledger,
+        place,
+        Type.DEPLOYMENT_STARTED,
+        lambda event: event["deployment_started"]["version"] == version,
+    )
+    if last is None or (started := last[1]["deployment_started"])["manifest_root"] in observed:
+        return None
+    ends = every(ledger, place, Type.DEPLOYMENT_RETIRED, Type.DEPLOYMENT_FAILED, start=last[0])
+    for index, event in reversed(ends):
+        ended = event.get("deployment_retired") or event["deployment_failed"]
+        if all(ended[key] == started[key] for key in ("deployment", "manifest_root")):
+            return _own(ledger, index)
+    return None

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._folder import manifests
+from ._search import registration
 from .errors import MismatchError
 
 if TYPE_CHECKING:
@@ -48,7 +49,8 @@ def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
     subject = base if "/" in base or "@" in base else f"base/{base}"
     if not subject.startswith(("base/", "model/")):  # a draft resolves the hub id
         subject = ledger.draft("base status", base=base, status="advisory", dry_run=True)["subject"]
-    for event in ledger._history(subject):
+    if found := registration(ledger, subject):
+        _, event = found
         version = event.get("version_registered")
         if version and version.get("kind") == "VERSION_KIND_ADAPTER" and "base_model" in version:
             return registered(ledger, version["base_model"])

@@ -27,6 +27,7 @@ from ._mlflow.gate import PROMPT_SOURCES, Unavailable
 from ._mlflow.names import segment, stages
 from ._mlflow.outbox import NOT_DELETED, Outbox, is_recorded
 from ._mlflow.tags import TIER_TAG
+from ._search import registration
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ class _Import(Outbox):
             name
             for name, number in sorted(first.items())
             if TIER_TAG not in self._tags(self._version(name, number))
-            and not ledger._history(f"model/{self._model_name(name)}")
+            and not registration(ledger, f"model/{self._model_name(name)}")
         ]
 
     def items(self, models: Sequence[str]) -> list[Item]:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from .._calls import waits
 from .._mlflow.events import root_of
-from .._pages import Pages
+from .._search import Type, every
 
 if TYPE_CHECKING:
     from .._ledger import Ledger
@@ -37,24 +36,17 @@ class Known:
         self._models: dict[str, Model] = {}
         self.bases = {
             event["subject"]: Base(root_of(event), base.get("name", ""), base.get("revision", ""))
-            for event in self._events("base")
+            for _, event in every(ledger, "base", Type.ANY)
             if (base := event.get("base_model_registered")) is not None
         }
-        subjects = (event["subject"] for event in self._events("environment"))
+        subjects = (event["subject"] for _, event in every(ledger, "environment", Type.ANY))
         self.environments = {subject.split("/")[1] for subject in subjects}
-
-    @waits
-    def _events(self, subject: str) -> list[dict[str, Any]]:
-        pages, found = Pages(self._ledger, 0, subject, wait=False, fresh=True), []
-        while (page := pages.read()) is not None:
-            found += [record["event"] for record in page if "event" in record]
-        allowed = (one for one in found if one["decision"]["verdict"] == "VERDICT_ALLOW")
-        return [one["event"] for one in allowed if "event" in one]
 
     def model(self, name: str) -> Model:
         if name not in self._models:
             model = Model()
-            for event in self._events(f"model/{name}"):
+            kinds = Type.MODEL_CREATED, Type.MODEL_UPDATED, Type.VERSION_REGISTERED
+            for _, event in every(self._ledger, f"model/{name}", *kinds):
                 about = event.get("model_created") or event.get("model_updated")
                 if about and event["subject"] == f"model/{name}":
                     tier = about.get("risk_tier", "").removeprefix("RISK_TIER_").lower()
