@@ -122,6 +122,23 @@ export async function newest(filter, keep = () => true) {
   return null;
 }
 
+// The matching records of /api/records, newest first. Each page is read only when the caller gets to it.
+export async function* newestFirst(query, to = undefined) {
+  while (to !== 0) {
+    const { records, next } = await askJson('records', { limit: 50, ...query, to });
+    yield* records.map(({ record }) => rowOf(record));
+    to = next;
+  }
+}
+
+// The allowed registrations with this manifest root or event hash, newest first. `type` is a list with commas.
+export async function registrationsOf(root, type) {
+  const found = [];
+  for await (const row of newestFirst({ type, root, limit: 200 }))
+    if (row.allowed && (row.root === root || row.hash === root)) found.push(row);
+  return found;
+}
+
 // The names of those who were there from the beginning, and of those who came later.
 export async function people() {
   const [genesis, later] = await Promise.all([

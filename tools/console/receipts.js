@@ -163,6 +163,12 @@ export async function checkComplete(subject, rows) {
   return { records, time, unwitnessed, recoveries: await recoveryTimes(found.trust) };
 }
 
+// The number of records that the ledger has about exactly this subject.
+export async function provenCount(subject) {
+  const found = await check(await askText('story', { subject }));
+  return Number((await checkStory(found, subject)).records);
+}
+
 // Does the ledger still have all that this browser saw of it? See checkSeen().
 export const checkGrown = () => checkSeen({ types, check, local: localStorage.getItem(KEPT) === LOCAL });
 

@@ -18,7 +18,7 @@
  * @property {(subject: string, type: string) => Promise<Row>} bySubject
  */
 
-const INPUTS_MAX = 512;
+const INPUTS_MAX = 4096; // as in review/dossier.c
 const RELATIONS = ['REL_BASE', 'REL_TRAINED_ON', 'REL_MERGES'];
 /** @type {Record<string, string>} */
 const REGISTRATIONS = { base: 'base_model.registered', dataset: 'dataset.registered', model: 'version.registered' };

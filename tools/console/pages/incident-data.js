@@ -1,7 +1,7 @@
 // Reads what was done about an incident, and which versions it affects. The results are unverified responses; the
 // page gives each record that it shows a mark.
-import { askRoute, every } from '../api.js';
-import { deployedAs, readDeployments } from '../sign/containment.js';
+import { askRoute, every, newestFirst } from '../api.js';
+import { deployedAs } from '../sign/containment.js';
 import { hasUsers } from './impact.js';
 import { namesIncident, warnsOf } from './open-incidents.js';
 import { isVersion, modelOf, newestVersions } from './registry.js';
@@ -30,24 +30,28 @@ const STOPS = [
 ];
 const MODEL_VERSIONS = 20; // the newest ones, for an incident about a model
 
-/** The versions that were live at an endpoint when the incident occurred. @param {Row[]} deployments @param {Row} opened */
-function liveThen(deployments, { index, payload: { occurred_ms: occurred } }) {
+/** The versions that were live at an endpoint when the incident occurred. @param {string} subject @param {Row} opened */
+async function liveThen(subject, { index, payload: { occurred_ms: occurred } }) {
+  const earlier = [];
+  for await (const row of newestFirst({ subject, type: 'deployment.activated,deployment.rolled_back,deployment.retired' }, index)) {
+    if (!row.allowed || (occurred && Number(row.time) > Number(occurred))) continue;
+    earlier.push(row);
+    if (row.type === 'deployment.activated' && !row.payload.mode) break; // it replaced everything
+  }
   const live = new Set();
-  const earlier = deployments.filter((row) => row.index < index && !(occurred && Number(row.time) > Number(occurred)));
   for (const { type, payload } of earlier.reverse()) {
-    if (type === 'deployment.activated' && !payload.mode) live.clear();
     if (type === 'deployment.activated') live.add(payload.manifest_root);
     if (type === 'deployment.retired') live.delete(payload.manifest_root);
     if (type === 'deployment.rolled_back') live.add(payload.to_root).delete(payload.from_root);
   }
-  return [...live].flatMap((root) => deployedAs(deployments, root) ?? []);
+  return (await Promise.all([...live].map((root) => deployedAs(subject, root)))).flatMap((one) => one ?? []);
 }
 
 /** @param {string} about @param {Row} opened @param {any[]} serving @returns {Promise<[string[], string]>} */
 async function versionsAbout(about, opened, serving) {
   if (isVersion(about)) return [[about], 'The incident is about this version.'];
   if (/^endpoint\/[^/]+$/.test(about))
-    return [liveThen(await readDeployments(about), opened), 'It was live at the endpoint at the time of the incident.'];
+    return [await liveThen(about, opened), 'It was live at the endpoint at the time of the incident.'];
   if (about.startsWith('environment/'))
     return [serving.filter((row) => `environment/${row.environment}` === about).map((row) => row.version), 'It is serving in the environment.'];
   if (!/^model\/[^/]+$/.test(about)) return [[], ''];
@@ -64,12 +68,11 @@ async function usersOf(subject) {
 /** Adds `from` and `to` to the rollbacks. @param {Row[]} rows */
 async function nameRollbacks(rows) {
   const rollbacks = rows.filter((row) => row.type === 'deployment.rolled_back');
-  const atEndpoint = async (/** @type {string} */ endpoint) => {
-    const deployments = await readDeployments(endpoint);
-    for (const row of rollbacks.filter(({ subject }) => subject === endpoint))
-      [row.from, row.to] = [row.payload.from_root, row.payload.to_root].map((root) => deployedAs(deployments, root));
+  const name = async (/** @type {Row} */ row) => {
+    const roots = [row.payload.from_root, row.payload.to_root];
+    [row.from, row.to] = await Promise.all(roots.map((root) => deployedAs(row.subject, root)));
   };
-  await Promise.all([...new Set(rollbacks.map((row) => row.subject))].map(atEndpoint));
+  await Promise.all(rollbacks.map(name));
 }
 
 /**

@@ -1,5 +1,5 @@
 // The notice about open incidents on the page of a subject. Models and versions have their own, in setbacks.js.
-import { every } from '../api.js';
+import { every, registrationsOf } from '../api.js';
 import { openIncidents } from './attention.js';
 import { subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
@@ -28,11 +28,11 @@ async function relatives(subject, rows) {
   const registration = rows.find((row) => row.subject === subject && row.type.endsWith('.registered'));
   if (registration?.payload.environment) found.add(`environment/${registration.payload.environment}`);
   if (!registration?.root) return found;
-  const all = (await every({ type: registration.type })).filter((row) => row.allowed);
   for (const name of found) {
-    const { root, payload } = all.find((row) => row.subject === name) ?? {};
+    const own = await every({ subject: name, type: registration.type });
+    const { root, payload } = own.find((row) => row.allowed && row.subject === name) ?? {};
     for (const source of payload?.derived_from ?? []) found.add(source);
-    for (const row of all) if (root && row.root === root) found.add(row.subject);
+    if (root) for (const row of await registrationsOf(root, registration.type)) found.add(row.subject);
   }
   return found;
 }

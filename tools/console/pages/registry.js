@@ -1,6 +1,6 @@
 // Reads models and versions from the console (tools/tally/server/console/models.h). The results are unverified responses;
 // a page gives each record that it shows a mark.
-import { askJson, every, rowOf } from '../api.js';
+import { askJson, every, newestFirst, rowOf } from '../api.js';
 import { readStatus } from './attention.js';
 
 /**
@@ -8,7 +8,7 @@ import { readStatus } from './attention.js';
  * rollback, the versions `from` and `to`.
  * @typedef {any} Row
  */
-/** @typedef {{subject?: string, related?: 1, type?: string, name?: string, kind?: string, limit?: number}} Query */
+/** @typedef {{subject?: string, related?: 1, type?: string, name?: string, kind?: string, only?: string, limit?: number}} Query */
 /** @typedef {{rows: Row[], next: number, partial?: boolean}} Page `next` is 0 on the last page. */
 
 export const INCIDENT_TYPES = 'incident.opened,incident.updated,incident.closed';
@@ -48,6 +48,13 @@ async function wholePage(query) {
 
 /** The rows of that page. @param {Query} query */
 export const allRecords = async (query) => (await wholePage(query)).rows;
+
+/** The newest matching records, newest first. @param {Query} query @param {number} count @returns {Promise<Row[]>} */
+export async function newestRecords(query, count) {
+  const found = [];
+  for await (const row of newestFirst({ ...query, limit: count })) if (found.push(row) === count) break;
+  return found;
+}
 
 /**
  * One page of a model's registrations. The narrower subject excludes the records about the model itself from the search.
@@ -92,7 +99,7 @@ const KINDS = ['PRODUCTION', 'STAGING', 'TEST', 'DEVELOPMENT'].map((kind) => `EN
 /** The names of the environments, production first. @returns {Promise<string[]>} */
 export async function environmentNames() {
   const [rows, corrections] = await Promise.all(
-    ['environment.registered', 'correction.recorded'].map((type) => every({ type })),
+    ['environment.registered', 'correction.recorded'].map((type) => every({ subject: 'environment', type })),
   );
   const stated = [...rows, ...corrections].filter((row) => row.allowed && row.payload.kind);
   const ranks = new Map(

@@ -1,8 +1,9 @@
 // Reads what the review page shows, and verifies it. The page takes its facts from the version's records, which the
 // browser can verify. A node's answer to `tally pending` adds only what the policy says about them.
-import { askJson, forwards, rowOf } from '../api.js';
+import { askJson, forwards, newestFirst, rowOf } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { judgedIn, markJudged, resultsOf } from './evaluations.js';
+import { checkLong, readAbridged } from './long-history.js';
 import { me } from '../sign/identity.js';
 import { findPurpose } from './purpose.js';
 import { checkComplete, checkRow } from '../receipts.js';
@@ -15,6 +16,7 @@ import { checkComplete, checkRow } from '../receipts.js';
  * @property {string} version
  * @property {string} environment
  * @property {Row[]} history Every record about the version, including denied ones.
+ * @property {boolean} abridged The history is long, and `history` lacks older results.
  * @property {Row[]} rows The allowed ones.
  * @property {Row[]} evidence `rows`, and the results that the version shares with other versions.
  * @property {Row[]} related The other runs and setbacks of the same weights, as a node lists them.
@@ -141,19 +143,19 @@ async function otherOf({ model, version, environment, open, asked, ended }) {
   const before = (asked ?? ended)?.index ?? Infinity;
   const isEarlier = (/** @type {Row} */ row) =>
     row.subject !== version && row.payload.environment === environment && row.index < before;
-  const other = open
-    ? open.active?.version
-    : (await allowedRecords(model, 'stage.transitioned')).find(isEarlier)?.subject;
-  return (
-    other && {
-      version: other,
-      rows: await withEvidence(
-        (await allowedRecords(other)).filter((row) => row.subject === other),
-        open?.active,
-      ),
-      live: Boolean(open?.active.endpoint),
+  let other = open?.active?.version;
+  if (!open) {
+    for await (const row of newestFirst({ subject: model, type: 'stage.transitioned' }, (asked ?? ended)?.index)) {
+      if (row.allowed && isEarlier(row)) other = row.subject;
+      if (other) break;
     }
-  );
+  }
+  if (!other) return undefined;
+  const part = await readAbridged(other);
+  const rows = (part ?? (await read(other))).filter((row) => row.allowed && row.subject === other);
+  const facts = open?.active ?? (part && (await askJson('version', { version: other })));
+  const evidence = await withEvidence(rows, facts);
+  return { version: other, rows: evidence, live: Boolean(open?.active.endpoint) };
 }
 
 /**
@@ -188,8 +190,9 @@ export async function readReview(name, number, environment) {
   if (![name, number, environment].every((part) => SEGMENT.test(part))) return null;
   const [model, version] = [`model/${name}`, `model/${name}/version/${number}`];
   const ofModel = ['approval.rejected', 'model.created', 'model.updated'];
+  const part = await readAbridged(version);
   const [first, rejected, ...others] = await Promise.all([
-    read(version),
+    part ?? read(version),
     ...ofModel.map((type) => allowedRecords(model, type)),
   ]);
   if (!first.some((row) => row.allowed && row.type === 'version.registered')) return null;
@@ -213,6 +216,7 @@ export async function readReview(name, number, environment) {
   return /** @type {Review} */ ({
     ...request,
     history,
+    abridged: part !== null,
     rows,
     evidence,
     related: await relatedTo(evidence, facts),
@@ -262,6 +266,12 @@ async function checkHistory(subject, history) {
   }
 }
 
+/** No proof shows that an abridged history is complete. @param {string} subject @param {Row[]} history */
+async function checkAbridged(subject, history) {
+  await checkLong(subject);
+  return { outdated: (await forwards({ subject, from: history[0].index + 1 })).length > 0 };
+}
+
 /** @param {any[]} errors */
 const worst = (errors) => errors.find((error) => error instanceof Refused && error.kind !== 'STALE') ?? errors[0];
 
@@ -285,10 +295,10 @@ export async function checkRows(rows) {
  * its record only once it is scrolled into view, which a reader may not do before deciding.
  * Rejects with Refused if the ledger contradicts the page, and with another error if a proof is not available.
  * @param {Review} review @param {Promise<void>} diff The verification of the diff, whose failure counts too.
- * @returns {Promise<{records: number, time?: number, outdated: boolean, unwitnessed?: boolean, recoveries?: number[]}>}
+ * @returns {Promise<{records: number, time?: number, outdated: boolean, abridged: boolean, unwitnessed?: boolean, recoveries?: number[]}>}
  */
 export async function verifyReview(review, diff) {
-  const { version, history, evidence, related, modelRows, purpose, other, change, last } = review;
+  const { version, history, abridged, evidence, related, modelRows, purpose, other, change, last } = review;
   /** @type {any[]} */
   const errors = [];
   const note = (/** @type {unknown} */ error) => void errors.push(error);
@@ -301,10 +311,10 @@ export async function verifyReview(review, diff) {
     ...[stated, change].filter(Boolean),
   ];
   const [story] = await Promise.all([
-    checkHistory(version, history).catch(note),
+    (abridged ? checkAbridged : checkHistory)(version, history).catch(note),
     checkRows(rows).catch(note),
     compared,
   ]);
   if (errors.length > 0) throw worst(errors);
-  return { ...story, records: rows.length, outdated: story?.outdated === true };
+  return { ...story, records: rows.length, outdated: story?.outdated === true, abridged };
 }

@@ -1,5 +1,6 @@
 // What happened before the request: every run of each suite, and earlier rejections and withdrawals. The version's own
-// are taken from its records, of which none can be omitted. A node adds those of the same weights under other names.
+// are taken from its records, of which none can be omitted unless the history is abridged.
+// A node adds those of the same weights under other names.
 import { decimalText } from '../ui/decimals.js';
 import { outcomeOf } from './evaluations.js';
 import { inert } from '../ui/inert.js';
@@ -86,7 +87,8 @@ export function runsView(review, shown) {
   const omitted = (review.facts?.runs ?? []).some((/** @type {any} */ suite) => suite.omitted > 0);
   const limits = [
     ...(review.facts?.limits ?? []),
-    ...(omitted ? ['Older runs under other names are not listed.'] : []),
+    ...(review.abridged ? ['Older runs are neither listed nor counted.'] : []),
+    ...(omitted && !review.abridged ? ['Older runs under other names are not listed.'] : []),
   ];
   return [
     suites.length > 0 &&
@@ -107,7 +109,7 @@ export function missesCallout(review) {
   const lines = [...suitesOf(review)]
     .map(([name, runs]) => ({ name, runs, misses: runs.filter(({ missed }) => missed !== undefined).length }))
     .filter(({ runs, misses }) => misses > 0 && runs.at(-1)?.missed === undefined)
-    .map(({ name, runs, misses }) => h.li(`${name}: ${misses} of ${runs.length} runs missed.`));
+    .map(({ name, runs, misses }) => h.li(`${name}: ${misses} of ${runs.length} ${review.abridged ? 'listed ' : ''}runs missed.`));
   return lines.length > 0 && callout('warning', 'A suite was run again after a miss', h.ul(lines));
 }
 

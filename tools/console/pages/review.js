@@ -14,6 +14,7 @@ import { trustNow } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
 import { numberOf } from './registry.js';
 import { inputsCard } from './review-changes.js';
+import { abridgedNote } from './long-history.js';
 import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
@@ -290,6 +291,8 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     if (misreported.length > 0)
       return tell('bad', 'verification failed', 'The reported metrics differ from the records.');
     if (outdated) return tell('said', 'outdated', 'The version has new records. Reload the page.');
+    if (review.abridged)
+      return tell('said', 'abridged', `The ${records} records that this page uses are verified. `, abridgedNote(review.version));
     if (unwitnessed)
       return tell(
         'said',

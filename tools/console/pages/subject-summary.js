@@ -98,7 +98,7 @@ const concerns = (row, subject) =>
 
 /**
  * @param {string} subject
- * @param {Row[]} history The subject's records, newest first; empty if there are too many to read.
+ * @param {Row[]} history The subject's records, newest first. A long history lacks its routine records.
  * @param {any[]} serving The rows of `tally status`.
  * @param {{subject: string, reason: string}[]} inherited The findings that a data set inherits.
  */

@@ -6,6 +6,7 @@ import { h } from '../ui/dom.js';
 import { checkComplete, trustNow } from '../receipts.js';
 import { hasUsers, impactCards } from './impact.js';
 import { incidentPage } from './incident.js';
+import { abridgedNote, readAbridged } from './long-history.js';
 import { openIncidentsOf } from './open-incidents.js';
 import { personSummary } from './person.js';
 import { recipeSummary } from './recipe.js';
@@ -15,8 +16,6 @@ import { subjectSummary } from './subject-summary.js';
 import { reportFailure } from '../ui/trust.js';
 import { callout, capitalised, card } from '../ui/ui.js';
 import { counted, moment } from '../ui/words.js';
-
-const STORY_MAX = 5000; // records that are fetched to see whether they are all
 
 // No proof covers the records that a recovery lost. `recoveries` is that of checkComplete().
 export const recoveryWarnings = (recoveries) =>
@@ -46,28 +45,20 @@ async function tellComplete(place, subject, rows) {
 }
 
 // A line that says whether `rows`, newest first, are all records about exactly this subject.
-export function completeness(subject, rows) {
+export function completeness(subject, rows, abridged = false) {
+  if (abridged) return h.p({ class: 'quiet' }, abridgedNote(subject));
   const place = h.p({ class: 'quiet', role: 'status' });
   if (trustNow()) tellComplete(place, subject, rows);
   return place;
 }
 
-// The subject's records, newest first, or null if there are too many.
+// `rows` are newest first. The query for the subject fails if the ledger does not know it.
 async function readHistory(subject) {
-  const { events } = await askJson('subject', { subject });
-  return events > STORY_MAX ? null : every({ subject });
+  const [part] = await Promise.all([readAbridged(subject), askJson('subject', { subject })]);
+  return { rows: part ?? (await every({ subject })), abridged: part !== null };
 }
 
-const longHistory = (subject) => [
-  h.p(
-    { class: 'quiet' },
-    'This history is too long to verify here. To check that it is complete, run ',
-    h.code(`tally log --complete --subject=${subject}`),
-  ),
-  recordList(backwards({ subject })),
-];
-
-const isRegistered = (rows) => rows?.some((row) => row.allowed && row.type.endsWith('.registered')) ?? true;
+const isRegistered = (rows) => rows.some((row) => row.allowed && row.type.endsWith('.registered'));
 
 // The findings against other subjects that a registered data set inherits.
 const readInherited = async (subject, rows) =>
@@ -83,12 +74,12 @@ async function summary(subject, rows, serving, inherited) {
 
 export async function subjectPage(address) {
   const subject = address.startsWith('incident/') ? address.toLowerCase() : address;
-  const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
-  if (rows?.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
-    return incidentPage(subject, rows, serving, completeness(subject, rows));
+  const [{ rows, abridged }, { serving }] = await Promise.all([readHistory(subject), readServing()]);
+  if (rows.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
+    return incidentPage(subject, rows, serving, completeness(subject, rows, abridged));
   const [parts, incidents] = await Promise.all([
-    readInherited(subject, rows).then((inherited) => summary(subject, rows ?? [], serving, inherited)),
-    openIncidentsOf(subject, rows ?? [], serving),
+    readInherited(subject, rows).then((inherited) => summary(subject, rows, serving, inherited)),
+    openIncidentsOf(subject, rows, serving),
   ]);
   const [header, ...cards] = parts.flat(Infinity);
   return [
@@ -96,6 +87,6 @@ export async function subjectPage(address) {
     incidents,
     cards,
     hasUsers(subject) && isRegistered(rows) && impactCards(subject),
-    card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
+    card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),
   ];
 }

@@ -1,11 +1,13 @@
 // What a version was made of, for the version page.
 import { askJson } from '../api.js';
-import { markJudged } from './evaluations.js';
+import { judgedIn, markJudged } from './evaluations.js';
 import { inert } from '../ui/inert.js';
+import { readAbridged } from './long-history.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { sizeText } from '../ui/progress.js';
 import { rowMark } from '../ui/records.js';
 import { allRecords } from './registry.js';
+import { recordsOf } from './review-data.js';
 import { badge, h } from '../ui/ui.js';
 import { counted, decimal, moment, word } from '../ui/words.js';
 
@@ -14,6 +16,7 @@ import { counted, decimal, moment, word } from '../ui/words.js';
  * @typedef {object} Version
  * @property {string} subject
  * @property {Row[]} rows All records about exactly this version, newest first.
+ * @property {boolean} abridged The history is long, and `rows` lacks older, superseded results.
  * @property {Row} registered
  * @property {any} facts As in `tally pending --json`.
  */
@@ -21,14 +24,20 @@ import { counted, decimal, moment, word } from '../ui/words.js';
 
 /** Returns null if there is no such version. @param {string} subject @returns {Promise<Version | null>} */
 export async function readVersion(subject) {
+  const part = await readAbridged(subject);
   const [rows, facts] = await Promise.all([
-    allRecords({ subject }),
+    part ?? allRecords({ subject }),
     askJson('version', { version: subject }).catch((error) => error),
   ]);
   const registered = rows.find((row) => row.allowed && row.subject === subject && row.type === 'version.registered');
   if (!registered) return null;
   if (facts instanceof Error) throw facts;
-  return { facts, subject, rows: markJudged(rows, facts), registered };
+  if (part) {
+    const older = judgedIn(facts).filter(({ event, version }) => !version && !rows.some(({ hash }) => hash === event));
+    rows.push(...(await recordsOf(older.map(({ event }) => event))));
+    rows.sort((a, b) => b.index - a.index);
+  }
+  return { facts, subject, rows: markJudged(rows, facts), registered, abridged: part !== null };
 }
 
 /** @param {string} label @param {string | undefined} text @returns {Fact} */

@@ -108,7 +108,7 @@ function modelCard({ registered }) {
  * Merges the version's own records, whose completeness the browser verifies, with its deployments and incidents.
  * @param {Version} version
  */
-function historyCard({ subject, rows }) {
+function historyCard({ subject, rows, abridged }) {
   const type = `${registry.DEPLOYMENT_TYPES},${registry.INCIDENT_TYPES}`;
   const list = historyList(async (to = undefined) => {
     const page = await registry.recordPage({ subject, related: 1, type }, to);
@@ -116,7 +116,7 @@ function historyCard({ subject, rows }) {
     return { rows: [...own, ...page.rows].sort((a, b) => b.index - a.index), next: page.next };
   });
   const href = historyAddress(registry.modelOf(subject), { version: registry.numberOf(subject) });
-  return card({ title: 'History', id: 'history', aside: h.a({ href }, 'Filter') }, completeness(subject, rows), list);
+  return card({ title: 'History', id: 'history', aside: h.a({ href }, 'Filter') }, completeness(subject, rows, abridged), list);
 }
 
 /** @param {string} subject */

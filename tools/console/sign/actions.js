@@ -28,7 +28,7 @@ import { moment, policyText, word } from '../ui/words.js';
  */
 /**
  * Verifies the evidence that a page shows, and throws if it cannot. The page may have been built without a trust file.
- * @typedef {() => Promise<{outdated: boolean}>} VerifyPage
+ * @typedef {() => Promise<{outdated: boolean, abridged: boolean}>} VerifyPage
  */
 
 const LIFETIME = 'the approval to expire'; // how the text of a policy's `valid_for` clause begins
@@ -196,6 +196,13 @@ const nobodyCanSign = () =>
 
 // ---- votes ----
 
+export const abridgedWarning = () =>
+  callout(
+    'warning',
+    'Only a part of the history was verified',
+    h.p('To prove that no record is omitted, cancel and choose "Read and verify all records".'),
+  );
+
 /** @param {Message} request */
 const titleOf = (request) => `${subjectName(request.version)} for ${request.environment}`;
 
@@ -206,7 +213,7 @@ const titleOf = (request) => `${subjectName(request.version)} for ${request.envi
  */
 const approve = (request, comment, verifyPage) =>
   decide(`Approve ${titleOf(request)}`, commandOf('approve', request.options), async () => {
-    const [intent, { outdated }] = await Promise.all([approval(request), verifyPage()]);
+    const [intent, { outdated, abridged }] = await Promise.all([approval(request), verifyPage()]);
     const limits = (request.policy_asks ?? []).filter((/** @type {string} */ text) => text.startsWith(LIFETIME));
     const notes = [
       outdated &&
@@ -215,6 +222,7 @@ const approve = (request, comment, verifyPage) =>
           'This version has new records',
           h.p('They were added after this page was loaded. To read them first, cancel and reload the page.'),
         ),
+      abridged && abridgedWarning(),
       limits.map((/** @type {string} */ text) => h.p(`The policy requires ${policyText(text)}, counted from the promotion.`)),
       intent.expires && h.p('The request expires on ', moment(Number(intent.expires)), ' UTC.'),
     ];

@@ -1,7 +1,7 @@
 // The decisions that contain an incident: quarantining a version or a data set, and rolling an endpoint back. A payload
 // that has no field for the incident names the incident's opening as its cause.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
-import { askJson, every } from '../api.js';
+import { askJson, newestFirst } from '../api.js';
 import { equal, hex } from '../verify/bytes.js';
 import { incidentBox } from './incident-box.js';
 import { finding } from './intents.js';
@@ -10,6 +10,8 @@ import { contradicted, provenEvent, provenVersion } from './proven.js';
 import { h } from '../ui/ui.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
+
+const TARGETS_MAX = 32; // that the dialog of a rollback offers; the command line can name any
 
 /** @param {string} id The id of an incident, or "". */
 async function causedBy(id) {
@@ -50,25 +52,23 @@ function quarantineData(subject, incident) {
   });
 }
 
-/** The allowed records of an endpoint's deployments, newest first. @param {string} subject @returns {Promise<Message[]>} */
-export async function readDeployments(subject) {
-  const types = ['started', 'activated', 'rolled_back', 'retired'];
-  const lists = await Promise.all(types.map((type) => every({ subject, type: `deployment.${type}` })));
-  return lists.flat().filter((row) => row.allowed).sort((a, b) => b.index - a.index);
+/**
+ * The version as which an artifact was last deployed at an endpoint.
+ * @param {string} subject @param {string} root @returns {Promise<string | undefined>}
+ */
+export async function deployedAs(subject, root) {
+  for await (const { allowed, payload } of newestFirst({ subject, type: 'deployment.started', root, limit: 10 }))
+    if (allowed && payload.manifest_root === root) return payload.version;
+  return undefined;
 }
-
-/** The version as which an artifact was last deployed. @param {Message[]} deployments @param {string} root */
-export const deployedAs = (deployments, root) =>
-  deployments.find(({ payload }) => payload.version && payload.manifest_root === root)?.payload.version;
 
 /**
  * Names the two versions of a rollback, after verifying that they have its artifacts.
  * @param {string} endpoint @param {Message} payload
  */
 export async function rollbackNote(endpoint, payload) {
-  const deployments = await readDeployments(endpoint);
   const nameOf = async (/** @type {import('./encoder.js').Bytes} */ root) => {
-    const version = deployedAs(deployments, hex(root));
+    const version = await deployedAs(endpoint, hex(root));
     if (version && !equal((await provenVersion(version)).root, root)) contradicted('the versions of this rollback');
     return version ? subjectName(version) : `the artifact ${hex(root)}`;
   };
@@ -76,11 +76,13 @@ export async function rollbackNote(endpoint, payload) {
   return h.p('The rollback replaces ', h.b(from), ' with ', h.b(to), '.');
 }
 
-/** The other versions that were live at an endpoint, newest first. @param {string} endpoint @param {string} from */
+/** The other versions that were last live at an endpoint, newest first. @param {string} endpoint @param {string} from */
 async function earlierVersions(endpoint, from) {
-  const deployments = await readDeployments(endpoint);
-  const roots = deployments.flatMap(({ type, payload }) => (type === 'deployment.activated' ? payload.manifest_root : (payload.to_root ?? [])));
-  return [...new Set(roots.map((root) => deployedAs(deployments, root)))].filter((one) => one && one !== from);
+  const roots = new Set();
+  for await (const { allowed, payload } of newestFirst({ subject: endpoint, type: 'deployment.activated,deployment.rolled_back' }))
+    if (allowed && roots.add(payload.to_root ?? payload.manifest_root).size > TARGETS_MAX) break;
+  const versions = await Promise.all([...roots].map((root) => deployedAs(endpoint, root)));
+  return [...new Set(versions)].flatMap((one) => (one && one !== from ? one : []));
 }
 
 /** @param {string} subject An endpoint. @param {string} from The version that is live there. @param {string} id */

@@ -1,5 +1,5 @@
 // The steps before and after the votes: requesting an approval or its renewal, and promoting a version.
-import { actionButton, commandOf, commentBox, decide, fillIn, labelled, versionOption } from './actions.js';
+import { abridgedWarning, actionButton, commandOf, commentBox, decide, fillIn, labelled, versionOption } from './actions.js';
 import { equal, hex } from '../verify/bytes.js';
 import { person, subjectName } from '../ui/names.js';
 import { contradicted, provenEvent, provenRequest, provenVersion } from './proven.js';
@@ -23,7 +23,7 @@ const RESULTS = new Map([
 async function promotion(request, verifyPage) {
   /** @type {string[]} */
   const hashes = request.approvals.filter((/** @type {Message} */ vote) => !vote.lost).map((/** @type {Message} */ vote) => vote.event).sort();
-  const [{ event, record, payload, eventHash }, { head }, votes, { outdated }] = await Promise.all([
+  const [{ event, record, payload, eventHash }, { head }, votes, { outdated, abridged }] = await Promise.all([
     provenRequest(request),
     provenVersion(request.version),
     Promise.all(hashes.map((hash) => provenEvent(hash, request.version, 'approval_granted'))),
@@ -52,6 +52,7 @@ async function promotion(request, verifyPage) {
     comment: '',
     notes: [
       h.p(`The promotion relies on ${voters.length > 0 ? `${counted(voters.length, 'approval')}, by ${voters.join(' and ')}` : 'no approval'}.`),
+      abridged && abridgedWarning(),
       outdated &&
         callout('warning', 'This version has new records', h.p('To read them first, cancel and reload the page.')),
     ],

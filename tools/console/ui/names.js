@@ -2,7 +2,7 @@
 //
 // The router awaits loadPeople() before it builds a page, so person() is synchronous. A name is a document outside
 // the ledger that the browser does not verify, and two people can have the same one, so it always comes with the id.
-import { askJson, every } from '../api.js';
+import { askJson, registrationsOf } from '../api.js';
 import { h } from './ui.js';
 import { hash } from './words.js';
 
@@ -65,33 +65,28 @@ export const subjectLink = (subject) => h.a({ href: subjectAddress(subject) }, s
 const INPUT_TYPES = ['base_model.registered', 'dataset.registered', 'code.registered'];
 
 /** @typedef {{subject: string, name: string}} Input */
-/** @type {Promise<Map<string, Input>> | null} */
-let inputs = null;
+/** @type {Map<string, Promise<Input | undefined>>} */
+const inputs = new Map();
 
 /** Makes the next look-up read the registered inputs again. The router calls it for each page. */
 export function forgetInputs() {
-  inputs = null;
+  inputs.clear();
 }
 
-async function readInputs() {
-  const rows = (await Promise.all(INPUT_TYPES.map((type) => every({ type })))).flat().filter((row) => row.allowed);
-  /** @type {Map<string, Input>} */
-  const found = new Map();
-  // The first registration of a root comes last, and so names it.
-  for (const { subject, root, hash: event } of rows.sort((a, b) => b.index - a.index)) {
-    const input = { subject, name: subjectName(subject) };
-    for (const key of [root, event, subject]) found.set(key, input);
-  }
-  return found;
+/** The first registration of a root names it. @param {string} key */
+async function readInput(key) {
+  if (!/^[0-9a-f]{64}$/.test(key)) return undefined;
+  const row = (await registrationsOf(key, INPUT_TYPES.join())).at(-1);
+  return row && { subject: row.subject, name: subjectName(row.subject) };
 }
 
 /**
  * The registered base model, data set or code, or undefined if there is none.
- * @param {string} key Its manifest root, the hash of its registration event, or its subject.
+ * @param {string} key Its manifest root, or the hash of its registration event.
  */
 export async function findInput(key) {
-  inputs ??= readInputs();
-  return (await inputs).get(key);
+  if (!inputs.has(key)) inputs.set(key, readInput(key));
+  return inputs.get(key);
 }
 
 /**

@@ -486,7 +486,7 @@ static enum tally_err add_known(struct walk *walk, const struct tally_approvals_
     uint32_t level = 0;
 
     err = cluster_level(walk->records.cluster, &level, walk->records.diag);
-    if (level < LEVEL_AGEING || known->inputs_count > PROVENANCE_INPUTS_MAX)
+    if (level < LEVEL_AGEING || known->inputs_count >= INPUTS_MAX)
         out_set_text(walk->work->dossier, "inputs_incomplete", "the list of inputs may be cut");
     return err;
 }

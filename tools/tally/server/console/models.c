@@ -9,10 +9,12 @@
 #include "base/limits.h"
 #include "base/text/text.h"
 #include "client/read/catalog.h"
-#include "client/read/history.h"
 #include "client/read/newest.h"
+#include "client/read/search.h"
+#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
+#include "formats/event/outcome.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
@@ -40,93 +42,161 @@
  * while the console's mirror is still being built. The remaining incidents are not judged here:
  * the scope of a report (report/report_scope.c) decides about them, so that both agree. */
 
+enum { PRELOADED_MAX = 128 }; /* versions; the others are looked up by their artifacts */
+
 struct model_scope {
+    struct call *call;
+    struct arena *arena;
     const char *subject;  /* of the model or the version; not owned */
-    struct json_t *roots; /* manifest root in hex -> its newest version in the whole model */
+    struct json_t *roots; /* manifest root in hex -> its newest version in the model, or null */
+    bool has_more;        /* the scope has versions that were not preloaded */
+    struct event_terms terms; /* of the artifacts and the names of the preloaded ones */
+    struct json_t *endpoints; /* unless `has_more`, the set of those where a version was live */
     struct json_t *incidents; /* incident/<id> -> the model or version that it concerns */
     struct json_t *undecided; /* the incidents for which the records show no link */
+    enum tally_err err;       /* of the first look-up that failed */
 };
 
-/* Returns the version of the model that has this artifact, or NULL. */
-static const char *model_scope_version(const struct model_scope *scope,
-                                       const struct tally_hash *root)
+static enum tally_err scope_search(const struct model_scope *scope,
+                                   const struct history_search *search, search_visit *visit)
 {
-    return out_text_or_null(scope->roots, OUT_HEX(root->bytes));
+    return search_each(cluster_of(scope->call->client), search, visit, &scope->call->diag);
+}
+
+static bool has_root(void *root, const struct history_event *item)
+{
+    return hash_equal(&event_own_artifact(&item->event)->manifest_root, root);
+}
+
+/* Returns the version of the model that has this artifact, or NULL. */
+static const char *model_scope_version(struct model_scope *scope, const struct tally_hash *root)
+{
+    const char *key = OUT_HEX(root->bytes);
+    struct tally_hash wanted = *root;
+    const struct history_search versions = {.subject = SUBJECT_TOP(scope->subject),
+                                            .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED),
+                                            .terms = SEARCH_TERM(term_of_digest(root)),
+                                            .accept = has_root,
+                                            .context = &wanted};
+    const struct history_event *found = NULL;
+
+    if (scope->err == TALLY_OK && json_object_get(scope->roots, key) == NULL) {
+        scope->err = search_first(cluster_of(scope->call->client), &versions, scope->arena,
+                                  &found, &scope->call->diag);
+        out_put(scope->roots, key,
+                found == NULL ? json_null() : json_string(found->event.subject));
+    }
+    return json_string_value(json_object_get(scope->roots, key));
 }
 
 /* Returns the version that has this artifact, if that version is in the scope. */
-static const char *version_within(const struct model_scope *scope,
-                                  const struct tally_hash *root)
+static const char *version_within(struct model_scope *scope, const struct tally_hash *root)
 {
-    const char *version = model_scope_version(scope, root);
+    const char *version =
+        scope->has_more
+            ? model_scope_version(scope, root)
+            : json_string_value(json_object_get(scope->roots, OUT_HEX(root->bytes)));
 
     return version != NULL && text_is_below(version, scope->subject) ? version : NULL;
 }
 
-/* If several versions have one artifact, the version that is the scope takes precedence. */
-static enum tally_err read_roots(const struct model_scope *scope, struct call *call)
+static enum tally_err take_endpoint(void *context, const struct history_event *item,
+                                    bool *ret_stop)
 {
-    struct history history;
-    char versions[LIMIT_SUBJECT_SIZE + sizeof "/version"];
+    const struct model_scope *scope = context;
 
-    (void)snprintf(versions, sizeof versions, "%s/version", SUBJECT_TOP(scope->subject));
-    enum tally_err err =
-        history_read(cluster_of(call->client), versions, EVENT_VERSION_REGISTERED, call->arena,
-                     &history, &call->diag);
+    *ret_stop = false;
+    out_put(scope->endpoints, item->event.subject, json_true());
+    return TALLY_OK;
+}
+
+/* If several versions have one artifact, the version that is the scope takes precedence. */
+static enum tally_err read_roots(struct model_scope *scope)
+{
+    const struct history_search versions = {scope->subject,
+                                            .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED)};
+    struct history history = {0};
+    const enum tally_err err =
+        search_add(cluster_of(scope->call->client), &versions, PRELOADED_MAX, scope->arena,
+                   &history, &scope->has_more, &scope->call->diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
         const struct event *event = &history.events[i].event;
-        const struct event_artifact *artifact = event_artifact(event, "adapter");
+        const struct tally_hash *root = &event_own_artifact(event)->manifest_root;
 
-        if (artifact != NULL && (text_is_below(event->subject, scope->subject) ||
-                                 version_within(scope, &artifact->manifest_root) == NULL))
-            out_set_text(scope->roots, OUT_HEX(artifact->manifest_root.bytes), event->subject);
+        out_set_text(scope->roots, OUT_HEX(root->bytes), event->subject);
+        event_terms_add(&scope->terms, scope->arena, term_of_digest(root));
+        event_terms_add(&scope->terms, scope->arena, term_of_text(event->subject));
     }
     return err;
 }
 
-/* Applies a deployment to `live`, which maps manifest roots to versions in the scope. */
-static void apply_deployment(const struct model_scope *scope, const struct event *event,
-                             json_t *live)
+static enum tally_err read_endpoints(struct model_scope *scope)
 {
-    const struct tally_hash *root = &event->deployment.manifest_root;
+    struct history_search search = {.types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED),
+                                    .terms = &scope->terms,
+                                    .context = scope};
+    const enum tally_err err = scope_search(scope, &search, take_endpoint);
 
-    if (event->type != EVENT_DEPLOYMENT_ACTIVATED)
-        (void)json_object_del(live, OUT_HEX(root->bytes));
-    else if (event->deployment.mode == 0)
-        (void)json_object_clear(live);
-    if (event->type == EVENT_DEPLOYMENT_RETIRED) return;
-    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) root = &event->deployment.to_root;
-    out_set_text(live, OUT_HEX(root->bytes), version_within(scope, root));
+    search.types = SEARCH_TYPES(EVENT_DEPLOYMENT_ROLLED_BACK);
+    return err == TALLY_OK ? scope_search(scope, &search, take_endpoint) : err;
+}
+
+/* The search for what was live at an endpoint. The newest event about an artifact decides. */
+struct live_search {
+    struct model_scope *scope;
+    json_t *decided;      /* the set of the manifest roots that such an event had */
+    const char *concerns; /* the live version in the scope, or the scope if there are several */
+};
+
+static void note_live(struct live_search *search, const struct tally_hash *root, bool is_live)
+{
+    if (json_object_get(search->decided, OUT_HEX(root->bytes)) != NULL) return;
+    out_put(search->decided, OUT_HEX(root->bytes), json_true());
+    const char *version = is_live ? version_within(search->scope, root) : NULL;
+
+    if (version != NULL)
+        search->concerns = search->concerns == NULL ? version : search->scope->subject;
+}
+
+static enum tally_err take_deployment(void *context, const struct history_event *item,
+                                      bool *ret_stop)
+{
+    struct live_search *search = context;
+    const struct event *event = &item->event;
+    const bool activates = event->type == EVENT_DEPLOYMENT_ACTIVATED;
+
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        note_live(search, &event->deployment.to_root, true);
+    note_live(search, &event->deployment.manifest_root, activates);
+    *ret_stop = (activates && event->deployment.mode == 0) ||
+                search->concerns == search->scope->subject;
+    return search->scope->err;
 }
 
 /* An incident concerns the whole model if several of its versions were live at the endpoint. */
-static enum tally_err add_at_endpoint(const struct model_scope *scope, struct call *call,
+static enum tally_err add_at_endpoint(struct model_scope *scope,
                                       const struct history_event *opened)
 {
-    static const enum event_type types[] = {
-        EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, 0};
-    struct history history;
-    struct arena *arena = arena_or_stop();
-    json_t *live = json_object();
-    enum tally_err err =
-        history_read_types(cluster_of(call->client), opened->event.incident.about, types, arena,
-                           &history, &call->diag);
+    struct live_search live = {.scope = scope};
+    const struct history_search earlier = {.subject = opened->event.incident.about,
+                                           .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED,
+                                                                 EVENT_DEPLOYMENT_ROLLED_BACK,
+                                                                 EVENT_DEPLOYMENT_RETIRED),
+                                           .to = opened->index,
+                                           .context = &live};
 
-    for (uint32_t i = 0;
-         err == TALLY_OK && i < history.count && history.events[i].index < opened->index; i++)
-        apply_deployment(scope, &history.events[i].event, live);
-    if (err == TALLY_OK && json_object_size(live) > 0)
-        out_set_text(scope->incidents, opened->event.subject,
-                     json_object_size(live) > 1
-                         ? scope->subject
-                         : json_string_value(json_object_iter_value(json_object_iter(live))));
-    json_decref(live);
-    arena_close(arena);
+    if (!scope->has_more && json_object_get(scope->endpoints, earlier.subject) == NULL)
+        return TALLY_OK;
+    live.decided = json_object();
+    const enum tally_err err = scope_search(scope, &earlier, take_deployment);
+
+    out_set_text(scope->incidents, opened->event.subject, live.concerns);
+    json_decref(live.decided);
     return err;
 }
 
-static enum tally_err read_incidents(const struct model_scope *scope, struct call *call)
+static enum tally_err read_incidents(struct model_scope *scope, struct call *call)
 {
     static const enum event_type types[] = {EVENT_VERSION_QUARANTINED, EVENT_VERSION_REVOKED,
                                             0};
@@ -142,7 +212,7 @@ static enum tally_err read_incidents(const struct model_scope *scope, struct cal
             strcmp(about, SUBJECT_TOP(scope->subject)) == 0)
             out_set_text(scope->incidents, event->subject, about);
         else if (text_is_below(about, "endpoint") && event->incident.occurred_ms == 0)
-            err = add_at_endpoint(scope, call, &history.events[i]); /* else the state decides */
+            err = add_at_endpoint(scope, &history.events[i]); /* else the state decides */
         if (err == TALLY_OK && json_object_get(scope->incidents, event->subject) == NULL)
             out_put(scope->undecided, event->subject, json_true());
     }
@@ -164,13 +234,18 @@ static enum tally_err read_incidents(const struct model_scope *scope, struct cal
 static enum tally_err model_scope_complete(struct model_scope *scope, struct call *call)
 {
     static const enum event_type no_types[] = {0};
-    static const struct report_kind without_rows = {.types = no_types};
+    static const enum event_type measurements[] = {EVENT_EVALUATION_RECORDED,
+                                                   EVENT_MONITORING_REPORTED, 0};
+    static const struct report_kind without_rows = {.types = no_types,
+                                                    .interval_types = measurements};
     const char *incident;
     json_t *unused;
     struct report report;
     struct report_scope *found = &report.scopes[REPORT_MODEL];
     enum tally_err err = report_open(&call->output, &without_rows, &report);
 
+    report.has_from = true; /* the interval is empty, so no measurement is read */
+    report.from_ms = UINT64_MAX;
     report.reader = call->reader;
     report.checkpoint = mirror_checkpoint(call->reader);
     (void)snprintf(found->subject, sizeof found->subject, "%s", scope->subject);
@@ -188,7 +263,7 @@ static enum tally_err model_scope_complete(struct model_scope *scope, struct cal
 
 /* Returns the model or version in the scope that the event concerns, or NULL. The result lives
  * as long as the scope and the event. */
-static const char *model_scope_find(const struct model_scope *scope, const struct event *event)
+static const char *model_scope_find(struct model_scope *scope, const struct event *event)
 {
     if (text_is_below(event->subject, scope->subject)) return event->subject;
     if (text_is_below(event->subject, "incident"))
@@ -218,10 +293,32 @@ static const enum event_type related_types[] = {
     EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED,   EVENT_INCIDENT_OPENED,
     EVENT_INCIDENT_UPDATED,       EVENT_INCIDENT_CLOSED};
 
+/* The events that jobs repeat without end. */
+static const enum event_type routine_types[] = {
+    EVENT_EVALUATION_RECORDED, EVENT_ATTESTATION_ATTACHED, EVENT_MONITORING_REPORTED,
+    EVENT_OPLOG_ANCHORED,      EVENT_DEPLOYMENT_OBSERVED,  EVENT_DEPLOYMENT_STARTED,
+    EVENT_DEPLOYMENT_ACTIVATED};
+
+static bool is_routine(enum event_type type)
+{
+    for (size_t i = 0; i < COUNT(routine_types); i++)
+        if (routine_types[i] == type) return true;
+    return false;
+}
+
+static bool is_failure(const struct event *event)
+{
+    return (event->type == EVENT_EVALUATION_RECORDED &&
+            event->judged.verdict == RESULT_FAILED) ||
+           (event->type == EVENT_ATTESTATION_ATTACHED &&
+            event->judged.verdict == ATTESTATION_FAILED);
+}
+
 struct listing {
     struct call *call;
-    const char *subject, *name, *kind; /* each may be NULL */
-    bool related;                      /* a filter needs `scope` */
+    struct arena *arena;                      /* of the filters and the scope */
+    const char *subject, *name, *kind, *only; /* each may be NULL */
+    bool related;                             /* a filter needs `scope` */
     struct model_scope scope;
     uint64_t limit, listed, examined;
     FILE *out;
@@ -230,6 +327,8 @@ struct listing {
 static bool is_wanted(const struct listing *listing, const struct event *event)
 {
     if (listing->name != NULL && strstr(event->subject, listing->name) == NULL) return false;
+    if (text_same(listing->only, "decisions") && is_routine(event->type)) return false;
+    if (text_same(listing->only, "failures") && !is_failure(event)) return false;
     if (listing->kind == NULL) return true;
     return strcmp(event->subject, listing->subject) == 0 &&
            text_same(event_value_text(event->bytes, "kind", listing->call->arena),
@@ -241,7 +340,7 @@ static enum tally_err print(struct listing *listing, struct bytes bytes,
                             const struct event *event, const char *concerns)
 {
     struct call *call = listing->call;
-    const struct model_scope *scope = &listing->scope;
+    struct model_scope *scope = &listing->scope;
     const bool back = listing->related && event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
     json_t *row =
         json_pack("{s:s, s:s*, s:s*}", "concerns", concerns, "from",
@@ -280,7 +379,7 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
             err = print(listing, bytes, &event, concerns);
     }
     *ret_stop = listing->listed >= listing->limit || ++listing->examined >= EXAMINED_MAX;
-    return err;
+    return err == TALLY_OK ? listing->scope.err : err;
 }
 
 static void add_filter(struct listing *listing, uint32_t type, bool related,
@@ -313,18 +412,78 @@ static enum tally_err add_filters(struct listing *listing, const char *types, bo
     return TALLY_OK;
 }
 
+/* Narrows the only filter to what the parameter `only` selects. */
+static enum tally_err select_only(const struct listing *listing, struct newest_filter *filter)
+{
+    const bool failures = strcmp(listing->only, "failures") == 0;
+    struct event_terms types = {0};
+
+    if ((!failures && strcmp(listing->only, "decisions") != 0) || listing->subject == NULL ||
+        listing->related || filter->type != 0)
+        return call_fail(listing->call, TALLY_E_INVALID,
+                         "'only' must be decisions or failures, requires 'subject', and "
+                         "excludes 'type' and 'related'");
+    for (uint32_t i = 0; i < EVENT_TYPES_COUNT; i++) {
+        const enum event_type type = event_types[i]->type;
+
+        if (failures ? type == EVENT_EVALUATION_RECORDED || type == EVENT_ATTESTATION_ATTACHED
+                     : !is_routine(type))
+            event_terms_add(&types, listing->arena, type);
+    }
+    const enum tally_err err = newest_encode_list(&types, listing->arena, &filter->types);
+
+    if (err != TALLY_OK || !failures) return err;
+    return newest_encode_list(SEARCH_TERM(term_of_text(TERM_FAILED)), listing->arena,
+                              &filter->terms);
+}
+
+/* Lets the node skip the records of other artifacts and of other incidents. The term of the
+ * scope's own name keeps a list from being empty, which would select everything. */
+static enum tally_err add_terms(struct listing *listing, struct newest_query *query)
+{
+    struct model_scope *scope = &listing->scope;
+    struct tally_hash root;
+    const bool by_root = call_hash(listing->call, "root", &root);
+    const char *incident = NULL;
+    json_t *unused = NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (listing->related)
+        event_terms_add(&scope->terms, scope->arena, term_of_text(scope->subject));
+    json_object_foreach(scope->incidents, incident, unused)
+    {
+        event_terms_add(&scope->terms, scope->arena, term_of_text(incident));
+    }
+    for (uint32_t i = 0; i < query->filters_count && err == TALLY_OK; i++) {
+        struct newest_filter *filter = &query->filters[i];
+
+        if (by_root && filter->type != 0)
+            err = newest_encode_list(SEARCH_TERM(term_of_digest(&root)), listing->arena,
+                                     &filter->terms);
+        else if (listing->related && filter->subject == NULL &&
+                 (!scope->has_more || text_begins(event_type_name(filter->type), "incident.")))
+            err = newest_encode_list(&scope->terms, listing->arena, &filter->terms);
+    }
+    return err;
+}
+
 /* The pages about a model must work without the mirror, which takes a while to build. */
 static enum tally_err read_scope(struct listing *listing, bool *ret_partial)
 {
     struct call *call = listing->call;
     struct model_scope *scope = &listing->scope;
 
-    *scope =
-        (struct model_scope){listing->subject, call_keep(call, json_object()),
-                             call_keep(call, json_object()), call_keep(call, json_object())};
+    *scope = (struct model_scope){.call = call,
+                                  .arena = listing->arena,
+                                  .subject = listing->subject,
+                                  .roots = call_keep(call, json_object()),
+                                  .endpoints = call_keep(call, json_object()),
+                                  .incidents = call_keep(call, json_object()),
+                                  .undecided = call_keep(call, json_object())};
     arena_reset(call->arena, 0); /* the history of a model has no limit */
-    enum tally_err err = read_roots(scope, call);
+    enum tally_err err = read_roots(scope);
 
+    if (err == TALLY_OK && !scope->has_more) err = read_endpoints(scope);
     if (err == TALLY_OK) err = read_incidents(scope, call);
     if (err != TALLY_OK || json_object_size(scope->undecided) == 0) return err;
     *ret_partial = api_mirror_current(call, &call->reader) != TALLY_OK;
@@ -337,10 +496,13 @@ enum tally_err models_records(struct call *call)
                               .subject = call_text(call, "subject"),
                               .name = call_text(call, "name"),
                               .kind = call_text(call, "kind"),
+                              .only = call_text(call, "only"),
                               .limit = call_number(call, "limit", MODELS_PAGE_MAX),
                               .out = call_stream(call, "application/json")};
-    struct newest_query query = {
-        .to = call_number(call, "to", 0), .visit = visit, .context = &listing};
+    struct newest_query query = {.to = call_number(call, "to", 0),
+                                 .first_page = (uint32_t)listing.limit,
+                                 .visit = visit,
+                                 .context = &listing};
     const bool related = call_text(call, "related") != NULL;
     uint64_t next = 0;
     bool partial = false;
@@ -352,13 +514,17 @@ enum tally_err models_records(struct call *call)
         (listing.subject == NULL || !text_begins(listing.subject, "model/")))
         return call_fail(call, TALLY_E_INVALID,
                          "'related' and 'kind' require a model or a version as 'subject'");
+    listing.arena = arena_or_stop();
     enum tally_err err = add_filters(&listing, call_text(call, "type"), related, &query);
+    if (err == TALLY_OK && listing.only != NULL) err = select_only(&listing, query.filters);
     if (err == TALLY_OK && listing.related) err = read_scope(&listing, &partial);
+    if (err == TALLY_OK) err = add_terms(&listing, &query);
     (void)fputs("{\"records\":[", listing.out);
     if (err == TALLY_OK)
         err = newest_read(cluster_of(call->client), &query, &next, &call->diag);
     (void)fprintf(listing.out, "],\"next\":%llu%s}\n", (unsigned long long)next,
                   partial ? ",\"partial\":true" : "");
+    arena_close(listing.arena);
     return err;
 }
 

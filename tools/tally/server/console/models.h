@@ -16,6 +16,9 @@ enum { MODELS_PAGE_MAX = 200 };
  *   type     event types, separated by commas
  *   name     a text that the subject must contain
  *   kind     only events about exactly `subject` whose payload has this `kind`
+ *   root     with `type`: the registrations or deployments of this artifact, and possibly others
+ *   only     with `subject` alone: "failures" lists the failed results, and "decisions" omits
+ *            the results, reports, anchors, observations and rollouts, which jobs repeat
  *   limit    the number of records, at most 200
  *   to       the `next` of the previous page, which is 0 on the last page
  * A page can be short or empty without being the last, because each has a bound on its work.

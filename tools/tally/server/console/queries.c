@@ -303,6 +303,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/record", answer_record, WITH(RECORD)),
     OF_NODES("/api/records", models_records,
              WITH(FILTERS, MAY_TEXT("related"), MAY_TEXT("name"), MAY_TEXT("kind"),
+                  MAY("root", API_HASH), MAY_TEXT("only"),
                   {"limit", API_NUMBER, .optional = true, .max = MODELS_PAGE_MAX},
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/review", reads_pending,
