@@ -4,25 +4,24 @@
  * A denied event enters the lists and uses up its id, but changes nothing that the rules
  * grant. A list only grows: its newest entries are in the subject's state, and each full
  * chunk is written once. An event that raises the ledger to feature level 5 also builds that
- * level's indexes. */
+ * level's indexes, and one at level 7 can repair a list of siblings. */
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"
+#include "governance/rules/artifacts/applications.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/state/in_use.h"
 #include "governance/state/registration.h"
 #include "ledger/apply/apply.h"
 #include "ledger/ledger_internal.h"
 
-/* ---- the indexes of feature level 5 ---------------------------------------------------- */
+/* ---- the keys with a prefix ------------------------------------------------------------ */
 
-/* Feature level 5 needs entries about what was recorded below it. */
-
-/* The state cannot be changed while its keys are visited, so they are collected first. A key
- * may occur twice. */
+/* The state cannot be changed while its keys are visited, so they are collected first. */
 struct keys {
     struct bytes prefix;
     struct arena *arena;
@@ -52,7 +51,29 @@ static int compare_keys(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* The keys are sorted, because each node has flushed a different part of them. */
+/* Collect each key once. They are sorted, because each node has flushed a different part. */
+static enum tally_err collect_keys(struct ledger *ledger, struct keys *keys,
+                                   struct tally_diag *diag)
+{
+    uint32_t kept = 0;
+    /* A forward scan could skip damaged data without an error. */
+    const enum tally_err err =
+        store_scan_back(ledger->store, STORE_STATE, keys->prefix, add_stored, keys, diag);
+
+    if (err != TALLY_OK) return err;
+    state_pending(ledger->state, add_pending, keys);
+    if (keys->count > 0) qsort(keys->items, keys->count, sizeof *keys->items, compare_keys);
+    for (uint32_t i = 0; i < keys->count; i++)
+        if (kept == 0 || !bytes_equal(keys->items[i], keys->items[kept - 1]))
+            keys->items[kept++] = keys->items[i];
+    keys->count = kept;
+    return TALLY_OK;
+}
+
+/* ---- the indexes of feature level 5 ---------------------------------------------------- */
+
+/* Feature level 5 needs entries about what was recorded below it. */
+
 static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
                                      enum tally_err (*add)(const struct entries *,
                                                            struct bytes key),
@@ -65,13 +86,8 @@ static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
 
     entries.diag = diag;
     if (err == TALLY_OK) err = arena_open(0, &keys.arena);
-    /* A forward scan could skip damaged data without an error. */
-    if (err == TALLY_OK)
-        err = store_scan_back(ledger->store, STORE_STATE, prefix, add_stored, &keys, diag);
-    if (err == TALLY_OK) state_pending(ledger->state, add_pending, &keys);
-    if (keys.count > 0) qsort(keys.items, keys.count, sizeof *keys.items, compare_keys);
+    if (err == TALLY_OK) err = collect_keys(ledger, &keys, diag);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
-        if (i > 0 && bytes_equal(keys.items[i], keys.items[i - 1])) continue;
         arena_reset(arena, 0);
         err = add(&entries, keys.items[i]);
     }
@@ -127,6 +143,31 @@ static enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_d
 
     if (err == TALLY_OK) err = index_each_key(ledger, bytes_of("x", 2), add_approved, diag);
     return err == TALLY_OK ? index_each_key(ledger, text_bytes("scode/"), add_code, diag) : err;
+}
+
+/* ---- lists of siblings that overflowed at feature level 6 ------------------------------ */
+
+/* Every version has a registration (governance/state/registration.h). */
+static enum tally_err repair_siblings(struct ledger *ledger, const struct event *event,
+                                      const struct facts *facts, struct tally_diag *diag)
+{
+    const struct entries *entries = facts->entries;
+    struct names versions = {.count = 0};
+    struct hashes weights;
+    enum tally_err err = applications_overflowed(event, facts, &weights);
+
+    if (err != TALLY_OK || weights.count == 0) return err;
+    const size_t size = (size_t)(text_last_segment(event->subject) - event->subject);
+    const struct entry_key *prefix = KEY_OF_BYTES('O', event->subject, size);
+    struct keys keys = {.prefix = codec_bytes(prefix), .arena = entries->arena};
+
+    err = collect_keys(ledger, &keys, diag);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = ARENA_APPEND(entries->arena, versions.items, versions.count,
+                           (const char *)keys.items[i].data + 1);
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++)
+        err = applications_relist(entries, &versions, &weights.items[i]);
+    return err;
 }
 
 /* ---- lists ----------------------------------------------------------------------------- */
@@ -228,5 +269,5 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     /* An upgrade or a recovery may have raised the level. */
     if (err == TALLY_OK && !indexed && facts->governance.level >= LEVEL_ENDPOINTS)
         err = level5_indexes_build(ledger, diag);
-    return err;
+    return err == TALLY_OK ? repair_siblings(ledger, event, facts, diag) : err;
 }

@@ -1,9 +1,10 @@
 #include "governance/rules/artifacts/applications.h"
 
+#include <stdlib.h>
+
 #include "formats/event/prompts.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/concerns.h"
-#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/state/application.h"
@@ -205,7 +206,7 @@ enum tally_err applications_faulted(struct inquiry *inquiry, const char *version
                 SIBLINGS_MAX,
                 inquiry_at_level_7(inquiry)
                     ? ", and feature level 6 lost track of later ones; recipes apply again "
-                      "once people have approved one application for production"
+                      "once an application is registered, or is approved without a recipe"
                     : "");
         else if (err == TALLY_OK)
             err = check_siblings(inquiry, version, &siblings.applications, ret_text);
@@ -267,53 +268,6 @@ static enum tally_err put_sibling(const struct facts *facts, const char *subject
     return err;
 }
 
-/* Add the applications on these weights that the model ever had approved in the environment. */
-static enum tally_err add_approved(const struct entries *entries, const struct event *event,
-                                   const struct tally_hash *weights, struct names *all)
-{
-    const char *other = "";
-
-    for (;;) {
-        struct registration version;
-        struct hashes keys;
-        enum tally_err err = in_use_next(entries, IN_USE_APPROVED, event->subject,
-                                         text_bytes(event->environment), &other);
-
-        if (err != TALLY_OK || other[0] == '\0') return err;
-        err = registration_get(entries, other, &version);
-        if (err == TALLY_OK) err = find_weights(entries, &version, &keys);
-        if (err == TALLY_OK && hashes_have(&keys, weights))
-            err = names_add(entries->arena, all, other);
-        if (err != TALLY_OK) return err;
-    }
-}
-
-/* A list that overflowed at level 6 lacks later applications, and only the approved ones can be
- * found again. While it is marked, no recipe can promote an application, so people made this
- * promotion. It ends the overflow if it is for production. */
-static enum tally_err end_overflow(const struct entries *entries, const struct event *event,
-                                   const struct registration *version)
-{
-    enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
-    struct hashes weights;
-    enum tally_err err = find_weights(entries, version, &weights);
-
-    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++) {
-        struct siblings siblings;
-        uint8_t kind = 0;
-
-        err = siblings_get(entries, event->subject, &weights.items[i], &siblings);
-        if (err != TALLY_OK || !siblings.has_overflowed) continue;
-        err = corrected_kind_of(entries, text_bytes(event->environment), &kind);
-        if (err != TALLY_OK || kind != KIND_PRODUCTION) return err;
-        siblings.has_overflowed = false;
-        err = add_approved(entries, event, &weights.items[i], &siblings.applications);
-        if (err == TALLY_OK)
-            err = siblings_put(entries, event->subject, &weights.items[i], &siblings);
-    }
-    return err;
-}
-
 static enum tally_err put_base(const struct entries *entries, const struct event *event,
                                const struct registration *base)
 {
@@ -346,17 +300,80 @@ enum tally_err applications_change(const struct event *event, const struct facts
     if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
     if (event->type == EVENT_BASE_MODEL_REGISTERED && event_is_hosted(event))
         return put_base(facts->entries, event, &facts->registration);
-    if (event->type == EVENT_STAGE_TRANSITIONED) {
-        const struct registration *version = &facts->usage.provenance.items[0].registration;
-        const enum tally_err err = put_location(facts->entries, event, version);
-
-        if (err != TALLY_OK || facts->governance.level < LEVEL_AGEING) return err;
-        return end_overflow(facts->entries, event, version);
-    }
+    if (event->type == EVENT_STAGE_TRANSITIONED)
+        return put_location(facts->entries, event,
+                            &facts->usage.provenance.items[0].registration);
     /* A finding brings back an application that newer ones have displaced. */
     if ((event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application) ||
         event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
         (evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED))
         return put_sibling(facts, event->subject);
     return TALLY_OK;
+}
+
+/* ---- lists that overflowed at feature level 6 ------------------------------------------ */
+
+enum tally_err applications_overflowed(const struct event *event, const struct facts *facts,
+                                       struct hashes *ret_weights)
+{
+    const struct entries *entries = facts->entries;
+    struct hashes weights = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    *ret_weights = (struct hashes){.count = 0};
+    if (facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    if (event->type == EVENT_VERSION_REGISTERED)
+        err = find_weights(entries, &facts->registration, &weights);
+    else if (event->type == EVENT_STAGE_TRANSITIONED)
+        err = find_weights(entries, &facts->usage.provenance.items[0].registration, &weights);
+    for (uint32_t i = 0; i < weights.count && err == TALLY_OK; i++) {
+        struct siblings siblings;
+
+        err = siblings_get(entries, event->subject, &weights.items[i], &siblings);
+        if (err == TALLY_OK && siblings.has_overflowed)
+            err = hashes_add(entries->arena, ret_weights, &weights.items[i]);
+    }
+    return err;
+}
+
+struct found_sibling {
+    const char *version;
+    uint64_t index; /* of its registration */
+    bool had_finding;
+};
+
+static int compare_ages(const void *a, const void *b)
+{
+    const struct found_sibling *left = a, *right = b;
+
+    return (left->index > right->index) - (left->index < right->index);
+}
+
+enum tally_err applications_relist(const struct entries *entries, const struct names *versions,
+                                   const struct tally_hash *weights)
+{
+    struct siblings siblings = {.has_overflowed = false};
+    struct found_sibling *found = NULL;
+    uint32_t count = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < versions->count && err == TALLY_OK; i++) {
+        struct registration version;
+        struct findings stops;
+        struct hashes keys;
+
+        err = find_stops(entries, versions->items[i], &version, &stops);
+        if (err == TALLY_OK) err = find_weights(entries, &version, &keys);
+        if (err != TALLY_OK || !hashes_have(&keys, weights)) continue;
+        const struct found_sibling next = {versions->items[i], version.index, stops.count > 0};
+
+        err = ARENA_APPEND(entries->arena, found, count, next);
+    }
+    if (err != TALLY_OK || count == 0) return err;
+    qsort(found, count, sizeof *found, compare_ages);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        if (found[i].had_finding || count - i <= SIBLINGS_RECENT_MAX)
+            err = ARENA_APPEND(entries->arena, siblings.applications.items,
+                               siblings.applications.count, found[i].version);
+    return err == TALLY_OK ? siblings_put(entries, found[0].version, weights, &siblings) : err;
 }

@@ -25,4 +25,17 @@ TALLY_NODISCARD enum tally_err applications_faulted(struct inquiry *inquiry,
                                                     const struct registration *registration,
                                                     const char **ret_text);
 
+/* A list of siblings that overflowed at feature level 6 lacks later applications. From level 7
+ * on, the next registration or promotion of a sibling makes it again. The rules cannot list a
+ * model's versions, so the ledger calls these two functions after govern_change().
+ *
+ * Find the content keys of the weights whose lists an allowed event makes again. */
+TALLY_NODISCARD enum tally_err applications_overflowed(const struct event *event,
+                                                       const struct facts *facts,
+                                                       struct hashes *ret_weights);
+/* Make the list for one of those keys. `versions` has every version of the model once. */
+TALLY_NODISCARD enum tally_err applications_relist(const struct entries *entries,
+                                                   const struct names *versions,
+                                                   const struct tally_hash *weights);
+
 #endif
