@@ -3,7 +3,10 @@
  * The ledger connects data sets that list the same file, and a registration lists only
  * OVERLAPS_LISTED_MAX files. The search therefore prefers files that earlier registrations
  * list. It compares the other files with stored file lists, and names each data set that no
- * listed file connects. */
+ * listed file connects.
+ *
+ * An edition loses an inherited exemption if it lists a withdrawn file that its sources do not
+ * list. It must therefore list such a file if it is new, and should not if a source has it. */
 #include "client/build/register/register.h"
 
 #include <jansson.h>
@@ -115,6 +118,16 @@ enum { OVERLAPS_LISTED_MAX = EVENT_DATA_FILES_LISTED_MAX };
 /* Why the registration names a related data set, by priority. */
 enum naming { GIVEN, FLAGGED, OVERLAPPING, UNNAMED };
 
+/* What the sources of the new data set say about a file, in the order in which files are
+ * listed. */
+enum rank {
+    LISTED_BY_SOURCE,
+    NOT_IN_SOURCE,
+    IN_SOURCE,
+    IN_SOURCE_AND_FLAGGED, /* a data set lists it that was withdrawn or quarantined */
+    RANKS,
+};
+
 /* The keys of the maps are subjects, unless noted. */
 struct search {
     struct workflow_run *run;
@@ -126,6 +139,8 @@ struct search {
 
     bool *listed; /* for each of `files`: the registration must list it */
     uint32_t listed_count;
+    enum rank *ranks; /* for each of `files` */
+    bool has_sources;
     MAP_OF(enum naming) related; /* all that have a file in common with it */
 
     struct documents store;
@@ -136,21 +151,60 @@ struct search {
 
 enum comparison { UNKNOWN, APART, OVERLAP };
 
+static uint32_t count_listed(const struct event_artifact *other)
+{
+    return other->files_count + other->primary_count;
+}
+
+/* The position of the other data set's listed file with this number, as data_files_find(). */
+static size_t find_listed(const struct search *search, const struct event_artifact *other,
+                          uint32_t number)
+{
+    return data_files_find(&search->files, number < other->files_count
+                                               ? &other->files[number]
+                                               : &other->digests[number - other->files_count]);
+}
+
+/* List a file if there is space. Is it listed now? */
+static bool choose(struct search *search, size_t at)
+{
+    if (!search->listed[at] && search->listed_count < OVERLAPS_LISTED_MAX) {
+        search->listed[at] = true;
+        search->listed_count++;
+    }
+    return search->listed[at];
+}
+
 /* The position of a file that the other data set lists, preferably one that is chosen. */
 static size_t common_file(const struct search *search, const struct event_artifact *other)
 {
     size_t best = search->files.count;
 
-    for (uint32_t i = 0; i < other->files_count + other->primary_count; i++) {
-        const size_t at = data_files_find(
-            &search->files, i < other->files_count ? &other->files[i]
-                                                   : &other->digests[i - other->files_count]);
+    for (uint32_t i = 0; i < count_listed(other); i++) {
+        const size_t at = find_listed(search, other, i);
 
         if (at == search->files.count) continue;
         if (search->listed[at]) return at;
-        if (at < best) best = at;
+        if (best == search->files.count || search->ranks[at] < search->ranks[best] ||
+            (search->ranks[at] == search->ranks[best] && at < best))
+            best = at;
     }
     return best;
+}
+
+/* One file that returns from a flagged data set is enough to end an exemption. */
+static void compare_flagged(struct search *search, const struct event_artifact *flagged)
+{
+    bool has_returned = false;
+
+    for (uint32_t i = 0; i < count_listed(flagged); i++) {
+        const size_t at = find_listed(search, flagged, i);
+
+        if (at == search->files.count) continue;
+        if (search->ranks[at] == IN_SOURCE) search->ranks[at] = IN_SOURCE_AND_FLAGGED;
+        if (search->ranks[at] == NOT_IN_SOURCE && !has_returned)
+            has_returned = choose(search, at);
+    }
 }
 
 /* Read the file list that the event commits to, or else the one beside its receipt. */
@@ -180,6 +234,52 @@ static enum tally_err read_list(const struct search *search, const struct event 
                    receipts != NULL ? receipts : ".", event->subject + strlen("dataset/"));
     return file_list_read(disk_exists(path) ? path : text_last_segment(path), root, arena,
                           ret_list, NULL);
+}
+
+/* If the source's file list is not available, only the files that it lists are known. */
+static enum tally_err rank_by_source(struct search *search, const struct event *source)
+{
+    const struct event_artifact *data = event_artifact(source, "data");
+    struct tally_manifest list = {0};
+    const enum tally_err err = event_lists_all_files(data)
+                                   ? TALLY_OK
+                                   : read_list(search, source, search->arena, &list);
+
+    search->has_sources = true;
+    for (size_t i = 0; err == TALLY_OK && i < list.files_count; i++) {
+        const size_t at = data_files_find(&search->files, &list.files[i].digest);
+
+        if (at < search->files.count && search->ranks[at] == NOT_IN_SOURCE)
+            search->ranks[at] = IN_SOURCE;
+    }
+    for (uint32_t i = 0; i < count_listed(data); i++) {
+        const size_t at = find_listed(search, data, i);
+
+        if (at < search->files.count) search->ranks[at] = LISTED_BY_SOURCE;
+    }
+    return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
+}
+
+static enum tally_err rank_files(struct search *search)
+{
+    struct workflow_run *run = search->run;
+    enum tally_err err = TALLY_OK;
+
+    search->ranks = arena_zalloc(search->arena, search->files.count, sizeof *search->ranks);
+    if (search->ranks == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < search->files.count; i++) search->ranks[i] = NOT_IN_SOURCE;
+    if (search->files.count <= OVERLAPS_LISTED_MAX) return TALLY_OK; /* all are listed */
+    JSON_EACH (json_object_get(run->payload, "derived_from"), source) {
+        const char *subject = json_string_value(source);
+        struct history history = {.count = 0};
+
+        if (err == TALLY_OK && event_subject_kind(subject, NULL) == SUBJECT_DATASET)
+            err = history_read(run->cluster, subject, EVENT_DATASET_REGISTERED, search->arena,
+                               &history, &run->diag);
+        if (err == TALLY_OK && history.count > 0)
+            err = rank_by_source(search, &history.events[0].event);
+    }
+    return err;
 }
 
 /* Compare with the files that a registration does not list. */
@@ -224,18 +324,18 @@ static enum tally_err compare_registration(void *context, const struct history_e
     const struct event_artifact *other = event_artifact(&item->event, "data");
     const struct tally_hash *primary =
         other->primary_count > 0 ? &other->digests[0] : &other->manifest_root;
-    const size_t at = common_file(search, other);
     enum comparison comparison = OVERLAP;
 
     *ret_stop = false;
     if (strcmp(subject, search->run->subject) == 0) return TALLY_OK;
+    if (search->has_sources && MAP_GET(&search->flagged, subject) != NULL)
+        compare_flagged(search, other);
+    const size_t at = common_file(search, other);
     bool connected = hash_equal(primary, &search->primary) ||
                      hash_equal(&other->manifest_root, &search->root);
 
     if (!connected && at < search->files.count) {
-        connected = search->listed[at] || search->listed_count < OVERLAPS_LISTED_MAX;
-        search->listed_count += connected && !search->listed[at];
-        search->listed[at] = connected;
+        connected = choose(search, at);
     } else if (!connected && compare_unlisted(search, &item->event, &comparison) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
@@ -294,9 +394,9 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct search *sea
 {
     search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
     search->listed = arena_zalloc(run->arena, search->files.count, sizeof(bool));
-    enum tally_err err =
-        search->listed == NULL ? TALLY_E_NO_MEMORY : compare_candidates(search);
+    enum tally_err err = search->listed == NULL ? TALLY_E_NO_MEMORY : rank_files(search);
 
+    if (err == TALLY_OK) err = compare_candidates(search);
     /* The same data may be registered under another name, with a list of their files. */
     MAP_EACH (&search->unknown, primary) {
         const bool *overlap = MAP_GET(&search->compared, OUT_HEX(primary->bytes));
@@ -305,11 +405,9 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct search *sea
             err = add_related(search, map_key(primary), OVERLAPPING);
     }
     /* Data sets that are registered at the same time then tend to list the same files. */
-    for (size_t i = 0; err == TALLY_OK && i < search->files.count; i++) {
-        if (search->listed[i] || search->listed_count == OVERLAPS_LISTED_MAX) continue;
-        search->listed[i] = true;
-        search->listed_count++;
-    }
+    for (enum rank rank = LISTED_BY_SOURCE; err == TALLY_OK && rank < RANKS; rank++)
+        for (size_t i = 0; i < search->files.count; i++)
+            if (search->ranks[i] == rank) (void)choose(search, i);
     return err == TALLY_OK ? workflow_store_failure(run) : find_checked(run, err);
 }
 
