@@ -153,9 +153,11 @@ static const struct rule_info rules[] = {
      .text = "the principal named as responsible is not a registered person",
      .remedy = "register the person with 'tally principal register'"},
     {RULE_RESULT_LIMIT, "result_limit", PRECONDITION,
-     .text = "the artifact already has 256 results, or 64 by the actor, and none can be "
-             "replaced; or the result is a failure, and the actor has already recorded 256 "
-             "findings on these weights"},
+     .text = "the artifact already has 256 results that must be kept, or 64 suites by the "
+             "actor; below feature level 7, the actor's limits are 64 results and, for a "
+             "failure, 256 findings on these weights",
+     .remedy = "use the same suite name for each run of a test, and suspend evaluators who "
+               "have left"},
     {RULE_SUSPENDED, "suspended", AUTHORITY,
      .text = "the actor, or the principal on whose behalf it acts, is suspended",
      .remedy = "ask an admin to end the suspension with 'tally principal reinstate'"},
