@@ -23,7 +23,7 @@ static const struct {
 } steps[STEPS] = {
     [REGISTER] = {"version.registered", {5, 16, 4}},
     [EVALUATE] = {"evaluation.recorded", {5, 17, 6}},
-    [REQUEST] = {"approval.requested", {1, 14, 2}},
+    [REQUEST] = {"approval.requested", {2, 15, 3}},
     [APPROVE] = {"approval.granted", {3, 16, 4}},
     [PROMOTE] = {"stage.transitioned", {3, 23, 6}},
     [MONITOR] = {"monitoring.reported", {1, 11, 1}},

@@ -99,8 +99,7 @@ static bool is_first_retraction(const struct suite_results *suite, uint32_t at)
     for (uint32_t i = at + 1; i < suite->count && retractor[0] != '\0'; i++) {
         const struct full_result *older = &suite->items[i];
 
-        if (!older->result.has_roles ||
-            record_indexes_have(&suite->uses.relied, older->result.index))
+        if (!older->result.has_roles || indexes_have(&suite->uses.relied, older->result.index))
             return true;
         if (!is_failure(older) && strcmp(older->result.retractor, retractor) == 0) break;
     }
@@ -130,9 +129,8 @@ static bool is_needed(const struct suite_results *suite, uint32_t at)
     const struct result_uses *uses = &suite->uses;
     const struct full_result *one = &suite->items[at];
 
-    return record_indexes_have(&uses->needed, one->result.index) ||
-           (one->retracted_index != 0 &&
-            record_indexes_have(&uses->relied, one->result.index)) ||
+    return indexes_have(&uses->needed, one->result.index) ||
+           (one->retracted_index != 0 && indexes_have(&uses->relied, one->result.index)) ||
            hashes_have(&uses->listed, &one->result.event) ||
            (!is_failure(one) && is_first_retraction(suite, at)) ||
            (uses->requested_index != 0 && decides_votes(suite, at));

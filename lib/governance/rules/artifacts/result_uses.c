@@ -6,13 +6,6 @@
 #include "governance/rules/release/requests.h"
 #include "governance/state/in_use.h"
 
-bool record_indexes_have(const struct record_indexes *indexes, uint64_t index)
-{
-    for (uint32_t i = 0; i < indexes->count; i++)
-        if (indexes->items[i] == index) return true;
-    return false;
-}
-
 /* ---- the users of a list ---- */
 
 static enum tally_err add_user(struct arena *arena, struct list_marks *marks,
@@ -76,10 +69,12 @@ enum tally_err result_uses_change(const struct event *event, const struct facts 
 
     if (err == TALLY_OK)
         err = result_uses_marks(event, facts, registration_results(&version), &marks);
-    if (err == TALLY_OK)
-        err = add_user(facts->entries->arena, &marks,
-                       (struct list_user){event->subject, event->environment});
     if (err != TALLY_OK) return err;
+    const uint32_t known = marks.users_count;
+
+    err = add_user(facts->entries->arena, &marks,
+                   (struct list_user){event->subject, event->environment});
+    if (err != TALLY_OK || (marks.is_stored && marks.users_count == known)) return err;
     return list_marks_put(facts->entries, registration_results(&version), &marks);
 }
 
@@ -97,12 +92,6 @@ struct search {
         struct terms terms;
     } *approvals;
 };
-
-static enum tally_err add_index(struct search *search, struct record_indexes *to,
-                                uint64_t index)
-{
-    return ARENA_APPEND(search->arena, to->items, to->count, index);
-}
 
 static enum tally_err add_limits(struct search *search, const struct thresholds *limits)
 {
@@ -148,7 +137,8 @@ static enum tally_err add_request(struct search *search, const char *version,
 
     if (err == TALLY_OK && found)
         err = requests_end(facts->govern, facts->governance.level, version, &request, &end);
-    *ret_open = end == REQUEST_END_NONE;
+    *ret_open =
+        end == REQUEST_END_NONE && requests_policy_same(facts->govern, &request.policy_digest);
     if (err != TALLY_OK || !*ret_open) return err;
     err = event_position_get(facts->entries, name, NULL, &position);
     if (uses->requested_index == 0 || position.index < uses->requested_index)
@@ -159,7 +149,7 @@ static enum tally_err add_request(struct search *search, const char *version,
         struct approval vote;
 
         err = approval_at(facts->entries, name, i, &vote);
-        if (err == TALLY_OK) err = add_index(search, &uses->votes, vote.index);
+        if (err == TALLY_OK) err = indexes_add(search->arena, &uses->votes, vote.index);
     }
     return err;
 }
@@ -201,7 +191,7 @@ static enum tally_err add_replacement(struct search *search,
         err = evidence_open(&search->inquiry, &provenance, &approval->terms, &evidence);
     if (err == TALLY_OK) err = evidence_replaces(&evidence, lost, &remedy);
     if (err != TALLY_OK || !remedy.found) return err;
-    return add_index(search, &search->uses->needed, remedy.replacement_index);
+    return indexes_add(search->arena, &search->uses->needed, remedy.replacement_index);
 }
 
 static bool is_among_newest(const struct search *search, const struct terms *terms)
@@ -230,9 +220,10 @@ static enum tally_err add_approval(struct search *search, const struct found_app
         if (pass->kind != result->kind || !bytes_equal(text_bytes(pass->suite), result->suite))
             continue;
         err = inquiry_pass_counts(&search->inquiry, &pass->event, pass->index, &is_valid);
-        if (err == TALLY_OK) err = add_index(search, &search->uses->relied, pass->index);
+        if (err == TALLY_OK)
+            err = indexes_add(search->arena, &search->uses->relied, pass->index);
         if (err == TALLY_OK && is_new)
-            err = add_index(search, &search->uses->needed, pass->index);
+            err = indexes_add(search->arena, &search->uses->needed, pass->index);
         if (err == TALLY_OK && !is_valid) err = add_replacement(search, approval, pass);
     }
     return err;

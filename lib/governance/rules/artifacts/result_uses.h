@@ -9,6 +9,7 @@
 
 #include "governance/rules/module.h"
 #include "governance/state/cap.h"
+#include "governance/state/finding.h"
 #include "governance/state/result_marks.h"
 #include "governance/state/terms.h"
 
@@ -16,19 +17,13 @@
  * approval name its results, so an older one still ends if one of them is retracted. */
 #define RESULT_APPROVALS_MAX CAP(8, 2)
 
-struct record_indexes {
-    uint32_t count;
-    uint64_t *items; /* unordered, with repetitions */
-};
-bool record_indexes_have(const struct record_indexes *indexes, uint64_t index);
-
 /* The uses of the results of one kind and suite. */
 struct result_uses {
-    struct record_indexes relied; /* results that an approval depends on */
-    struct record_indexes needed; /* results that must stay for an approval */
-    struct hashes listed;         /* events that an open request lists */
-    struct record_indexes votes;  /* on open requests */
-    uint64_t requested_index;     /* the oldest open request; 0: there is none */
+    struct indexes relied;    /* results that an approval depends on */
+    struct indexes needed;    /* results that must stay for an approval */
+    struct hashes listed;     /* events that an open request lists */
+    struct indexes votes;     /* on open requests */
+    uint64_t requested_index; /* the oldest open request; 0: there is none */
     bool is_approved;
     uint32_t limits_count;
     struct thresholds *limits; /* of the clauses of the policy and of the approvals */
