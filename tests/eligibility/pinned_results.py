@@ -9,6 +9,8 @@ import caps
 from generator_evidence import HOLDOUT
 from history import DAY, SERVICE, START, Artifact, Clause, Limit, Metric, Policy, Question, Test
 from pinned import A1, A2, JOB, NO_DROP, Script, delegate, train_by_recipe
+from properties_ledger import Trial
+from properties_surfaces import report
 from session import Failure, words_of
 
 LIVE = Question("files", "production", version=A1)
@@ -105,6 +107,17 @@ def passes_do_not_restore_a_vote(script: Script) -> None:
     script.approve(A2)
 
 
+def ended_request_keeps_no_result(script: Script) -> None:
+    """A policy that was published before the request comes into force after it."""
+    script.set_up()
+    script.administer("policy publish", "policy/generated", policy=ABSOLUTE, time=START + DAY)
+    listed = measure(script)
+    vote(script, A1, listed)
+    script.do("wait", "", time=START + 2 * DAY)
+    nights(script, 4)
+    deny(script, "request", A1, listed=(listed,), **PRODUCTION)
+
+
 def other_tests_do_not_hide_a_miss(script: Script) -> None:
     """The miss and its baseline are both archived."""
     candidate(script)
@@ -129,6 +142,22 @@ def cleared_miss_stays_cleared(script: Script) -> None:
     editions(script, 5)
     script.approve(A1)
     script.expect(LIVE, "")
+
+
+def report_shows_an_archived_failure(script: Script) -> None:
+    script.set_up()
+    script.approve(A1)
+    script.do("observe", "endpoint/web", ("ops",), root="files")
+    script.do("evaluate", A1, ("gus",), word="failed", test=HOLDOUT)
+    editions(script, 5)
+    script.expect(LIVE, "evaluation_failed")
+    script.session.finish()
+    trial = Trial(script.session, "Inventory", len(script.session.trace) - 1)
+    trial.open([*trial.before, trial.at], signed=True)
+    trial.driver.send("export")
+    suites = report(trial, "inventory --state=mirror")[0]["uses"][0]["evaluations"]
+    if [each["result"] for each in suites] != ["failed"]:
+        raise Failure("pinned", f"the inventory has {suites}")
 
 
 def passes_do_not_undo_a_retraction(script: Script) -> None:
@@ -245,8 +274,10 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ABSOLUTE, years_do_not_enlarge_a_proof),
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
     (7, RELATIVE, passes_do_not_restore_a_vote),
+    (7, Policy(), ended_request_keeps_no_result),
     (7, RELATIVE, other_tests_do_not_hide_a_miss),
     (7, ABSOLUTE, cleared_miss_stays_cleared),
+    (7, Policy(), report_shows_an_archived_failure),
     (7, Policy(), passes_do_not_undo_a_retraction),
     (7, Policy(), archived_pass_answers_another_behaviour),
     *((level, RECIPES, recipe_renews_after_many_results) for level in (6, 7)),

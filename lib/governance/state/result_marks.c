@@ -98,25 +98,39 @@ static void code_hash(struct codec *codec, void *value)
     value_hash(codec, value);
 }
 
-static struct entry_key *missed_key(const struct tally_hash *list, uint32_t number,
-                                    struct entry_key *ret_key)
+static struct entry_key *numbered_key(const char *name, const struct tally_hash *list,
+                                      uint64_t number, struct entry_key *ret_key)
 {
-    const struct entry_key *start = MARK_KEY("Rm", list);
+    const struct entry_key *start = MARK_KEY(name, list);
 
-    return entry_key_numbered('J', start->data + 1, start->size - 1, number, 4, ret_key);
+    return entry_key_numbered('J', start->data + 1, start->size - 1, number, 8, ret_key);
 }
 
 enum tally_err missed_test_get(const struct entries *entries, const struct tally_hash *list,
                                uint32_t number, struct tally_hash *ret_test_id)
 {
-    return value_require(entries, missed_key(list, number, NEW_KEY), "test with a miss",
+    return value_require(entries, numbered_key("Rm", list, number, NEW_KEY), "test with a miss",
                          code_hash, ret_test_id);
 }
 
 enum tally_err missed_test_put(const struct entries *entries, const struct tally_hash *list,
                                uint32_t number, const struct tally_hash *test_id)
 {
-    return entry_put(entries, missed_key(list, number, NEW_KEY), hash_bytes(test_id));
+    return entry_put(entries, numbered_key("Rm", list, number, NEW_KEY), hash_bytes(test_id));
+}
+
+enum tally_err former_failure_put(const struct entries *entries, const struct result *failure)
+{
+    return value_put(entries, numbered_key("Rf", &failure->list, failure->index, NEW_KEY),
+                     value_result, failure);
+}
+
+enum tally_err former_failure_get(const struct entries *entries, const struct tally_hash *list,
+                                  uint64_t index, struct result *ret_failure)
+{
+    *ret_failure = (struct result){.list = *list, .retractor = ""};
+    return value_get(entries, numbered_key("Rf", list, index, NEW_KEY), "earlier failure",
+                     value_result, ret_failure);
 }
 
 enum tally_err result_put_archived(const struct entries *entries, const struct result *result)

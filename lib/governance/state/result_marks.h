@@ -4,7 +4,8 @@
  *   key                          value
  *   'J' "Rl", 0, list            struct list_marks
  *   'J' "Rt", 0, archive         struct test_marks
- *   'J' "Rm", 0, list, u32       the id of a test whose archive may have a miss
+ *   'J' "Rm", 0, list, u64       the id of a test whose archive may have a miss
+ *   'J' "Rf", 0, list, u64       the struct result of the failure in this record, for reports
  *   'J' "Re", 0, event           the archive to which this result was moved
  *
  * Each list has an archive for each test. An archive is another list of results, which is read
@@ -60,6 +61,13 @@ TALLY_NODISCARD enum tally_err missed_test_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err missed_test_put(const struct entries *entries,
                                                const struct tally_hash *list, uint32_t number,
                                                const struct tally_hash *test_id);
+
+/* Store or read a failure that has left its list. Its index is 0 if there is none. */
+TALLY_NODISCARD enum tally_err former_failure_put(const struct entries *entries,
+                                                  const struct result *failure);
+TALLY_NODISCARD enum tally_err former_failure_get(const struct entries *entries,
+                                                  const struct tally_hash *list, uint64_t index,
+                                                  struct result *ret_failure);
 
 /* Store that a result is now in the archive result->list. */
 TALLY_NODISCARD enum tally_err result_put_archived(const struct entries *entries,

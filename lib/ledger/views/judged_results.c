@@ -20,6 +20,7 @@
 #include "governance/policy/policy_text.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/state/result_marks.h"
 #include "ledger/views/serving.h"
 
 /* ---- one record ------------------------------------------------------------------------ */
@@ -114,6 +115,69 @@ static const char *recorded_outcome(const struct result *result)
 {
     return result->measured ? "measured"
                             : policy_word_text(POLICY_WORD_VERDICT, result->verdict);
+}
+
+/* ---- results that have left their list ------------------------------------------------- */
+
+/* Make space for further results. They have no slot, so evidence_counts() cannot judge them. */
+static enum tally_err reserve(struct evidence *evidence, uint32_t further)
+{
+    struct evidence_results *results = &evidence->results;
+    struct result *items = arena_zalloc(evidence->inquiry->entries->arena,
+                                        results->count + further, sizeof *items);
+
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < results->count; i++) items[i] = results->items[i];
+    results->items = items;
+    return TALLY_OK;
+}
+
+/* Count the result after the last one, unless it is absent or known. */
+static void accept_next(struct evidence_results *results)
+{
+    const uint64_t index = results->items[results->count].index;
+
+    for (uint32_t i = 0; i < results->count; i++)
+        if (results->items[i].index == index) return;
+    if (index != 0) results->count++;
+}
+
+static enum tally_err add_open_failures(struct evidence *evidence,
+                                        const struct concerns *concerns)
+{
+    const struct tally_hash *list =
+        registration_results(&evidence->provenance->items[0].registration);
+    struct evidence_results *results = &evidence->results;
+    enum tally_err err = reserve(evidence, concerns->count);
+
+    for (uint32_t i = 0; i < concerns->count && err == TALLY_OK; i++) {
+        if (concerns->items[i].reason != REASON_EVALUATION_FAILED ||
+            !inquiry_at_level_7(evidence->inquiry))
+            continue;
+        err = former_failure_get(evidence->inquiry->entries, list,
+                                 concerns->items[i].finding->index,
+                                 &results->items[results->count]);
+        if (err == TALLY_OK) accept_next(results);
+    }
+    return err;
+}
+
+/* In a view, the archived results follow those of the list. */
+static enum tally_err add_archived(struct evidence *evidence, const struct facts_view *view)
+{
+    const struct tally_hash *list =
+        registration_results(&evidence->provenance->items[0].registration);
+    struct evidence_results *results = &evidence->results;
+    enum tally_err err = reserve(evidence, view->view.results_count);
+
+    for (uint32_t i = results->count; i < view->view.results_count && err == TALLY_OK; i++) {
+        uint32_t number;
+
+        err = result_find(evidence->inquiry->entries, list, &view->result_events[i],
+                          &results->items[results->count], &number);
+        if (err == TALLY_OK) accept_next(results);
+    }
+    return err;
 }
 
 /* ---- the suites under an existing approval --------------------------------------------- */
@@ -234,6 +298,7 @@ enum tally_err judged_suites_find(struct inquiry *inquiry, const struct verdict 
         evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
 
     *ret_suites = (struct judged_suites){.count = 0};
+    if (err == TALLY_OK) err = add_open_failures(&evidence, &verdict->concerns);
     if (err != TALLY_OK) return err;
     ret_suites->items =
         arena_zalloc(inquiry->entries->arena, results->count, sizeof *ret_suites->items);
@@ -456,6 +521,8 @@ enum tally_err judged_results_find(const struct approval_check *checker, const c
     if (err == TALLY_OK)
         err = evidence_open(&work.inquiry, &work.concerns.provenance, &work.terms,
                             &work.evidence);
+    if (err == TALLY_OK && tried) err = add_archived(&work.evidence, &checker->facts->view);
+    if (err == TALLY_OK) err = add_open_failures(&work.evidence, &work.concerns);
     if (err != TALLY_OK) return err;
     work.rows =
         arena_zalloc(arena, work.evidence.results.count + RELATIVES_MAX, sizeof *work.rows);

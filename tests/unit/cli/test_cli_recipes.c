@@ -316,7 +316,8 @@ START_TEST(further_results_cannot_replace_a_miss)
 {
     run_pipeline(&(struct pipeline){.measure = "ci: " AUC "0.1"});
     for (int i = 0; i < 64; i++) team_do("ci", AUC "0.9%d", i);
-    must_be_denied("ci", PROMOTE, RESULTS, "64 or more");
+    must_be_denied("ci", PROMOTE, RESULTS,
+                   "in an earlier result of the suite holdout, auc is 0.1");
     run_script("ann: request --version=c-1/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --version=c-1/1 --cluster=u"), 0);
     cli_must_print("did not pass it in 1 run, in which auc is 0.1, but must be at least");

@@ -70,15 +70,20 @@ static const char *last_event(void)
     return hash;
 }
 
-static void setup(void)
+static void open_at(uint32_t level)
 {
     static const char *const names[][2] = {{"m/1", "a"}, {"m/2", "b"}, {"m/3", "c"}};
 
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(level);
     for (unsigned i = 0; i < 3; i++) {
         team_adapter(names[i][1], i + 1, "");
         team_register(names[i][0], names[i][1], "");
     }
+}
+
+static void setup(void)
+{
+    open_at(LEVEL_ELIGIBILITY);
 }
 
 /* ---- before the approval ---- */
@@ -318,10 +323,68 @@ START_TEST(older_levels_refuse_thresholds)
 }
 END_TEST
 
+/* ---- many results ---- */
+
+/* After 127 results, the highest slot has the oldest one, which the next one replaces. */
+START_TEST(a_request_lists_the_newest_result)
+{
+    open_at(LEVEL_APPLICATIONS);
+    for (int night = 0; night < 127; night++) evaluate("m/1", "passed", "auc=0.9");
+    team_do("ann", "request --version=m/1 --environment=production");
+    team_do("val", "approve --version=m/1");
+    evaluate("m/1", "passed", "auc=0.9");
+    team_do("ann", PROMOTE "m/1");
+    team_answer("a", "yes");
+    team_close();
+}
+END_TEST
+
+static void evaluate_editions(const char *version)
+{
+    static const char *const tests[] = {"ann.pub", "eve.pub", "eli.pub", "val.pub"};
+
+    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+        team_do("eve",
+                "evaluate --category=quality --suite=holdout --tests=%s --version=%s "
+                "--result=passed --metrics=auc=0.9",
+                tests[i], version);
+}
+
+START_TEST(a_review_shows_an_archived_miss)
+{
+    open_at(LEVEL_AGEING);
+    publish(gate(DROP));
+    evaluate("m/1", "passed", "auc=0.9");
+    evaluate_editions("m/1");
+    team_approve("m/1");
+    evaluate("m/2", "passed", "auc=0.5");
+    evaluate_editions("m/2");
+    must_be_denied("m/2", "auc is 0.5 against 0.9");
+    team_do("ann", "request --version=m/2 --environment=production");
+    ck_assert_int_eq(cli_run("pending --cluster=u"), 0);
+    cli_must_print("max drop 0.01: MISSED");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_proof_has_only_the_metrics_of_suites_with_thresholds)
+{
+    open_at(LEVEL_AGEING);
+    publish(gate("{evidence: {kind: quality, max_age: 30d}}"));
+    evaluate("m/1", "passed", "unlimited=1");
+    team_approve("m/1");
+    evaluate("m/1", "passed", "unlimited=2");
+    team_answer("a", "yes");
+    ck_assert(team_proof_has("a", "holdout") && !team_proof_has("a", "unlimited"));
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli thresholds");
-    TCase *all = tcase_create("all"), *older = tcase_create("older");
+    TCase *all = tcase_create("all"), *older = tcase_create("older"),
+          *many = tcase_create("many");
 
     cli_shared_fixture(all, setup, team_close);
     tcase_add_test(all, a_typed_pass_does_not_override_a_threshold);
@@ -336,6 +399,10 @@ int main(void)
     tcase_add_loop_test(all, faults_are_named, 0, sizeof faults / sizeof faults[0]);
     tcase_add_test(all, cases_state_metrics);
     tcase_add_test(older, older_levels_refuse_thresholds);
+    tcase_add_test(many, a_request_lists_the_newest_result);
+    tcase_add_test(many, a_review_shows_an_archived_miss);
+    tcase_add_test(many, a_proof_has_only_the_metrics_of_suites_with_thresholds);
+    suite_add_tcase(suite, many);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, older);
     return check_main(suite);

@@ -282,7 +282,7 @@ static enum tally_err mark_list(struct list *list, const struct full_result *one
         marks->retracted_index = one->retracted_index;
     list->marks_changed |=
         failed || one->retracted_index != 0 || marks->parties.count != parties;
-    return err;
+    return err == TALLY_OK && failed ? former_failure_put(list->entries, result) : err;
 }
 
 static enum tally_err remove_result(struct list *list, const struct full_result *one)
