@@ -86,7 +86,8 @@ TALLY_NODISCARD enum tally_err test_data_put_sources(const struct entries *entri
                                                      const struct names *sets,
                                                      struct test_data *sources);
 /* Store the data of a test, unless they are stored already, and replace *data with a reference
- * that keeps the `sets`. The sources of those must be stored, and have `sources_count` prefixes. */
+ * that keeps the `sets`. The sources of those must be stored, and have `sources_count`
+ * prefixes. */
 TALLY_NODISCARD enum tally_err test_data_share(const struct entries *entries,
                                                uint32_t sources_count, struct test_data *data);
 /* If *data is a reference, give it the prefixes of its test and of that test's sources. */

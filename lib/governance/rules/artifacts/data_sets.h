@@ -19,9 +19,9 @@
 govern_step data_sets_gather;
 /* Call it after the registration and its licence are stored, and before its contents are. */
 govern_const_step data_sets_change;
-/* From feature level 7 on, let the shared keys of the event's data set refer to its findings and
- * to those of other data sets, so that a status proof holds each finding once, and tell the test sets of a new stop. Call it for any
- * event, after findings were added and ended. */
+/* From feature level 7 on, let the shared keys of the event's data set refer to its findings
+ * and to those of other data sets, so that a status proof holds each finding once, and tell the
+ * test sets of a new stop. Call it for any event, after findings were added and ended. */
 govern_const_step data_sets_follow_findings;
 /* From feature level 6 on, a listed file also becomes a shared key when an evaluation has its
  * SHA-256 as the test digest. Any other digest changes nothing. */

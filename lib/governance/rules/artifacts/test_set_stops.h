@@ -1,5 +1,5 @@
-/* test_set_stops - Keeps, for each test set and each of its sources, the list of quarantines and
- * withdrawals that may concern it (state/test_sets.h).
+/* test_set_stops - Keeps, for each test set and each of its sources, the list of quarantines
+ * and withdrawals that may concern it (state/test_sets.h).
  *
  * A set is watched from the first evaluation on it, or on a set that is derived from it, at
  * feature level 7. It then watches the content keys that its direct sources lack, and inherits
