@@ -274,6 +274,8 @@ class Model(Evidence, Monitoring):
         if self.level > 6:  # these caps decide only what an answer reads
             caps.is_reached("RECENT_FINDINGS_MAX", sum(each.subject is version for each in self.findings) - 1)
             caps.is_reached("SIMILAR_FINDINGS_MAX", len({each.finding for each in concerns} - binding) - 1)
+            approved = {self.lineage.subjects[name] for name, _ in self.approvals}
+            caps.is_reached("FOLLOWERS_MAX", sum(each.named[0] is version.named[0] for each in approved) - 1)
         for concern in concerns:
             if not concern.binding:
                 if concern.finding not in binding and not concern.kept:

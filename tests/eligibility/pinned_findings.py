@@ -345,6 +345,57 @@ def older_pass_of_another_behaviour(script: Script) -> None:
 
 
 @caps.small
+def summary_that_is_not_updated(script: Script) -> None:
+    """Newer versions have taken the derived version's place among the followers of its source."""
+    go_live(script)
+    derive(script)
+    passed = cleared_failure(script, 0)
+    listed = evaluate(script, "failed", 1)
+    for number in range(2, 2 + caps.value("FOLLOWERS_MAX")):
+        version = f"model/b/version/v{number}"
+        script.do("register", version, word="quantised", artifact=Artifact(version[-2:]), names=("base/b1", A1))
+        evaluate(script, "passed", 1, version=version)
+        script.approve(version)
+    bury(script)
+    script.expect(DERIVED, "evaluation_failed")
+    script.do("evaluate retract", A1, ("gus",), target=listed)
+    script.expect(DERIVED, "")
+    evaluate(script, "failed", 2)
+    bury(script)
+    script.expect(DERIVED, "evaluation_failed")
+    evaluate(script, "passed", 2)
+    script.expect(DERIVED, "")
+    script.do("evaluate retract", A1, ("gus",), target=passed)
+    script.expect(DERIVED, "evaluation_failed")
+
+
+def one_test_fails_often(script: Script) -> None:
+    """Both its oldest failures and their clearing passes are dropped."""
+    go_live(script)
+    passes = [cleared_failure(script, 0) for _ in range(12)]
+    script.expect(LIVE, "")
+    script.do("evaluate retract", A1, ("gus",), target=passes[-1])
+    script.expect(LIVE, "evaluation_failed")
+
+
+@caps.small
+def rollback_and_rejection(script: Script) -> None:
+    """Their warnings last until the renewal, however many findings follow."""
+    script.set_up()
+    script.do("register", A2, word="adapter", artifact=Artifact("earlier"), names=("base/b1",))
+    script.approve(A2)
+    script.do("deploy start", "endpoint/web", ("ops",), other=A1, target=script.approve(A1))
+    script.do("deploy activate", "endpoint/web", ("ops",), root="files")
+    script.do("deploy rollback", "endpoint/web", ("ops",), root="files", to_root="earlier", word="safety")
+    request = script.do("request", A1, environment="production")
+    script.do("reject", A1, ("vic",), environment="production", target=request)
+    bury(script)
+    script.expect(LIVE, "", "rolled_back", "rejected")
+    script.approve(A1)
+    script.expect(LIVE, "")
+
+
+@caps.small
 def weekly_update(script: Script) -> None:
     """A version's own pass for the failure of its source enters the summary within a week."""
     go_live(script)
@@ -382,5 +433,8 @@ PINNED_FINDINGS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), source_declared_later),
     (7, Policy(quality=(Clause("nightly", test_data="not_training"),)), test_data_declared_as_training_data),
     (7, Policy(), older_pass_of_another_behaviour),
+    (7, Policy(), summary_that_is_not_updated),
+    (7, Policy(), one_test_fails_often),
+    (7, Policy(), rollback_and_rejection),
     (7, Policy(), weekly_update),
 ]

@@ -11,6 +11,7 @@
 #ifndef GOVERNANCE_STATE_FINDING_SUMMARY_H
 #define GOVERNANCE_STATE_FINDING_SUMMARY_H
 
+#include "governance/state/cap.h"
 #include "governance/state/finding.h"
 #include "governance/state/registration.h"
 
@@ -51,7 +52,7 @@ TALLY_NODISCARD enum tally_err cleared_keys_add(const struct entries *entries,
 
 /* The followers of a content key are the versions whose summaries are updated as soon as its
  * findings change. A full list drops its oldest version, which is then updated later. */
-enum { FOLLOWERS_MAX = 32 };
+#define FOLLOWERS_MAX CAP(32, 2)
 TALLY_NODISCARD enum tally_err followers_get(const struct entries *entries,
                                              const struct tally_hash *key,
                                              struct names *ret_versions);
