@@ -575,7 +575,9 @@ class Evidence(State):
             if not self.is_valid(result)
         )
 
-    def satisfies_clauses(self, passes: list[Record], roots: set[str], version: Subject, approval: Approval) -> bool:
+    def satisfies_clauses(
+        self, passes: list[Record], roots: set[str], version: Subject, approval: Approval, failed_root: str = ""
+    ) -> bool:
         """Does each clause of an approval that is about their test count one of these passes?"""
 
         def is_exempt(clause: Clause, result: Record) -> bool:
@@ -589,6 +591,9 @@ class Evidence(State):
             # It was judged to be a pass when it was recorded. That the approval counted it plays no part.
             as_pass = replace(result, step=replace(result.step, word="passed"))
             alone = approval._replace(kept=(clause,))
+            if result.root == failed_root and max(result.level, approval.record.level) > 6:
+                of_test = {key: found for key, found in approval.baselines.items() if key[2] == result.step.test}
+                alone = alone._replace(baselines=of_test)
             counts = accepts_artifact(clause, result, roots) and self.counts(clause, as_pass, version, alone)
             return counts or is_exempt(clause, result)
 

@@ -153,7 +153,8 @@ class Model(Evidence, Monitoring):
         if not passes or approval is None:
             return bool(passes)
         roots = {failure.root, target.root, version.root}
-        return self.reach("clauses count a clearing pass", self.satisfies_clauses(passes, roots, version, approval))
+        counts = self.satisfies_clauses(passes, roots, version, approval, failure.root)
+        return self.reach("clauses count a clearing pass", counts)
 
     def is_own_pass(self, result: Record, owner: Subject, approval: Approval | None) -> bool:
         if result.level < 5 or not is_under(result, owner) or not self.is_valid(result):

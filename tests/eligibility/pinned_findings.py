@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any
 
 import caps
-from history import DAY, START, Artifact, Clause, Policy, Question, Test
-from pinned import A1, A2, B1, DATA, REVIEWERS, Script
+from history import DAY, START, Artifact, Clause, Metric, Policy, Question, Test
+from pinned import A1, A2, B1, DATA, NO_DROP, REVIEWERS, Script
 from session import Failure, words_of
 
 LIVE = Question("files", "production", version=A1)
@@ -409,6 +409,52 @@ def weekly_update(script: Script) -> None:
     expect_steady(script, play, DERIVED)
 
 
+# ---- Relative limits, and editions of a test for which an approval has no baseline ----
+
+
+def score(script: Script, version: str, number: int, word: str = "passed", auc: str = "0.9") -> int:
+    return evaluate(script, word, number, version=version, metrics=(Metric("auc", "", auc),))
+
+
+def train_further(script: Script) -> Question:
+    script.set_up()
+    script.approve(A1, score(script, A1, 0))
+    script.do("register", A2, word="adapter", artifact=Artifact("next"), names=("base/b1", A1))
+    return Question("next", "production")
+
+
+def source_failed_an_earlier_edition(script: Script) -> None:
+    """Its repeat clears the failure for a promotion of level 7, even if the repeat is of level 6."""
+    question = train_further(script)
+    score(script, A1, 0, "failed")
+    score(script, A1, 0)
+    script.generator.upgrade(7)
+    score(script, A1, 1)
+    script.approve(A2, score(script, A2, 1))
+    script.expect(question, "")
+
+
+def failure_of_a_later_edition(script: Script) -> None:
+    """Only a repeat on the failed artifact needs no baseline, and the upgrade alone clears nothing."""
+    question = train_further(script)
+    script.approve(A2, score(script, A2, 0))
+    score(script, A2, 1, "failed")
+    score(script, A2, 1)
+    script.generator.upgrade(7)
+    script.expect(question, "evaluation_failed")
+    score(script, A2, 1)
+    script.expect(question, "")
+    score(script, A1, 2, "failed")
+    score(script, A2, 2)
+    script.expect(question, "evaluation_failed")
+    score(script, A1, 2)
+    script.expect(question, "")
+    score(script, A1, 0, "failed")
+    score(script, A1, 0, auc="0.8")  # this edition has a baseline
+    script.expect(question, "evaluation_failed")
+
+
+RELATIVE = Policy(quality=(Clause("nightly", (NO_DROP,)),))
 INDEPENDENT = Policy(quality=(Clause("nightly", exclude_author=True),))
 PINNED_FINDINGS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), steady(cleared_failure)),
@@ -437,4 +483,6 @@ PINNED_FINDINGS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), one_test_fails_often),
     (7, Policy(), rollback_and_rejection),
     (7, Policy(), weekly_update),
+    (6, RELATIVE, source_failed_an_earlier_edition),
+    (6, RELATIVE, failure_of_a_later_edition),
 ]

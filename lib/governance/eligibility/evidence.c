@@ -469,6 +469,34 @@ static bool is_exempt(const struct evidence *evidence, const struct requirement 
                                                         NULL, NULL) == THRESHOLD_LACKING;
 }
 
+/* An approval keeps baselines for one test of a suite, so no pass of another edition could meet
+ * a relative limit. Such limits are skipped for a repeat on the failed artifact, which that
+ * artifact's approvals judged when it was recorded. The pass or the approval must be of feature
+ * level 7, so that the upgrade itself clears nothing. */
+static enum tally_err clause_clears(const struct evidence *evidence,
+                                    const struct requirement *clause,
+                                    const struct finding *failure, const struct pass *pass,
+                                    struct policy_result facts, bool *ret_clears)
+{
+    enum tally_err err = clause_counts(evidence, clause, &pass->result, facts, ret_clears);
+
+    if (err != TALLY_OK || *ret_clears || pass->index < failure->index ||
+        !hash_equal(&pass->result.root, &failure->root) ||
+        (pass->result.chain.count == 0 && !evidence->terms->of_level_7))
+        return err;
+    struct terms without_baselines = *evidence->terms;
+    struct evidence uncompared = *evidence;
+    struct threshold_miss miss;
+
+    facts.kind = (enum policy_evidence_kind)failure->detail;
+    facts.suite = failure->label;
+    err = evidence_compare(evidence->inquiry, evidence->terms, clause, facts, &miss);
+    if (err != TALLY_OK || miss.outcome != THRESHOLD_NO_BASELINE) return err;
+    without_baselines.passes_count = 0;
+    uncompared.terms = &without_baselines;
+    return clause_counts(&uncompared, clause, &pass->result, facts, ret_clears);
+}
+
 static enum tally_err pass_clears(const struct evidence *evidence,
                                   const struct requirement *clause,
                                   const struct finding *failure,
@@ -504,7 +532,7 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     else if (is_exempt(evidence, clause, failure, pass))
         remedy->found = true;
     else
-        err = clause_counts(evidence, clause, &pass->result, facts, &remedy->found);
+        err = clause_clears(evidence, clause, failure, pass, facts, &remedy->found);
     if (!remedy->found)
         note_refusal(remedy, pass->index,
                      by_author && (!authors_may || clause->exclude_author));
@@ -577,7 +605,9 @@ static enum tally_err add_pass(struct failures_search *search, const struct pass
 {
     bool valid = false;
     const enum tally_err err =
-        inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
+        pass->result.chain.count > 0
+            ? inquiry_result_counts(search->inquiry, &pass->result, &valid)
+            : inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
 
     if (err != TALLY_OK || !valid) return err;
     return ARENA_APPEND(search->inquiry->entries->arena, search->passes, search->count,

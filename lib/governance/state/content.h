@@ -4,9 +4,9 @@
  * A content key is a manifest root, or is derived from a weight digest by content_key().
  *
  * From feature level 7 on, a finding that many files of a data set have is stored once, as the
- * content of content_finding_key(), and the content of each file refers to it. Findings that have
- * ended, and all but the newest of those that summaries cover, are in a second entry, which an
- * answer usually does not read (eligibility/current_findings.h).
+ * content of content_finding_key(), and the content of each file refers to it. Findings that
+ * have ended, and all but the newest of those that summaries cover, are in a second entry,
+ * which an answer usually does not read (eligibility/current_findings.h).
  *
  *   key                                              value
  *   'W' content key                                  struct content

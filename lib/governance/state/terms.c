@@ -125,8 +125,9 @@ static void code_terms(struct codec *codec, void *value)
     for (uint32_t i = 0; i < terms->passes_count; i++)
         value_check(codec, terms->passes[i].requirement <= required->count);
     if (value_continues(codec, terms->complete)) code_completion(codec, terms);
-    if (value_continues(codec, terms_have_premises(terms)))
-        code_premises(codec, &terms->premises);
+    if (!value_continues(codec, terms_have_premises(terms))) return;
+    code_premises(codec, &terms->premises);
+    if (value_continues(codec, terms->of_level_7)) value_flag(codec, &terms->of_level_7);
 }
 
 enum tally_err terms_get(const struct entries *entries, const char *version,

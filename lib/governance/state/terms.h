@@ -70,7 +70,8 @@ struct terms {
     uint8_t tier;           /* the risk tier that selected the policy rules */
     bool by_kind;  /* rules matched the environment by its kind, too: from feature level 4 on */
     bool complete; /* it has everything that its clauses ask: from feature level 5 on */
-    bool approved; /* a verdict read them for a recorded approval; never stored */
+    bool of_level_7; /* or of a later one; it is stored only with premises */
+    bool approved;   /* a verdict read them for a recorded approval; never stored */
     uint32_t voters_count, passes_count;
     /* recipe/<name> if the approval was automatic; the voters then approved that recipe. */
     const char *recipe; /* "" or NULL: none */

@@ -352,6 +352,9 @@ static enum tally_err add_pass(const struct event *event, struct facts *facts)
 
     if (err == TALLY_OK && facts->result.has_roles) {
         pass.result = facts->result;
+        if (facts->governance.level >= LEVEL_AGEING && facts->auth_chain != NULL)
+            pass.result.chain =
+                (struct result_chain){facts->auth_chain->count, facts->auth_chain->items};
         pass.metrics = event->metrics;
         err = tested_data_of(entries, event, facts->governance.level, &pass.data);
     }

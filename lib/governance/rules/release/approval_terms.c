@@ -170,7 +170,8 @@ enum tally_err approval_terms_make(const struct event *event, const struct facts
 
     *terms = (struct terms){.changed_index = facts->govern->index,
                             .by_kind = facts->governance.level >= LEVEL_ELIGIBILITY,
-                            .complete = facts->governance.level >= LEVEL_EVIDENCE};
+                            .complete = facts->governance.level >= LEVEL_EVIDENCE,
+                            .of_level_7 = facts->governance.level >= LEVEL_AGEING};
     if (governed->policy != NULL) {
         struct policy_decision decision;
 
