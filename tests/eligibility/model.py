@@ -64,7 +64,10 @@ class Model(Evidence, Monitoring):
         spared = self.exempt_data(record)
         if version.name in spared:  # it is a data set
             return
-        inputs = self.lineage.inputs_without(version, spared) if spared else self.lineage.inputs(version)
+        inputs = self.lineage.inputs(version)
+        if spared:  # an input that is still reached keeps its strongest link
+            reached = {each.subject for each in self.lineage.inputs_without(version, spared)}
+            inputs = [each for each in inputs if each.subject in reached]
         for subject, declared, by_maker in (Input(version, True, False), *inputs):
             if not self.lineage.reaches(record.weights, record.subject, subject):
                 continue

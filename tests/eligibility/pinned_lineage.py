@@ -8,7 +8,7 @@ from typing import Any
 import caps
 from generator import TESTS
 from history import START, Artifact, Policy, Question
-from pinned import A1, A2, Script
+from pinned import A1, A2, B1, Script
 from session import Failure
 
 FIRST, SECOND = Question("files", "production"), Question("second", "production")
@@ -57,6 +57,19 @@ def editions_that_do_not_inherit(script: Script) -> None:
         script.expect(Question(name, "production"), "data_withdrawn")
 
 
+def source_of_exempt_data_is_named_later(script: Script) -> None:
+    """The version keeps its inputs, but one of them is no longer only behind the exempt data set."""
+    script.set_up()
+    jan = add_data(script, "jan", "kept", "removed")
+    feb = add_data(script, "feb", "kept", "cleaned", names=(jan,))
+    withdrawal = script.do("dataset withdraw", jan, time=START)
+    script.do("set aside", jan, ("gus", "val"), target=withdrawal, word="for", other=feb)
+    approve_trained_on(script, feb)
+    script.expect(SECOND, "")
+    script.do("register", B1, word="adapter", artifact=Artifact("second"), names=("base/b1", jan))
+    script.expect(SECOND, "data_withdrawn")
+
+
 def split_beside_a_set_that_names_the_same_source(script: Script) -> None:
     """Both test sets name the download, but only one is a split of it."""
     script.set_up()
@@ -102,6 +115,8 @@ def longest_lineage(script: Script) -> None:
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
+    (6, Policy(), source_of_exempt_data_is_named_later),
+    (7, Policy(), source_of_exempt_data_is_named_later),
     (7, Policy(), split_beside_a_set_that_names_the_same_source),
     (7, Policy(), more_stops_than_a_test_set_lists),
     (7, Policy(), longest_lineage),

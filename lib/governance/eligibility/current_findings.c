@@ -29,6 +29,24 @@ static void hash_item(struct hash_state *state, const struct provenance_item *it
     hash_number(state, item->registration.overlaps.count);
 }
 
+/* A claim can name an input that the provenance already has as a source of an exempt data set.
+ * That changes no item, but the exemption no longer hides the input (exempt_data.h). */
+static uint32_t count_claims_behind_data(const struct provenance *provenance,
+                                         const struct provenance_item *item)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; item->what != ITEM_DATA && i < item->registration.keys.count; i++) {
+        for (uint32_t k = 0; k < item->contents[i].claims_count; k++) {
+            const struct provenance_item *input =
+                provenance_find(provenance, item->contents[i].claims[k].input);
+
+            count += input != NULL && input->is_behind_data;
+        }
+    }
+    return count;
+}
+
 /* Count the keys of an item that only the question names and that have no findings. */
 static uint32_t count_harmless(const struct inquiry *inquiry,
                                const struct provenance *provenance, uint32_t position,
@@ -95,10 +113,12 @@ enum tally_err current_findings_context(const struct inquiry *inquiry,
     for (uint32_t i = 0; i < authors.count; i++)
         hash_update(&state, authors.items[i], strlen(authors.items[i]) + 1);
     hash_number(&state, provenance->count);
-    for (uint32_t i = 0; i < provenance->count; i++)
+    for (uint32_t i = 0; i < provenance->count; i++) {
         hash_item(&state, &provenance->items[i],
                   provenance->items[i].registration.keys.count -
                       count_harmless(inquiry, provenance, i, current->stored));
+        hash_number(&state, count_claims_behind_data(provenance, &provenance->items[i]));
+    }
     for (uint32_t i = 0; i < provenance->keys_count && err == TALLY_OK; i++)
         err = hash_skipped_stops(inquiry->entries->arena, &state, &current->stored[i],
                                  &current->summary);
