@@ -243,7 +243,10 @@ def is_own_no(trial: Trial, question: Question, reason: str, result: Step, autho
     results = {each.id: each for each in trial.earlier(result.command) if each.test and each.test[:2] == test[:2]}
     causes = []
     if reason == "evaluation_failed":
-        causes = [each for each in results.values() if each.word == "failed" and each.test == test]
+        lost = {each.subject.removeprefix("principal/") for each in (*trial.earlier("key revoke"), at)}
+        overridden = {each.target for each in trial.earlier("set aside") if not each.other and lost.isdisjoint(each.by)}
+        judged = (trial.session.model.records[each].step for each in results.keys() - overridden)  # a miss has failed
+        causes = [each for each in judged if each.word == "failed" and each.test == test]
     elif reason == "evidence_retracted":
         here = (question.version, question.environment)
         approval = max(each.id for each in trial.earlier("promote") if (each.subject, each.environment) == here)
