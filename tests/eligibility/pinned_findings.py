@@ -320,6 +320,40 @@ def test_data_declared_as_training_data(script: Script) -> None:
     script.expect(LIVE, "evaluation_failed")
 
 
+def clear_on(script: Script, test_set: str) -> None:
+    evaluate(script, "failed", 0)
+    evaluate(script, "passed", 0, tested_on=(test_set,))
+
+
+def generator_gains_stopped_input(script: Script) -> None:
+    """The model that generated the test data turns out to be trained on data that were withdrawn before the pass."""
+    go_live(script)
+    generator: dict[str, Any] = {"word": "adapter", "artifact": Artifact("generator", frozenset(["writer"]))}
+    script.do("dataset register", "dataset/d2", artifact=Artifact("scraped"))
+    script.do("register", B1, names=("base/b1",), **generator)
+    script.do("dataset register", "dataset/d3", artifact=Artifact("tests"), names=(B1,))
+    withdrawal = script.do("dataset withdraw", "dataset/d2", time=START)
+    clear_on(script, "dataset/d3")
+    script.expect(LIVE, "")
+    script.do("register", "model/b/version/v2", names=("base/b1", "dataset/d2"), **generator)
+    script.expect(LIVE, "evaluation_failed")
+    script.do("set aside", "dataset/d2", REVIEWERS, word="entirely", target=withdrawal)
+    script.expect(LIVE, "")
+
+
+def test_set_gains_stopped_file(script: Script) -> None:
+    """A file of the test set is the weights of a quarantined version, and counts once a second data set lists it."""
+    go_live(script)
+    files = frozenset(["tensors"])
+    script.do("dataset register", "dataset/d2", artifact=Artifact("tests", files=files))
+    script.do("register", B1, word="adapter", artifact=Artifact("other", files), names=("base/b1",))
+    script.do("quarantine", B1)
+    script.session.watched.clear()  # the model does not wait for the second data set
+    clear_on(script, "dataset/d2")
+    script.do("dataset register", "dataset/d3", artifact=Artifact("export", files=files))
+    script.expect(LIVE, "evaluation_failed")
+
+
 @caps.small
 def older_pass_of_another_behaviour(script: Script) -> None:
     """It clears the failure of a copy until it is retracted, or until inconclusive results displace it."""
@@ -478,6 +512,8 @@ PINNED_FINDINGS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), renewal_with_stricter_clauses),
     (7, Policy(), source_declared_later),
     (7, Policy(quality=(Clause("nightly", test_data="not_training"),)), test_data_declared_as_training_data),
+    (7, Policy(), generator_gains_stopped_input),
+    (7, Policy(), test_set_gains_stopped_file),
     (7, Policy(), older_pass_of_another_behaviour),
     (7, Policy(), summary_that_is_not_updated),
     (7, Policy(), one_test_fails_often),

@@ -108,6 +108,7 @@ enum tally_err current_findings_context(const struct inquiry *inquiry,
     if (err != TALLY_OK) return err;
     hash_begin(&state);
     hash_number(&state, inquiry->governance.level);
+    hash_number(&state, inquiry->governance.test_links);
     hash_number(&state, approval);
     hash_number(&state, authors.count);
     for (uint32_t i = 0; i < authors.count; i++)

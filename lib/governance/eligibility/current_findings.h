@@ -9,7 +9,8 @@
  * A summary is a cache. The answer tests whether it still holds, and otherwise judges every
  * finding, so a summary that nobody has updated costs only space and time. It stops holding if
  * the approval or the provenance changes, if a record that it relies on turns out to depend on
- * a compromised key, or if a content key is marked as reopened.
+ * a compromised key, if a content key is marked as reopened, or if test data may have been
+ * connected to an older stop (rules/artifacts/test_links.h).
  *
  * Results live in the inquiry's arena; errors are those of the entries. */
 #ifndef ELIGIBILITY_CURRENT_FINDINGS_H

@@ -19,6 +19,7 @@ struct inquiry {
     uint32_t records_count;
     uint64_t *records;     /* unordered, with repetitions */
     struct grounds unread; /* of the further records that it relies on without reading them */
+    struct names searched; /* test sets whose sources it searched for stops before a pass */
     bool out_of_memory;    /* an allocation failed, so the query must fail */
 };
 

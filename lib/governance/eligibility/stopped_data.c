@@ -104,8 +104,10 @@ enum tally_err stopped_data_before(struct inquiry *inquiry, const char *version,
                                    const struct pass *pass, struct stopped_data *ret_stop)
 {
     struct names stoppable;
-    const enum tally_err err = select_stoppable(inquiry, &pass->data.sets, &stoppable);
+    enum tally_err err = select_stoppable(inquiry, &pass->data.sets, &stoppable);
 
+    if (err == TALLY_OK)
+        err = names_add_all(inquiry->entries->arena, &inquiry->searched, &stoppable);
     *ret_stop = (struct stopped_data){.finding = NULL};
     return err == TALLY_OK ? find(inquiry, version, &stoppable, false, &pass->result, ret_stop)
                            : err;

@@ -35,12 +35,17 @@ static void code_governance(struct codec *codec, void *value)
     value_hash(codec, &governance->previous);
     value_check(codec, version == version_at(governance->level));
     if (codec->reads) memset(&governance->recovery, 0, sizeof governance->recovery);
-    /* This part follows only while a recovery is unacknowledged. */
-    if (!value_continues(codec, governance->recovery.index != 0)) return;
+    if (codec->reads) governance->test_links = 0;
+    /* Each further part is left out if it and the rest are zeros. */
+    if (!value_continues(codec, governance->recovery.index != 0 || governance->test_links != 0))
+        return;
     VALUE_NUMBER(codec, governance->recovery.index, 8);
     value_hash(codec, &governance->recovery.event);
-    value_check(codec,
-                governance->recovery.index != 0 && governance->level >= LEVEL_ELIGIBILITY);
+    if (governance->level >= LEVEL_AGEING &&
+        value_continues(codec, governance->test_links != 0))
+        VALUE_NUMBER(codec, governance->test_links, 8);
+    value_check(codec, (governance->recovery.index != 0 || governance->test_links != 0) &&
+                           governance->level >= LEVEL_ELIGIBILITY);
 }
 
 enum tally_err governance_get(const struct entries *entries, struct governance *ret_governance)

@@ -27,7 +27,8 @@ struct governance {
     struct {
         uint64_t index; /* its record, and thus the size of its snapshot; 0: there is none */
         struct tally_hash event;
-    } recovery; /* the newest ledger.recovered event, until it is acknowledged */
+    } recovery;          /* the newest ledger.recovered event, until it is acknowledged */
+    uint64_t test_links; /* possible connections of test data to older stops so far */
 };
 /* A missing value is TALLY_E_CORRUPT, because genesis stores it. */
 TALLY_NODISCARD enum tally_err governance_get(const struct entries *entries,

@@ -7,6 +7,7 @@
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/test_links.h"
 #include "governance/state/application.h"
 #include "governance/state/in_use.h"
 
@@ -274,10 +275,12 @@ static enum tally_err put_base(const struct entries *entries, const struct event
     const struct identifier id = identifier_of(base);
     const struct bytes place = text_bytes(PLACE_REGISTERED);
     const char *first = NULL;
-    const enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
+    enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
 
     if (err != TALLY_OK || first != NULL) return err;
-    return hosted_base_put(entries, &id.keys[0], place, event->subject);
+    err = hosted_base_put(entries, &id.keys[0], place, event->subject);
+    /* Its inputs become those of earlier hosted versions, which may have generated test data. */
+    return err == TALLY_OK && base->inputs.count > 0 ? test_links_raise(entries) : err;
 }
 
 static enum tally_err put_location(const struct entries *entries, const struct event *event,

@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/rules/artifacts/test_links.h"
 #include "governance/rules/artifacts/test_set_stops.h"
 #include "governance/state/data_files.h"
 #include "governance/state/licences.h"
@@ -179,7 +180,8 @@ static enum tally_err share_with_first(const struct entries *entries, const char
     if (first.keys.count == 0) return entry_damaged(entries, "first data set of a file");
     err = hashes_add(entries->arena, &first.shared, file);
     if (err == TALLY_OK) err = registration_put(entries, path, &first);
-    return err == TALLY_OK ? copy_findings(entries, path, &first, file) : err;
+    if (err == TALLY_OK) err = copy_findings(entries, path, &first, file);
+    return err == TALLY_OK ? test_links_shared(entries, path, file) : err;
 }
 
 enum tally_err data_sets_share_file(const struct entries *entries,

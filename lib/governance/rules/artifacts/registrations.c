@@ -13,6 +13,7 @@
 #include "formats/event/prompts.h"
 #include "governance/rules/artifacts/applications.h"
 #include "governance/rules/artifacts/data_sets.h"
+#include "governance/rules/artifacts/test_links.h"
 #include "governance/state/application.h"
 #include "governance/state/content.h"
 #include "governance/state/licences.h"
@@ -403,6 +404,16 @@ static enum tally_err put_application(const struct entries *entries, const char 
     return err == TALLY_OK ? content_put(entries, &key, &content) : err;
 }
 
+/* Store a content that had `known_claims` claims before the event. */
+static enum tally_err put_claimed(const struct entries *entries, const struct tally_hash *key,
+                                  const struct content *content, uint32_t known_claims)
+{
+    const enum tally_err err = content_put(entries, key, content);
+
+    if (err != TALLY_OK || content->claims_count == known_claims) return err;
+    return test_links_claimed(entries, key);
+}
+
 static enum tally_err put_contents(const struct entries *entries, const struct event *event,
                                    const struct registration *registration,
                                    const struct statement *statement)
@@ -411,6 +422,7 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
     const struct hashes own = registration_own(registration);
     struct content artifact;
     enum tally_err err = content_get(entries, &registration->root, &artifact);
+    const uint32_t artifact_claims = artifact.claims_count;
 
     for (uint32_t i = 0; i < own.count && err == TALLY_OK; i++) {
         const struct tally_hash *key = &own.items[i];
@@ -418,16 +430,20 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
 
         if (hash_equal(key, &registration->root)) continue;
         err = content_get(entries, key, &content);
+        const uint32_t claims = content.claims_count;
+
         if (err == TALLY_OK && artifact.first[0] == '\0')
             err = add_from_output(arena, &content, &artifact, statement->level);
         if (err == TALLY_OK) err = add_statement(arena, &content, statement);
         if (err == TALLY_OK) err = add_subject(arena, &content, event);
-        if (err == TALLY_OK) err = content_put(entries, key, &content);
+        if (err == TALLY_OK) err = put_claimed(entries, key, &content, claims);
     }
     if (err == TALLY_OK && hashes_have(&own, &registration->root))
         err = add_statement(arena, &artifact, statement);
     if (err == TALLY_OK) err = add_subject(arena, &artifact, event);
-    return err == TALLY_OK ? content_put(entries, &registration->root, &artifact) : err;
+    return err == TALLY_OK
+               ? put_claimed(entries, &registration->root, &artifact, artifact_claims)
+               : err;
 }
 
 static enum tally_err put_registered(const struct event *event, const struct facts *facts)
@@ -472,8 +488,10 @@ static enum tally_err put_output(const struct event *event, const struct facts *
         struct content content;
 
         err = content_get(entries, &keys.items[i], &content);
+        const uint32_t claims = content.claims_count;
+
         if (err == TALLY_OK) err = add_statement(entries->arena, &content, &statement);
-        if (err == TALLY_OK) err = content_put(entries, &keys.items[i], &content);
+        if (err == TALLY_OK) err = put_claimed(entries, &keys.items[i], &content, claims);
     }
     return err;
 }

@@ -4,6 +4,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/older_findings.h"
+#include "governance/rules/artifacts/test_links.h"
 #include "governance/state/in_use.h"
 
 enum {
@@ -155,6 +156,8 @@ static enum tally_err put_summary(const struct inquiry *inquiry, const struct ve
         err = add_copies(entries->arena, &concerns->provenance, summary, &saves);
     if (err != TALLY_OK || !saves) return err;
     err = add_grounds(inquiry, &concerns->provenance, &summary->grounds);
+    for (uint32_t i = 0; i < inquiry->searched.count && err == TALLY_OK; i++)
+        err = test_links_watch(entries, inquiry->governance.level, inquiry->searched.items[i]);
     if (err == TALLY_OK)
         err =
             current_findings_context(inquiry, &concerns->provenance,
