@@ -119,8 +119,9 @@ def ended_request_keeps_no_result(script: Script) -> None:
 
 
 def other_tests_do_not_hide_a_miss(script: Script) -> None:
-    """The miss and its baseline are both archived."""
+    """The miss and its baseline are both archived, after an approval that did not compare them."""
     candidate(script)
+    script.do("promote", A2, environment="qa")
     hard = HOLDOUT._replace(digest="hard")
     measure(script, test=hard)
     measure(script, "0.7", A2, test=hard)
@@ -128,6 +129,15 @@ def other_tests_do_not_hide_a_miss(script: Script) -> None:
     editions(script, 5, version=A2)
     deny(script, "promote", A2, **vote(script, A2))
     script.approve(A2, measure(script, "0.9", A2, test=hard))
+
+
+def compromised_passes_do_not_hide_a_miss(script: Script) -> None:
+    candidate(script)
+    measure(script, version=A2, by="gail")
+    script.do("promote", A2, environment="qa")
+    measure(script, "0.7", A2)
+    script.administer("key revoke", "principal/gus", target=nights(script, 4, version=A2)[0])
+    deny(script, "promote", A2, **vote(script, A2))
 
 
 def cleared_miss_stays_cleared(script: Script) -> None:
@@ -276,6 +286,7 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, RELATIVE, passes_do_not_restore_a_vote),
     (7, Policy(), ended_request_keeps_no_result),
     (7, RELATIVE, other_tests_do_not_hide_a_miss),
+    (7, RELATIVE, compromised_passes_do_not_hide_a_miss),
     (7, ABSOLUTE, cleared_miss_stays_cleared),
     (7, Policy(), report_shows_an_archived_failure),
     (7, Policy(), passes_do_not_undo_a_retraction),

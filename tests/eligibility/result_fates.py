@@ -50,7 +50,7 @@ class Suite:
     setups: dict[Record, object]  # what a repetition must have in common with each
     roles: dict[Record, set[str]]
     clauses: list[Clause]  # of the policy and of the approvals
-    is_approved: bool
+    in_production: bool
     relied: set[Record] = field(default_factory=set)
     needed: set[Record] = field(default_factory=set)  # by approvals
     requests: list[Record] = field(default_factory=list)  # that are open
@@ -109,7 +109,7 @@ class Suite:
 
     def open_limits(self, result: Record) -> list[Limit]:
         """Return the limits that the result may miss, if a promotion is still to judge it."""
-        if self.is_approved and not self.reviewed_before(result):
+        if self.in_production and not self.reviewed_before(result):
             return []
         return [limit for each in self.clauses for limit in each.limits if may_miss(limit, result)]
 

@@ -56,7 +56,7 @@ class ResultLists(Premises):
             setups={each: self.setup(each) for each in results},
             roles={each: self.roles_of(each) for each in results},
             clauses=[each for each in clauses if is_about(each._replace(digest=""), example.step)],
-            is_approved=bool(approvals),
+            in_production=any(self.is_production(each.record.step.environment) for each in approvals),
         )
         for position, approval in enumerate(approvals):
             for result, clause in approval.relied:

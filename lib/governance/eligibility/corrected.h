@@ -17,6 +17,8 @@ TALLY_NODISCARD enum tally_err corrected_licences(const struct entries *entries,
                                                   const struct stated_licence *stated,
                                                   struct corrected_licences *ret_licences);
 
+enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
+
 /* The EnvironmentKind of an environment after its corrections below the record `before`. */
 TALLY_NODISCARD enum tally_err corrected_kind(const struct entries *entries,
                                               const struct setting *environment,

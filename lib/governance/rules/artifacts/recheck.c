@@ -10,8 +10,6 @@
 #include "governance/state/in_use.h"
 #include "governance/state/legacy/limits.h"
 
-enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
-
 struct work {
     const struct govern *govern;
     const struct event *event;

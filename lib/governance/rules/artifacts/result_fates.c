@@ -199,7 +199,7 @@ static bool is_worst(const struct suite_results *suite, const struct full_result
 }
 
 /* Set may_miss, and return whether the result is the worst for a limit that is still to be
- * judged: before the first approval, or for an open request. */
+ * judged: before an approval for production, or for an open request. */
 static bool find_misses(const struct suite_results *suite, uint32_t at)
 {
     const struct result_uses *uses = &suite->uses;
@@ -207,7 +207,7 @@ static bool find_misses(const struct suite_results *suite, uint32_t at)
     const uint64_t since = reviewed_before(suite, at);
 
     one->may_miss = misses_absolute(uses, one);
-    if (since == 0 && uses->is_approved) return false;
+    if (since == 0 && uses->in_production) return false;
     for (uint32_t i = 0; i < uses->limits_count; i++) {
         for (uint32_t k = 0; k < uses->limits[i].count; k++) {
             const struct threshold *limit = &uses->limits[i].items[k];

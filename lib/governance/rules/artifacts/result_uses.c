@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/result_uses.h"
 
 #include "crypto/hash.h"
+#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/release/requests.h"
@@ -163,6 +164,7 @@ static enum tally_err add_stage(struct search *search, const struct list_user *u
     struct found_approval approval = {.version = user->version};
     struct subject_state version;
     struct stage stage;
+    uint8_t kind = 0;
     enum tally_err err = subject_state_of(entries, user->version, &version);
 
     if (err != TALLY_OK || version.ended) return err;
@@ -172,6 +174,9 @@ static enum tally_err add_stage(struct search *search, const struct list_user *u
     if (err != TALLY_OK || !stage.approved) return err;
     err = terms_get(entries, user->version, text_bytes(user->environment), &approval.terms);
     if (err != TALLY_OK || !approval.terms.complete) return err;
+    err = corrected_kind_of(entries, text_bytes(user->environment), &kind);
+    if (err != TALLY_OK) return err;
+    search->uses->in_production |= kind == KIND_PRODUCTION;
     *ret_is_user = true;
     return ARENA_APPEND(search->arena, search->approvals, search->approvals_count, approval);
 }
@@ -240,7 +245,7 @@ enum tally_err result_uses_find(const struct facts *facts, const struct result *
     uint32_t kept = 0;
     enum tally_err err = TALLY_OK;
 
-    *ret_uses = (struct result_uses){.is_approved = false};
+    *ret_uses = (struct result_uses){.in_production = false};
     if (facts->in_force->version != 0) err = add_policy(&search, &facts->in_force->policy);
     for (uint32_t i = 0; i < marks->users_count && err == TALLY_OK; i++) {
         bool is_user = false;
@@ -249,7 +254,6 @@ enum tally_err result_uses_find(const struct facts *facts, const struct result *
         if (is_user) marks->users[kept++] = marks->users[i];
     }
     marks->users_count = kept;
-    ret_uses->is_approved = search.approvals_count > 0;
     for (uint32_t i = 0; i < search.approvals_count && err == TALLY_OK; i++)
         err = add_approval(&search, &search.approvals[i]);
     return err == TALLY_OK && search.inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;

@@ -24,7 +24,7 @@ struct result_uses {
     struct hashes listed;     /* events that an open request lists */
     struct indexes votes;     /* on open requests */
     uint64_t requested_index; /* the oldest open request; 0: there is none */
-    bool is_approved;
+    bool in_production;       /* an approval is for an environment of that kind */
     uint32_t limits_count;
     struct thresholds *limits; /* of the clauses of the policy and of the approvals */
 };
