@@ -341,18 +341,18 @@ struct tally_approvals_result {
     /* At most 256 pending tasks, on the first page of a query for all open requests. */
     const struct tally_duty *duties;
     size_t duties_count;
-    /* If the query names a version, at most 512 licences of its bases and data sets, including
+    /* If the query names a version, at most 4096 licences of its bases and data sets, including
      * those of its sources. */
     const struct tally_input_licence *licences;
     size_t licences_count;
-    /* If the query names a version, at most 512 hashes of its training data. */
+    /* If the query names a version, at most 4096 hashes of its training data. */
     const struct tally_training_content *training;
     size_t training_count;
     /* One entry for each of `approvals`, in the same order. They are empty below feature level
      * 4, while no policy is in force, and for a request that is stuck. */
     const struct tally_approval_metrics *metrics;
-    /* If the query names a version, at most 512 of its inputs: the declared ones, as in struct
-     * tally_answer, and then those that a maker attributed. Older nodes list none. */
+    /* If the query names a version, its inputs (beyond 4096, only those with a finding): the
+     * declared ones, and then those that a maker attributed. Older nodes list none. */
     const struct tally_version_input *inputs;
     size_t inputs_count;
     /* If the query names a version, from feature level 5 on: its results, newest first, and at

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
+#include "crypto/hash.h"
 #include "output/out.h"
 #include "report/impact.h"
 #include "support/check_main.h"
@@ -19,6 +20,25 @@
 
 enum { EDITIONS = 520 };
 
+static void register_edition(unsigned number)
+{
+    char subject[32], source[32] = "", payload[128];
+    struct tally_hash root;
+    const struct fixture_spec spec = {.type = EVENT_DATASET_REGISTERED,
+                                      .who = FIXTURE_AUTHOR,
+                                      .subject = subject,
+                                      .manifest_root = &root,
+                                      .payload = payload};
+
+    (void)snprintf(subject, sizeof subject, "dataset/e%u", number);
+    if (number > 1) (void)snprintf(source, sizeof source, "\"dataset/e%u\"", number - 1);
+    (void)snprintf(payload, sizeof payload,
+                   "{\"dataset_registered\": {\"name\": \"e\", \"derived_from\": [%s]}}",
+                   source);
+    hash_sha256(subject, strlen(subject), &root);
+    ck_assert(ledger_run_event(&ledger_cluster.run, &spec, NULL)->allowed);
+}
+
 static void setup(void)
 {
     char options[64];
@@ -26,12 +46,8 @@ static void setup(void)
     cli_fleet_open();
     cli_fleet_register("a/1", 1, "");
     cli_fleet_approve("a/1");
-    AS("author", 0, "dataset register --dataset=e1 %064x", 101U);
-    for (unsigned i = 2; i <= EDITIONS; i++) {
-        AS("author", 0, "dataset register --dataset=e%u --derived-from=e%u %064x", i, i - 1,
-           100 + i);
-        ledger_cluster_free_results();
-    }
+    for (unsigned i = 1; i <= EDITIONS; i++) register_edition(i);
+    ck_assert_int_eq(ledger_flush(ledger_cluster.run.ledger, NULL), TALLY_OK);
     (void)snprintf(options, sizeof options, "--trained-on=e%d", EDITIONS);
     cli_fleet_register("a/2", 2, options);
     cli_fleet_approve("a/2");

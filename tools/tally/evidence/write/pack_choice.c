@@ -98,7 +98,7 @@ static enum tally_err refuse_full(const struct pack_work *work)
     if (outside < work->count / 2) return pack_refuse_size(work->report);
     return fail(&work->report->refusal, TALLY_E_TOO_LARGE,
                 "the pack would have more than %d records that it must not omit, at least %u "
-                "of them outside its interval; %s",
+                "of them outside its interval, so a shorter interval may not suffice; %s",
                 PACK_RECORDS_MAX, outside,
                 work->report->subject == NULL ? "write a pack for each version with --version"
                                               : "list them with 'tally report bundle'");
