@@ -116,11 +116,12 @@ static void choose_for_version(struct pack_work *work, const char *version,
                                  state.manifest_root};
     const struct eligibility_question question = question_of(work, asked);
 
+    /* The verifier takes the version's root from its registration. */
+    pack_choose_subject(work, version);
+    if (work->err != TALLY_OK) return;
     work->err = replay_eligibility(report->replay, &question, &eligibility, &work->diag);
     if (work->err == TALLY_OK) choose_for_answer(work, &eligibility);
     choose_grounds(work, version, environment);
-    /* The verifier takes the version's root from its registration. */
-    pack_choose_subject(work, version);
 }
 
 /* ---- the questions ----------------------------------------------------------------------- */
@@ -219,15 +220,22 @@ void pack_choose_answers(struct pack_work *work)
  * that the status is not proven. */
 static enum tally_err prove_answer(struct pack_work *work, const struct pack_asked *asked)
 {
-    const struct eligibility_question question = question_of(work, asked);
+    struct eligibility_question question = question_of(work, asked);
     struct report *report = work->report;
     struct proof_extra extra = {0};
     struct bytes file;
 
+    /* The ended findings of hundreds of versions would make an environment's pack huge. */
+    question.with_history = report->subject != NULL;
     arena_reset(work->other, 0);
     enum tally_err err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL,
                                              work->other, &extra, &work->diag);
 
+    if (err == TALLY_E_TOO_LARGE && question.with_history) {
+        question.with_history = false;
+        err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL, work->other,
+                                  &extra, &work->diag);
+    }
     if (err == TALLY_E_TOO_LARGE)
         output_note(report->output,
                     "warning: the pack has no verdict for %s in %s, because its status proof "

@@ -16,7 +16,7 @@
 #include "evidence/write/pack_work.h"
 #include "report/needs.h"
 
-/* The bits of work->marks. All but the first are classes of optional records. */
+/* The bits of work->marks. Those from CITED to OPERATION are classes of optional records. */
 enum {
     CHOSEN = 1 << 0,
     CITED = 1 << 1,           /* an evaluation that an answer has read */
@@ -27,6 +27,7 @@ enum {
     OTHER_NOTE = 1 << 6,
     OTHER_RESULT = 1 << 7, /* in a version's pack, of another version */
     OPERATION = 1 << 8,    /* an observation or the anchor of a log segment */
+    EVALUATION = 1 << 9,   /* it is known to be one, and need not be read for its type */
 
     IN_SERIES = RESULT | REPORT | OTHER_RESULT | OPERATION,
 };
@@ -40,7 +41,7 @@ static const struct optional {
     const char *text;
 } classes[] = {
     {OUTSIDE_FAILURE, PACK_CLASS_MAX, "failures outside its interval that no verdict counts"},
-    {CITED, PACK_CLASS_MAX, "older evaluations that its status proofs cover"},
+    {CITED, PACK_CLASS_MAX, "older evaluations that its verdicts have read"},
     {OWN_NOTE, NEWEST_MAX, "older notes about the version"},
     {RESULT, NEWEST_MAX, "older evaluations that did not fail"},
     {REPORT, NEWEST_MAX, "older monitoring reports without a breach"},
@@ -162,6 +163,7 @@ void pack_offer(struct pack_work *work, const char *subject, struct mirror_match
     uint16_t mark = class_of(record.type, record.allowed);
 
     ASSERT(record.index < log_size(work));
+    if (mark == RESULT) work->marks[record.index] |= EVALUATION;
     if (!is_inside(work, record.index)) {
         offer_outside(work, record);
         return;
@@ -179,6 +181,7 @@ void pack_cite(struct pack_work *work, uint64_t index)
 
     if (is_inside(work, index) && report_is_adverse(work->report, index))
         pack_choose(work, index);
+    if ((work->marks[index] & EVALUATION) != 0) work->marks[index] |= CITED;
     if (pack_is_chosen(work, index) || (work->marks[index] & CITED) != 0 ||
         !pack_work_read(work, index, work->other, &item))
         return;

@@ -129,7 +129,7 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
 }
 
 /* A version's pack has every event about the version and every allowed event about its model,
- * except for routine ones. If these alone are too many, the rest of the log need not be read. */
+ * except for routine ones. If these are too many, the rest of the log need not be read. */
 static enum tally_err version_record(struct report *report, const struct replay_item *item)
 {
     if (item->record.kind == RECORD_EVENT &&
