@@ -4,8 +4,11 @@
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/allocated.h"
 #include "evidence/pack/pack.h"
+#include "log/mirror/mirror_internal.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -195,6 +198,54 @@ START_TEST(a_past_interval_covers_what_was_live)
 }
 END_TEST
 
+static enum tally_err count_record(void *count, const struct replay_item *item)
+{
+    (void)item;
+    ++*(uint64_t *)count;
+    return TALLY_OK;
+}
+
+/* The reader must find this failure and no other. Returns how many records it replayed. */
+static uint64_t find_failure(struct mirror_reader *reader, uint64_t index)
+{
+    struct arena *arena = arena_or_stop();
+    struct mirror_matches found;
+    uint64_t replayed = 0;
+
+    ck_assert_int_eq(mirror_find_adverse(reader, mirror_reader_size(reader), count_record,
+                                         &replayed, arena, &found, NULL),
+                     TALLY_OK);
+    ck_assert_uint_eq(found.count, 1);
+    ck_assert_uint_eq(found.items[0].index, index);
+    arena_close(arena);
+    return replayed;
+}
+
+START_TEST(a_state_without_the_index_is_replayed_once)
+{
+    const uint64_t miss = record(EVALUATE "--version=a/1 --metrics=auc=0.5");
+    struct output output = {.out = stdout, .err = stderr, .json = true};
+    const struct mirror_options options = {
+        .output = &output, .directory = "mirror", .threads = 1};
+    struct mirror *mirror = NULL;
+    struct mirror_reader *reader = NULL;
+    struct audit_result result;
+
+    (void)make("--version=a/1", "verify");
+    ck_assert_int_eq(mirror_open(&options, &mirror, NULL), TALLY_OK);
+    ck_assert_int_eq(mirror_verify(mirror, &result), TALLY_OK);
+    ck_assert_int_eq(mirror_reader_open(mirror, &reader, NULL), TALLY_OK);
+    ck_assert_uint_eq(find_failure(reader, miss), 0);
+    mirror->adverse_from = result.resumed; /* as if an earlier release had saved it */
+    ck_assert_uint_gt(find_failure(reader, miss), 0);
+    ck_assert_uint_eq(find_failure(reader, miss), 0);
+    ck_assert_int_eq(truncate("mirror/state/earlier-failures", TALLY_HASH_BYTES), 0);
+    ck_assert_uint_gt(find_failure(reader, miss), 0);
+    mirror_reader_close(reader);
+    mirror_close(mirror);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pack_selection");
@@ -205,6 +256,7 @@ int main(void)
     tcase_add_test(all, a_replaced_breach_stays);
     tcase_add_loop_test(all, an_interval_has_earlier_stops_but_no_routine, 0, 2);
     tcase_add_test(all, a_past_interval_covers_what_was_live);
+    tcase_add_test(all, a_state_without_the_index_is_replayed_once);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

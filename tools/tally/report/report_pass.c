@@ -89,14 +89,20 @@ static uint64_t state_size(const struct report *report, const struct needs *need
     return needs->to > 0 ? needs->to : 1;
 }
 
+static enum tally_err check_wanted(void *report, const struct replay_item *item)
+{
+    (void)item;
+    return report_continues(report);
+}
+
 static void select_records(struct report *report, struct needs *needs)
 {
     const struct report_kind *kind = report->kind;
 
     needs->interval_types = kind->interval_types;
-    if (kind->lists_adverse)
-        report->adverse =
-            needs_find(needs, (struct mirror_query){.index = MIRROR_ADVERSE}, report->arena);
+    if (kind->lists_adverse && needs->err == TALLY_OK)
+        needs->err = mirror_find_adverse(needs->reader, needs->size, check_wanted, report,
+                                         report->arena, &report->adverse, needs->diag);
     if (kind->precheck != NULL) kind->precheck(report, needs);
     report_scope_needs(report, needs); /* first, because it reads the whole set */
     needs_types(needs, report_learn_types, needs->size);

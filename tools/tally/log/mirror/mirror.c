@@ -121,6 +121,7 @@ static enum tally_err open_audit(struct mirror *mirror)
     enum tally_err err = audit_open(&mirror->options, &mirror->result, &mirror->audit);
 
     if (err == TALLY_OK) err = check_version(mirror);
+    if (err == TALLY_OK) err = mirror_adverse_resume(mirror);
     if (err == TALLY_OK)
         err = store_get(store_of(mirror), STORE_INDEX, KEY_NOTE, &note, &mirror->result.diag);
     if (err == TALLY_OK || err == TALLY_E_NOT_FOUND)
@@ -142,6 +143,7 @@ static enum tally_err advance(struct mirror *mirror)
     if (err == TALLY_OK) err = terms_write(&mirror->terms, store_of(mirror), diag);
     if (err == TALLY_OK && mirror->result.whole)
         err = store_put(store_of(mirror), &put, 1, diag);
+    if (err == TALLY_OK) err = mirror_adverse_save(mirror);
     if (err == TALLY_OK) err = audit_save(mirror->audit);
     if (err != TALLY_OK || !mirror->result.whole) return err;
     replay_keep_tree(audit_replay(mirror->audit));
@@ -626,6 +628,11 @@ void mirror_reader_close(struct mirror_reader *reader)
     arena_close(reader->scratch);
     buffer_release(reader->note);
     free(reader);
+}
+
+struct mirror *mirror_of(const struct mirror_reader *reader)
+{
+    return reader->mirror;
 }
 
 const struct export_checkpoint *mirror_checkpoint(const struct mirror_reader *reader)

@@ -115,7 +115,7 @@ enum mirror_index {
      * lists as an erasure. */
     MIRROR_DOCUMENT,
     MIRROR_KEY,     /* it is allowed, and introduces the key whose id is `hash` */
-    MIRROR_ADVERSE, /* it was a failure or a breach (struct replay_sink); there is no term */
+    MIRROR_ADVERSE, /* it has no term, and may begin late; use mirror_find_adverse() */
 };
 
 /* Set `index` and the term that it needs. The other members may be zero. */
@@ -173,5 +173,16 @@ TALLY_NODISCARD enum tally_err mirror_replay_to(struct mirror_reader *reader,
                                                 struct ledger_replay *replay, uint64_t size,
                                                 mirror_visit *visit, void *context,
                                                 struct tally_diag *diag);
+
+/* ---- failures and breaches ---- */
+
+/* Lists the indexes of the failures and breaches (struct replay_sink) before record `size`, in
+ * the arena. If an earlier release saved the state, the first call replays the records of that
+ * time, and passes them to `visit`, which may be NULL; its error is returned. */
+TALLY_NODISCARD enum tally_err mirror_find_adverse(struct mirror_reader *reader, uint64_t size,
+                                                   mirror_visit *visit, void *context,
+                                                   struct arena *arena,
+                                                   struct mirror_matches *ret_matches,
+                                                   struct tally_diag *diag);
 
 #endif

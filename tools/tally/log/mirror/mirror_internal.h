@@ -1,4 +1,5 @@
-/* mirror_internal - What mirror.c shares with follow.c, which has the threads of a server. */
+/* mirror_internal - What mirror.c shares with follow.c, which has the threads of a server, and
+ * with adverse.c. */
 #ifndef MIRROR_MIRROR_INTERNAL_H
 #define MIRROR_MIRROR_INTERNAL_H
 
@@ -35,10 +36,11 @@ struct mirror {
     enum tally_err conflict;
     struct tally_diag conflict_diag;
 
-    _Atomic uint64_t generation; /* from 1; it grows whenever the state is discarded */
-    _Atomic uint64_t damaged;    /* the generation in which a reader last found damage */
-    _Atomic uint64_t replayed;   /* records, for messages */
-    atomic_bool stop, pause;     /* they interrupt the work with TALLY_E_BUSY */
+    _Atomic uint64_t generation;   /* from 1; it grows whenever the state is discarded */
+    _Atomic uint64_t damaged;      /* the generation in which a reader last found damage */
+    _Atomic uint64_t replayed;     /* records, for messages */
+    _Atomic uint64_t adverse_from; /* the first record that MIRROR_ADVERSE covers */
+    atomic_bool stop, pause;       /* they interrupt the work with TALLY_E_BUSY */
 };
 
 /* Extends the copy. Errors: as for mirror_update(), without those of the audit. After
@@ -56,5 +58,11 @@ TALLY_NODISCARD enum tally_err mirror_verify(struct mirror *mirror,
 /* Moves the copy to lost/NAME, and discards the state. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err mirror_renew(struct mirror *mirror, const char *name,
                                             struct tally_diag *diag);
+
+struct mirror *mirror_of(const struct mirror_reader *reader);
+/* adverse.c: read mirror->adverse_from when the audit has opened, and write it before each
+ * save. Errors: those of the store, with a text in mirror->result. */
+TALLY_NODISCARD enum tally_err mirror_adverse_resume(struct mirror *mirror);
+TALLY_NODISCARD enum tally_err mirror_adverse_save(struct mirror *mirror);
 
 #endif

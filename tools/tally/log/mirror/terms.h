@@ -9,7 +9,7 @@
 #include "log/mirror/mirror.h"
 
 /* Raise it when the rows change, which causes a replay from genesis. */
-enum { TERMS_VERSION = 2 };
+enum { TERMS_VERSION = 1 };
 
 /* The terms that are not written yet. Start with a zeroed struct. One thread at a time. */
 struct terms {
