@@ -108,6 +108,8 @@ def old_observations(ledger: Ledger) -> None:
     check(len(ledger.by("deployer", line + "0s --dry-run").json()["observations"]) == 1025, "the dry run omits some")
     result = ledger.cluster.tally(*(line + "0s").split(), "--key=" + ledger.cluster.key("author"))
     check(result.status == DENIED and ledger.events() == before + 1, result.text)
+    result = ledger.cluster.tally(*(line + "0s --ack=proof").split(), "--key=" + ledger.cluster.key("deployer"))
+    check("writes no receipts" in result.text and ledger.events() == before + 1, "--ack=proof was ignored")
     ledger.by("deployer", line + "0s")
     ledger.expect()
 

@@ -18,8 +18,7 @@ enum { BATCH_EVENTS = 128, AGE_MAX_S = 3653 * 24 * 3600 };
 const struct cli_option old_observations_option =
     OPTION_DURATION("older-than", "DURATION", 0, AGE_MAX_S,
                     "with --stopped: end every observation of the endpoint that was recorded "
-                    "at least this long "
-                    "ago, such as 30d; no receipts are written");
+                    "at least this long ago, such as 30d; no receipts are written");
 
 struct cleanup {
     struct cli *cli;
@@ -177,6 +176,8 @@ enum tally_err old_observations_run(struct cli *cli)
 
     if (!cli_flag(cli, "stopped")) return cli_usage(cli, "--older-than needs --stopped");
     if (of_one != NULL) return cli_usage(cli, "--%s cannot be used with --older-than", of_one);
+    if (cli_flag(cli, "ack") && !text_same(cli_text(cli, "ack"), "committed"))
+        return cli_usage(cli, "--older-than writes no receipts, so --ack must be 'committed'");
     enum tally_err err = cli_subject(cli, SUBJECT_ENDPOINT, &cleanup.endpoint);
     const struct tally_serving_query query = {.endpoint = cleanup.endpoint,
                                               .without_answers = true};
