@@ -356,7 +356,7 @@ def test_set_gains_stopped_file(script: Script) -> None:
 
 @caps.small
 def older_pass_of_another_behaviour(script: Script) -> None:
-    """It clears the failure of a copy until it is retracted, or until inconclusive results displace it."""
+    """It clears the failure of a copy until it is retracted, or until retracted passes displace it."""
     script.set_up()
     for version, root in ((A2, "ours"), (B1, "theirs")):
         artifact = Artifact(root, frozenset(["shared"]), behaviour=root)
@@ -374,7 +374,7 @@ def older_pass_of_another_behaviour(script: Script) -> None:
     evaluate(script, "passed", 0, version=A2)
     script.expect(question, "")
     for number in (1, 2, 3, 4) * 3:
-        evaluate(script, "inconclusive", number, version=A2)
+        script.do("evaluate retract", A2, ("gus",), target=evaluate(script, "passed", number, version=A2))
     script.expect(question, "", "outside_finding")
 
 

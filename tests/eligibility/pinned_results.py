@@ -140,6 +140,19 @@ def compromised_passes_do_not_hide_a_miss(script: Script) -> None:
     deny(script, "promote", A2, **vote(script, A2))
 
 
+@caps.small
+def full_archive_keeps_a_miss(script: Script) -> None:
+    candidate(script)
+    editions(script, 2)
+    measure(script, "0.7", A2)
+    for _ in range(3):
+        editions(script, 2, version=A2)
+        script.do("evaluate", A2, ("gus",), word="inconclusive", test=HOLDOUT)
+    editions(script, 2, version=A2)
+    deny(script, "promote", A2, **vote(script, A2))
+    script.approve(A2, measure(script, version=A2))
+
+
 def cleared_miss_stays_cleared(script: Script) -> None:
     """A renewal does not need a recent pass on the old edition that once failed."""
     script.set_up()
@@ -287,6 +300,7 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), ended_request_keeps_no_result),
     (7, RELATIVE, other_tests_do_not_hide_a_miss),
     (7, RELATIVE, compromised_passes_do_not_hide_a_miss),
+    (7, RELATIVE, full_archive_keeps_a_miss),
     (7, ABSOLUTE, cleared_miss_stays_cleared),
     (7, Policy(), report_shows_an_archived_failure),
     (7, Policy(), passes_do_not_undo_a_retraction),

@@ -92,7 +92,7 @@ class ResultLists(Premises):
             same = (each for each in self.recorded(result.subject, result.step.command) if each.place == place)
             own = [each for each in same if (series_of(each), each.step.test) == (series_of(result), result.step.test)]
             if caps.is_reached("RESULTS_ARCHIVED_MAX", len(own)):
-                own[0].place = "dropped"
+                min(own, key=lambda each: rank(each) > 0).place = "dropped"
             if is_doubtful:
                 self.doubtful.add(result)
         result.place = place

@@ -279,7 +279,7 @@ static enum tally_err put_base(const struct entries *entries, const struct event
 
     if (err != TALLY_OK || first != NULL) return err;
     err = hosted_base_put(entries, &id.keys[0], place, event->subject);
-    /* Its inputs become those of earlier hosted versions, which may have generated test data. */
+    /* Earlier hosted versions gain its inputs, and may have generated test data. */
     return err == TALLY_OK && base->inputs.count > 0 ? test_links_raise(entries) : err;
 }
 

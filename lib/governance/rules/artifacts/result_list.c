@@ -235,16 +235,29 @@ static enum tally_err put_full(const struct entries *entries, const struct full_
     return err == TALLY_OK ? test_data_put(entries, result, one->number, &one->data) : err;
 }
 
-/* Append the result, or replace the oldest one of its series or of a full archive. */
+/* The archived result that gives up its slot. */
+struct oldest {
+    bool may_pass;
+    uint64_t index;
+    uint32_t number;
+};
+
+/* A result that may pass leaves last, because it can be a miss that no finding records. */
+static void keep_oldest(struct oldest *oldest, const struct result *result, uint32_t number)
+{
+    const bool may_pass = result_may_pass(result);
+
+    if (may_pass == oldest->may_pass ? result->index < oldest->index : !may_pass)
+        *oldest = (struct oldest){may_pass, result->index, number};
+}
+
+/* Append the result, or replace one of its series or of a full archive. */
 static enum tally_err put_in_archive(struct facts *facts, const struct tally_hash *archive,
                                      const struct full_result *one)
 {
     const struct entries *entries = facts->entries;
     struct full_result copy = *one;
-    struct oldest {
-        uint64_t index;
-        uint32_t number;
-    } own = {.index = UINT64_MAX}, any = own;
+    struct oldest own = {.may_pass = true, .index = UINT64_MAX}, any = own;
     uint32_t count = 0, own_count = 0;
     enum tally_err err = results_count(entries, archive, &count);
 
@@ -252,9 +265,10 @@ static enum tally_err put_in_archive(struct facts *facts, const struct tally_has
         struct result other;
 
         err = result_get(entries, archive, i, &other);
-        if (other.index < any.index) any = (struct oldest){other.index, i};
-        if (err != TALLY_OK || !result_same_series(&other, &one->result)) continue;
-        if (other.index < own.index) own = (struct oldest){other.index, i};
+        if (err != TALLY_OK) return err;
+        keep_oldest(&any, &other, i);
+        if (!result_same_series(&other, &one->result)) continue;
+        keep_oldest(&own, &other, i);
         own_count++;
     }
     copy.result.list = *archive;
