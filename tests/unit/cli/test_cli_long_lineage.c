@@ -113,6 +113,26 @@ START_TEST(each_withdrawal_needs_one_override)
 }
 END_TEST
 
+START_TEST(other_overlaps_do_not_hide_a_file_that_returns)
+{
+    ck_assert_int_eq(mkdir("rows", 0755), 0);
+    for (unsigned i = 2; i < 66; i++) {
+        char path[32];
+
+        write_shard("rows", i, 0);
+        team_do("ria", "dataset register --dataset=shard%u rows", i);
+        (void)snprintf(path, sizeof path, "rows/%u.csv", i);
+        ck_assert_int_eq(remove(path), 0);
+    }
+    ck_assert_int_eq(remove("rows"), 0);
+    first_edition("rows", 3);
+    clean(1);
+    for (unsigned i = 1; i < 66; i++) write_shard("rows", i, 0);
+    next_edition("rows", 2, 66);
+    team_denied("ann", "input_withdrawn", RUN "--run=m/back --trained-on=rows2");
+}
+END_TEST
+
 START_TEST(a_quarantine_needs_an_override_for_each_edition)
 {
     first_edition("rows", 3);
@@ -269,6 +289,7 @@ int main(void)
     cli_shared_fixture(current, setup, team_close);
     tcase_add_test(current, editions_store_their_files_once);
     tcase_add_loop_test(current, each_withdrawal_needs_one_override, 0, 2);
+    tcase_add_test(current, other_overlaps_do_not_hide_a_file_that_returns);
     tcase_add_test(current, a_quarantine_needs_an_override_for_each_edition);
     tcase_add_test(current, later_editions_add_no_entry_to_an_answer);
     suite_add_tcase(suite, current);

@@ -193,10 +193,15 @@ static size_t common_file(const struct search *search, const struct event_artifa
 }
 
 /* One file that returns from a flagged data set is enough to end an exemption. */
-static void compare_flagged(struct search *search, const struct event_artifact *flagged)
+static enum tally_err compare_flagged(void *context, const struct history_event *item,
+                                      bool *ret_stop)
 {
+    struct search *search = context;
+    const struct event_artifact *flagged = event_artifact(&item->event, "data");
     bool has_returned = false;
 
+    *ret_stop = false;
+    if (MAP_GET(&search->flagged, item->event.subject) == NULL) return TALLY_OK;
     for (uint32_t i = 0; i < count_listed(flagged); i++) {
         const size_t at = find_listed(search, flagged, i);
 
@@ -205,6 +210,7 @@ static void compare_flagged(struct search *search, const struct event_artifact *
         if (search->ranks[at] == NOT_IN_SOURCE && !has_returned)
             has_returned = choose(search, at);
     }
+    return TALLY_OK;
 }
 
 /* Read the file list that the event commits to, or else the one beside its receipt. */
@@ -328,8 +334,6 @@ static enum tally_err compare_registration(void *context, const struct history_e
 
     *ret_stop = false;
     if (strcmp(subject, search->run->subject) == 0) return TALLY_OK;
-    if (search->has_sources && MAP_GET(&search->flagged, subject) != NULL)
-        compare_flagged(search, other);
     const size_t at = common_file(search, other);
     bool connected = hash_equal(primary, &search->primary) ||
                      hash_equal(&other->manifest_root, &search->root);
@@ -375,9 +379,13 @@ static enum tally_err compare_candidates(struct search *search)
     event_terms_add(&terms, search->arena, term_of_digest(&search->primary));
     for (size_t i = 0; i < search->files.count; i++)
         event_terms_add(&terms, search->arena, term_of_digest(&search->files.digests[i]));
-    const enum tally_err err =
-        search_each(run->cluster, &candidates, compare_registration, &run->diag);
+    enum tally_err err = TALLY_OK;
 
+    /* Files that return are chosen first, because other overlaps can fill the list. */
+    if (search->has_sources && search->flagged.map.count > 0)
+        err = search_each(run->cluster, &candidates, compare_flagged, &run->diag);
+    if (err == TALLY_OK)
+        err = search_each(run->cluster, &candidates, compare_registration, &run->diag);
     if (err != TALLY_OK) return err;
     terms = (struct event_terms){0};
     MAP_EACH (&search->unknown, primary)
