@@ -379,6 +379,16 @@ class Lineage:
                 records += [version, *(each for each in version.code if not each.is_old)]
         return frozenset().union(*(each.parties | each.givers for each in records))
 
+    def reached_without(self, version: Subject, exempt: Container[str]) -> list[Subject]:
+        """Return the inputs that exempt data sets do not hide. Here, anybody's claim leads to an input."""
+        inputs = {each.subject for each in self.inputs(version)}
+        reached = [version, *(each.subject for each in self.inputs_without(version, exempt))]
+        for bearer in reached:
+            for claim in self.claims(bearer.contains) if bearer.kind != "dataset" else ():
+                named = (each for each in claim.named if each in inputs and self.is_about(claim, bearer))
+                reached += [each for each in self.built_from(named, exempt) if each not in reached]
+        return reached
+
     def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version), without)]
 

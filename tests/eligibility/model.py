@@ -66,7 +66,7 @@ class Model(Evidence, Monitoring):
             return
         inputs = self.lineage.inputs(version)
         if spared:  # an input that is still reached keeps its strongest link
-            reached = {each.subject for each in self.lineage.inputs_without(version, spared)}
+            reached = self.lineage.reached_without(version, spared)
             inputs = [each for each in inputs if each.subject in reached]
         for subject, declared, by_maker in (Input(version, True, False), *inputs):
             if not self.lineage.reaches(record.weights, record.subject, subject):
