@@ -20,7 +20,8 @@ struct newest_filter {
     /* As in struct log_filter. The visitor can also get records that do not match these. */
     struct bytes types, terms;
 };
-/* Encode types or terms in the arena. The result is empty, and so selects everything, if they are too many for a request. Errors: TALLY_E_NO_MEMORY. */
+/* Encode types or terms in the arena. The result is empty, and so selects everything, if they
+ * are too many for a request. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err newest_encode_list(const struct event_terms *list,
                                                   struct arena *arena, struct bytes *ret_bytes);
 

@@ -114,8 +114,8 @@ static enum tally_err check_log(const struct tally_log_query *query,
         return invalid(diag, "types needs a subject, and cannot be used with type");
     if (filter->terms.size > 0 && filter->types.size == 0 && query->type == 0)
         return invalid(diag, "terms needs type or types");
-    if (query->wait_ms > 0 && (filter->terms.size > 0 || filter->newest_first))
-        return invalid(diag, "wait_ms cannot be used with terms or newest_first");
+    if (query->wait_ms > 0 && log_filter_is_set(filter))
+        return invalid(diag, "wait_ms cannot be used with types, terms or newest_first");
     return TALLY_OK;
 }
 

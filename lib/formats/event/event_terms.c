@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/outcome.h"
@@ -40,6 +41,11 @@ static uint32_t term_of_tagged(const char *tag, const void *data, size_t size)
 uint32_t term_of_text(const char *text)
 {
     return term_of_tagged(text, "", 0);
+}
+
+uint32_t term_of_model(const char *version)
+{
+    return term_of_tagged(":model", version, (size_t)(text_last_segment(version) - version));
 }
 
 uint32_t term_of_alert(const struct tally_hash *manifest_root)
@@ -162,8 +168,10 @@ void event_terms_of(const struct event *event, struct arena *arena, struct event
     case EVENT_DEPLOYMENT_RETIRED:
         event_terms_add(terms, arena, term_of_digest(&event->deployment.manifest_root));
         add_digest(terms, arena, &event->deployment.to_root);
-        if (event->type == EVENT_DEPLOYMENT_STARTED)
+        if (event->type == EVENT_DEPLOYMENT_STARTED) {
             event_terms_add(terms, arena, term_of_text(event->deployment.version));
+            event_terms_add(terms, arena, term_of_model(event->deployment.version));
+        }
         if (event->deployment.mode != 0)
             event_terms_add(terms, arena, term_of_text(TERM_BESIDE));
         break;

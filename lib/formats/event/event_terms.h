@@ -28,9 +28,11 @@ int event_terms_compare(const void *a, const void *b);
 
 uint32_t term_of_text(const char *text);
 uint32_t term_of_digest(const struct tally_hash *digest);
+/* The term of the deployments that start any version of the same model as this version. */
+uint32_t term_of_model(const char *version);
 /* The term of the monitoring reports that state a warning or a breach for this artifact. */
 uint32_t term_of_alert(const struct tally_hash *manifest_root);
-/* The term that an evaluation shares with its repetitions, whatever the order of the metrics. */
+/* The term that an evaluation shares with its repetitions, in any order of the metrics. */
 uint32_t term_of_evaluation(const struct event *evaluation);
 
 /* Add the terms of an event. Most types have none. */

@@ -20,4 +20,9 @@ struct log_filter {
     bool newest_first;
 };
 
+static inline bool log_filter_is_set(const struct log_filter *filter)
+{
+    return filter->newest_first || filter->types.size > 0 || filter->terms.size > 0;
+}
+
 #endif

@@ -8,7 +8,9 @@
 #include "ledger/read/record_list.h"
 
 enum {
-    INDEXED_MAX = 4 * SPAN_ENTRIES, /* for one page, so that other reads do not wait long */
+    /* The work for one page, so that other reads do not wait long. */
+    SPANS_MAX = 1024,               /* look-ups in the cache */
+    INDEXED_MAX = 4 * SPAN_ENTRIES, /* entries whose terms are indexed */
     SCRATCH_SIZE = 4 * 1024 * 1024, /* beyond this, the records that were read are discarded */
 };
 
@@ -18,6 +20,8 @@ struct search {
     struct event_terms types; /* as term_of_type(), ascending; empty: any */
     struct event_terms terms; /* ascending; empty: any */
     bool newest_first;
+    bool may_pause; /* a client that sends no filter may take a short page for the last */
+    uint32_t spans; /* that were looked up */
     uint32_t limit;
     struct ledger_found *found;
     struct arena *arena;    /* of `types` and `terms` */
@@ -77,6 +81,7 @@ static enum tally_err match_terms(struct search *search, struct span_id id,
     const uint32_t indexed = search_cache_match(search->cache, id, terms, matches);
     struct event_terms added = {0};
 
+    search->spans++;
     if (indexed >= count) return TALLY_OK;
     arena_reset(search->postings, 0);
     for (uint32_t position = indexed; position < count; position++) {
@@ -120,6 +125,13 @@ static enum tally_err match_span(struct search *search, uint64_t number,
 
 /* ---- one page ---- */
 
+static bool must_pause(const struct search *search)
+{
+    return search->may_pause &&
+           (search->spans >= SPANS_MAX ||
+            (search->terms.count > 0 && search->found->indexed >= INDEXED_MAX));
+}
+
 /* Takes the matches among the positions [low, high). It changes `next` if the page ends
  * before all of them were examined. */
 static enum tally_err collect(struct search *search, uint64_t low, uint64_t high)
@@ -136,8 +148,7 @@ static enum tally_err collect(struct search *search, uint64_t low, uint64_t high
 
         if (err != TALLY_OK) return err;
         begins_span = position % SPAN_ENTRIES == last;
-        const bool pauses =
-            begins_span && search->terms.count > 0 && found->indexed >= INDEXED_MAX;
+        const bool pauses = begins_span && must_pause(search);
 
         if (!matches[position % SPAN_ENTRIES] && !pauses) continue;
         err = record_list_at(&search->list, position, &entry);
@@ -191,7 +202,7 @@ static enum tally_err search_list(struct search *search, const struct tally_log_
  * It is cheaper to skip through it along the list of the type than to index it. */
 static bool needs_search(const struct tally_log_query *query, const struct log_filter *filter)
 {
-    return filter->newest_first || filter->types.size > 0 || filter->terms.size > 0 ||
+    return log_filter_is_set(filter) ||
            (query->type != 0 && strchr(query->subject, '/') != NULL);
 }
 
@@ -202,6 +213,7 @@ enum tally_err ledger_search(struct store *store, struct search_cache *cache,
 {
     struct search search = {.cache = cache,
                             .newest_first = filter->newest_first,
+                            .may_pause = log_filter_is_set(filter),
                             .limit = query->limit,
                             .found = found};
     uint64_t to = query->to == 0 ? UINT64_MAX : query->to, size = 0;

@@ -13,8 +13,8 @@
 struct ledger_found {
     uint64_t *indexes; /* the caller provides space for the query's limit */
     uint32_t count;
-    /* Where the next page begins, as in a LogResponse. A search by terms ends its page early,
-     * and possibly empty, when it has indexed many records. */
+    /* Where the next page begins, as in a LogResponse. A search with a filter ends its page
+     * early, and possibly empty, after a bounded amount of work. */
     uint64_t next;
     uint64_t indexed; /* list entries that this call had to index */
 };

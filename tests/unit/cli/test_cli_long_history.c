@@ -152,6 +152,32 @@ START_TEST(a_registration_reads_only_related_data_sets)
 }
 END_TEST
 
+START_TEST(a_rollback_passes_other_models_in_linear_time)
+{
+    enum { OTHERS = 40 };
+
+    open_live(LEVEL_NEWEST);
+    team_adapter("c", 77, "");
+    team_register("other/1", "c", "");
+    evidence_measured("other/1", "0.9");
+    team_do("ops", PROMOTE "other/1");
+    team_deploy("m/4", "b");
+    for (int i = 0; i < OTHERS; i++) {
+        team_do("ops", "deploy start other/1 --endpoint=e --deployment=o%d", i);
+        team_do("ops", "deploy activate --endpoint=e --root=c --add");
+        team_do("ops", "deploy retire --endpoint=e --version=other/1");
+    }
+    team_deploy("m/1", "a");
+    ledger_cluster.lacks_search = _i == 1;
+    ledger_cluster.records_read = 0;
+    team_do("ops", "deploy rollback --endpoint=e --cause=health");
+    ck_assert_uint_lt(ledger_cluster.records_read, UINT64_C(5) * OTHERS);
+    ask("status");
+    cli_must_print("model/m/version/4");
+    cli_people_close();
+}
+END_TEST
+
 /* ---- old records that matter ---- */
 
 /* Reviews m/1 at a released node and at a current one, which must agree. */
@@ -244,7 +270,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("cli long history");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *rollbacks = tcase_create("rollbacks");
 
     tcase_set_timeout(all, 300);
     tcase_add_loop_test(all, a_command_reads_no_more_in_a_later_year, 0, 2);
@@ -253,5 +279,8 @@ int main(void)
     tcase_add_test(all, a_renewal_shows_a_breach_among_any_number_of_reports);
     tcase_add_test(all, a_chain_is_a_range_except_for_its_findings);
     suite_add_tcase(suite, all);
+    tcase_set_timeout(rollbacks, 300);
+    tcase_add_loop_test(rollbacks, a_rollback_passes_other_models_in_linear_time, 0, 2);
+    suite_add_tcase(suite, rollbacks);
     return check_main(suite);
 }

@@ -277,7 +277,7 @@ json_t *dossier_decision(const struct history_event *item, struct arena *arena)
  * inputs that the ledger attributes to the weights, and the findings under other names, so its
  * list is added afterwards and its states prevail. */
 
-/* The records can name more inputs than the ledger follows. One with a finding is always listed. */
+/* As in a node's response. An input with a finding is listed even beyond this limit. */
 enum { INPUTS_MAX = 4096 };
 
 /* The latest status of a base model, a data set or a source version under this subject. Only

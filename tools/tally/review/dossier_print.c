@@ -31,8 +31,8 @@ static void print_input(struct output *output, const char *label, const json_t *
              out_text_in(input, "state"), diff_inherited_text(input, inherited));
 }
 
-/* Returns what the inputs of one chain share: their state, and the model of a version, or else the
- * subject up to its first digit. NULL: the input always has a line of its own. */
+/* Returns what the inputs of one chain share: their state, and the model of a version, or
+ * else the subject up to its first digit. NULL: the input always has a line of its own. */
 static const char *chain_of(const json_t *input, char name[LIMIT_SUBJECT_SIZE + 1])
 {
     const char *subject = out_text_in(input, "subject");

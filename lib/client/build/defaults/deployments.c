@@ -164,6 +164,10 @@ struct rollback {
     MAP_OF(enum last_change) changes; /* by manifest root */
     bool earlier;    /* the search has passed the last event that made `from` live */
     bool same_model; /* the endpoint is known to have served several versions at once */
+    /* The roots that were deployed here as a version of the same model. They are read once
+     * another model is met, so that a shared endpoint does not take a search for each event. */
+    MAP_OF(bool) own_roots;
+    bool has_own_roots;
     uint32_t tries;
     struct tally_hash target; /* set by the first try */
     bool skipped;             /* a newer target may not run */
@@ -175,15 +179,19 @@ struct deployed {
     char version[LIMIT_SUBJECT_SIZE + 1];
 };
 
+static bool is_like(const char *version, const char *like)
+{
+    return strncmp(version, like, (size_t)(text_last_segment(like) - like)) == 0;
+}
+
 static enum tally_err take_deployed(void *context, const struct history_event *item,
                                     bool *ret_stop)
 {
     struct deployed *deployed = context;
     const struct event_deployment *started = &item->event.deployment;
-    const size_t size = (size_t)(text_last_segment(deployed->like) - deployed->like);
 
     *ret_stop = hash_equal(&started->manifest_root, deployed->root) &&
-                strncmp(started->version, deployed->like, size) == 0;
+                is_like(started->version, deployed->like);
     if (*ret_stop)
         (void)snprintf(deployed->version, sizeof deployed->version, "%s", started->version);
     return TALLY_OK;
@@ -208,7 +216,7 @@ static enum tally_err take_mode(void *context, const struct history_event *item,
     return TALLY_OK;
 }
 
-/* Sets `same_model`. This search can cover all deployments, so it is made only if it matters. */
+/* Sets `same_model`. This search can cover all deployments, so it runs only if needed. */
 static enum tally_err read_mode(struct rollback *rollback)
 {
     const struct history_search beside = {.subject = rollback->from->subject,
@@ -220,13 +228,51 @@ static enum tally_err read_mode(struct rollback *rollback)
     return search_each(rollback->run->cluster, &beside, take_mode, &rollback->run->diag);
 }
 
+static enum tally_err take_own_root(void *context, const struct history_event *item,
+                                    bool *ret_stop)
+{
+    struct rollback *rollback = context;
+    const struct event_deployment *started = &item->event.deployment;
+
+    *ret_stop = false;
+    if (is_like(started->version, rollback->from->version) &&
+        MAP_PUT(rollback->run->arena, &rollback->own_roots,
+                OUT_HEX(started->manifest_root.bytes)) == NULL)
+        return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
+}
+
+/* Was the artifact deployed here as a version of the model that is rolled back? */
+static enum tally_err is_own(struct rollback *rollback, const struct tally_hash *root,
+                             bool *ret_own)
+{
+    const char *version = rollback->from->version;
+    const struct history_search starts = {
+        .subject = rollback->from->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+        .terms = version[0] == '\0' ? NULL : SEARCH_TERM(term_of_model(version)),
+        .context = rollback};
+    struct deployed deployed = {.root = root, .like = version};
+
+    if (rollback->has_own_roots) {
+        *ret_own = MAP_GET(&rollback->own_roots, OUT_HEX(root->bytes)) != NULL;
+        return TALLY_OK;
+    }
+    const enum tally_err err = read_deployed(rollback, &deployed);
+
+    *ret_own = deployed.version[0] != '\0';
+    if (err != TALLY_OK || *ret_own) return err;
+    rollback->has_own_roots = true;
+    return search_each(rollback->run->cluster, &starts, take_own_root, &rollback->run->diag);
+}
+
 static enum tally_err is_candidate(struct rollback *rollback, const struct tally_hash *root,
                                    enum last_change change, bool *ret_candidate)
 {
-    struct deployed deployed = {.root = root, .like = rollback->from->version};
-    enum tally_err err = change == ROLLED_BACK ? TALLY_OK : read_deployed(rollback, &deployed);
+    *ret_candidate = false;
+    enum tally_err err =
+        change == ROLLED_BACK ? TALLY_OK : is_own(rollback, root, ret_candidate);
 
-    *ret_candidate = deployed.version[0] != '\0';
     if (err != TALLY_OK || *ret_candidate || rollback->tries > 0) return err;
     err = read_mode(rollback);
     *ret_candidate = !rollback->same_model;
@@ -253,7 +299,8 @@ static enum tally_err try_target(struct rollback *rollback, const struct tally_h
     return TALLY_OK;
 }
 
-/* Returns the artifact's last change, which is this one if it is the first that is noted. NOT_SEEN: out of memory. */
+/* Returns the artifact's last change, which is this one if it is the first that is noted.
+ * NOT_SEEN: out of memory. */
 static enum last_change note_change(struct rollback *rollback, const struct tally_hash *root,
                                     enum last_change change)
 {

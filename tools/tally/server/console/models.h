@@ -16,7 +16,7 @@ enum { MODELS_PAGE_MAX = 200 };
  *   type     event types, separated by commas
  *   name     a text that the subject must contain
  *   kind     only events about exactly `subject` whose payload has this `kind`
- *   root     with `type`: the registrations or deployments of this artifact, and possibly others
+ *   root     with `type`: the registrations or deployments of this artifact, and a few others
  *   only     with `subject` alone: "failures" lists the failed results, and "decisions" omits
  *            the results, reports, anchors, observations and rollouts, which jobs repeat
  *   limit    the number of records, at most 200
