@@ -20,9 +20,10 @@ const wanted = new Set();
  * @param {string} subject @returns {Promise<Row[] | null>}
  */
 export async function readAbridged(subject) {
-  // The query for all records reports a failure or an unknown subject.
+  if (wanted.has(subject) || (await newestRecords({ subject }, 1)).length === 0) return null;
+  // A subject with only denied events is unknown. The query for all records reports any other failure.
   const { events = 0 } = await askJson('subject', { subject }).catch(() => ({}));
-  if (events <= WHOLE_MAX || wanted.has(subject)) return null;
+  if (events <= WHOLE_MAX) return null;
   const lists = await Promise.all([
     allRecords({ subject, only: 'decisions' }),
     newestRecords({ subject, only: 'failures' }, FAILURES),

@@ -19,7 +19,8 @@ const KINDS = new Map([
 const DECLARED = ['base', 'trained_on', 'source', 'derived_from', 'run', 'code'];
 
 /**
- * The nodes to draw: the subject, then the paths to its serving users, and then the nearest others.
+ * The nodes to draw: the subject, its far inputs with a finding, the paths to its serving users, and then
+ * the nearest others.
  * @param {Graph} graph
  */
 function nearest({ nodes, edges }) {
@@ -33,7 +34,8 @@ function nearest({ nodes, edges }) {
   /** @param {string | null | undefined} id @returns {string[]} */
   const path = (id) => (id ? [...path(parents.get(id)), id] : []);
   const serving = nodes.filter((node) => node.serving).flatMap(({ id }) => path(id));
-  const ids = [...new Set([...serving, ...parents.keys(), ...nodes.map(({ id }) => id)])].slice(0, DRAWN_MAX);
+  const stopped = edges.filter(({ how }) => how === 'indirect').flatMap(({ to }) => path(to));
+  const ids = [...new Set([...stopped, ...serving, ...parents.keys(), ...nodes.map(({ id }) => id)])].slice(0, DRAWN_MAX);
   return nodes.filter(({ id }) => ids.includes(id));
 }
 

@@ -41,6 +41,7 @@ def _take(result: Any) -> tuple[list[Found], int, int]:
         (record["index"], record["event"]["event"])
         for record in records
         if record.get("event", {}).get("decision", {}).get("verdict") == "VERDICT_ALLOW"
+        and "event" in record["event"]  # a newer type cannot be decoded
     ]
     return allowed, result.next, result.size
 
