@@ -107,6 +107,18 @@ const char *sorted_hashes(const char **hashes, size_t count)
 
 /* ---- the ledger ---- */
 
+/* Give the ledger a log key, with which the fixture then signs checkpoints. The key is random.
+ * Without one, a real node would begin by changing the Config. */
+static struct bytes make_log_key(struct fixture *fixture)
+{
+    const struct sign_key own = fixture->members[0].log;
+    struct bytes sealed;
+
+    must(genesis_key_new(&fixture->config, fixture->arena, &sealed));
+    ASSERT(genesis_key_open(sealed, &own, fixture->config.log_key, &fixture->members[0].log));
+    return sealed;
+}
+
 static void seal_genesis(const struct recorder_start *start)
 {
     static const char *const roles[] = {"admin"};
@@ -123,7 +135,7 @@ static void seal_genesis(const struct recorder_start *start)
                                              .public_keys = &start->admins[i]->key.public_key,
                                              .roles_count = 1,
                                              .roles = roles};
-    const struct genesis_spec spec = {
+    struct genesis_spec spec = {
         .name = FIXTURE_LEDGER_NAME,
         .time_ms = start->time_ms,
         .feature_level = start->level,
@@ -137,6 +149,7 @@ static void seal_genesis(const struct recorder_start *start)
 
     memcpy(fixture->config.members[0].tls_key, fixture->members[0].tls.public_key,
            SIGN_PUBLIC_BYTES);
+    if (is_on_disk) spec.sealed_log_key = make_log_key(fixture);
     must(genesis_new(&spec, arena, &file, &last_diag));
     must(genesis_decode(file, arena, &genesis, &last_diag));
     must(genesis_sign(&genesis, SIGNER_OF_PAIR(&fixture->root), arena, &fixture->genesis_file,

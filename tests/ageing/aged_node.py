@@ -1,0 +1,106 @@
+"""A real node, and its server, on a ledger that `ageing --folder` wrote."""
+
+import json
+import os
+import secrets
+import shutil
+import subprocess
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from support import check, good, run, until
+
+MIB = 1024 * 1024
+START_SECONDS = 600
+
+
+def mib_on_disk(*paths: Path) -> float:
+    files = (file for path in paths for file in (path, *path.rglob("*")) if file.is_file())
+    return sum(file.stat().st_size for file in files) / MIB
+
+
+def peak_mib(process: subprocess.Popen) -> float:
+    """Return the most resident memory that a running process has had."""
+    return int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+
+
+class AgedNode:
+    """Works on a copy of `history` in `folder`. Its processes end when `stack` is closed."""
+
+    def __init__(self, history: Path, folder: Path, stack: ExitStack) -> None:
+        self.folder, self.stack = folder, stack
+        self.host = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}.1"
+        self.url = f"tls+tcp://{self.host}:7500"
+        self.console = f"http://{self.host}:7700/"
+        self.trust = str(folder / "ledger.trust")
+        self.env = os.environ | {"TALLY_CLUSTER": self.url, "TALLY_TRUST": self.trust, "TALLY_CA": self.trust}
+        self.env |= {"XDG_CACHE_HOME": str(folder / "cache"), "XDG_STATE_HOME": str(folder / "cache")}
+        shutil.copytree(history, folder)
+        self.install()
+        self.tallyd = self.start("tallyd", "run", "--config=node.yaml")
+        until(self.is_ready, "the node has published its log", START_SECONDS)
+
+    def install(self) -> None:
+        """Create a data directory, and replace its empty database with the played one."""
+        listen = {"peers": f"tls+tcp://{self.host}:7400", "clients": self.url}
+        init = {"genesis": "ledger.genesis", "key": "node.key"}
+        settings = {"data": "data", "init": init, "listen": listen, "peers": []}
+        (self.folder / "node.yaml").write_text(json.dumps(settings))
+        good("tallyd", "init", "--config=node.yaml", cwd=self.folder)
+        shutil.rmtree(self.folder / "data/db")
+        for path in (*self.folder.glob("db*"), self.folder / "configs"):
+            path.replace(self.folder / "data" / path.name)
+
+    def start(self, *command: str) -> subprocess.Popen:
+        with (self.folder / f"{command[0]}.log").open("w") as log:
+            process = subprocess.Popen(
+                command, cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
+        self.stack.enter_context(process)
+        self.stack.callback(process.terminate)
+        return process
+
+    def status(self) -> dict:
+        result = run("tally", "cluster", "status", f"--cluster={self.url}", f"--ca={self.trust}", "--json")
+        return result.json()["nodes"][0] if result.status == 0 else {}
+
+    def is_ready(self) -> bool:
+        check(self.tallyd.poll() is None, "the node has exited:\n" + (self.folder / "tallyd.log").read_text())
+        status = self.status()
+        return bool(status) and status["records"] == status["published"]
+
+    def serve(self) -> subprocess.Popen:
+        settings = {"cluster": [self.url], "trust": self.trust, "state": "server", "listen": f"{self.host}:7700"}
+        (self.folder / "server.yaml").write_text(json.dumps(settings | {"access": {"anonymous": "full"}}))
+        server = self.start("tally", "serve", "--config=server.yaml")
+        until(lambda: ":7700" in (self.folder / "tally.log").read_text(), "the server listens")
+        return server
+
+    def tally(self, line: str) -> float:
+        """Run a command, which must succeed, and return its duration in milliseconds."""
+        began = time.monotonic()
+        done = subprocess.run(
+            ["tally", *line.split()],
+            cwd=self.folder,
+            env=self.env,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode != 0:
+            raise CommandError(f"`tally {line}` exits with {done.returncode}: {(done.stdout + done.stderr)[-600:]}")
+        return (time.monotonic() - began) * 1000
+
+    def names(self) -> dict[str, str]:
+        """Return the live version of each kind of model as KIND, and its manifest root as KIND_root."""
+        names = {}
+        for line in (self.folder / "live.txt").read_text().splitlines():
+            kind, subject, root = line.split()
+            names |= {kind: "/".join(subject.split("/")[1::2]), f"{kind}_root": root}
+        return names
+
+
+class CommandError(Exception):
+    """A command did not succeed."""
