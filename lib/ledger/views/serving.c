@@ -111,7 +111,7 @@ struct listing {
     struct entries item;   /* its arena holds the data of one item */
     struct tally_serving *items;
     uint32_t count, examined;
-    size_t answers_size;
+    size_t answers_size, last_size; /* of all answers, and of the last item's */
     bool full; /* the page ends at `position` */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
@@ -136,6 +136,21 @@ static enum tally_err announce_mismatch(const struct listing *listing, const cha
     return mismatch_warn(endpoint, NULL, scratch->arena, answer);
 }
 
+/* The replicas of a deployment follow each other, and can be many. They share their answers. */
+static bool repeat_answers(struct listing *listing, struct tally_serving *item)
+{
+    if (listing->count == 0 || item->how != TALLY_SERVING_OBSERVED) return false;
+    const struct tally_serving *last = &listing->items[listing->count - 1];
+
+    if (last->how != item->how || strcmp(last->subject, item->subject) != 0 ||
+        memcmp(last->manifest_root, item->manifest_root, sizeof item->manifest_root) != 0)
+        return false;
+    item->answer = last->answer;
+    item->next_answer = last->next_answer;
+    listing->answers_size += listing->last_size; /* the response repeats them */
+    return true;
+}
+
 static enum tally_err add_answers(struct listing *listing, struct eligibility_question question,
                                   struct tally_serving *item)
 {
@@ -143,6 +158,7 @@ static enum tally_err add_answers(struct listing *listing, struct eligibility_qu
     const size_t used = arena_used(listing->result.arena);
     struct tally_answer answer;
 
+    if (repeat_answers(listing, item)) return TALLY_OK;
     question.environment = text_bytes(item->environment);
     question.strict = listing->query->strict;
     question.time_ms = listing->now_ms;
@@ -157,7 +173,8 @@ static enum tally_err add_answers(struct listing *listing, struct eligibility_qu
             err = announce_mismatch(listing, item->subject, &answer);
         if (err == TALLY_OK) item->next_answer = answer_copy(&listing->result, &answer);
     }
-    listing->answers_size += arena_used(listing->result.arena) - used;
+    listing->last_size = arena_used(listing->result.arena) - used;
+    listing->answers_size += listing->last_size;
     return err;
 }
 
