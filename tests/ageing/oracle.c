@@ -19,6 +19,7 @@ static const char *const form_names[FORMS] = {"environment", "endpoint", "endpoi
 
 struct proof_size {
     uint32_t entries;
+    uint16_t by_tag[UINT8_MAX + 1]; /* the entries by the first byte of their keys */
     size_t bytes; /* before base64, and without the checkpoint */
 };
 
@@ -97,6 +98,15 @@ static const char *check_name(const struct model *model, enum form form)
                 form_names[form]);
 }
 
+static struct proof_size size_of(const struct proof_extra *extra)
+{
+    struct proof_size size = {.entries = extra->shown_count,
+                              .bytes = proof_extra_encode(extra, recorder_run()->fixture.arena).size};
+
+    for (uint32_t i = 0; i < extra->shown_count; i++) size.by_tag[extra->shown[i].key.data[0]]++;
+    return size;
+}
+
 /* Return the verified status, which the caller frees, or NULL after reporting an error. */
 static struct tally_status *prove(const struct model *model, const struct version *version,
                                   enum form form, struct proof_size *ret_size)
@@ -117,8 +127,7 @@ static struct tally_status *prove(const struct model *model, const struct versio
         const struct bytes proof = status_run_file(run, &extra);
         const struct bytes trust = paper_trust_of(&run->fixture, 0);
 
-        *ret_size = (struct proof_size){extra.shown_count,
-                                        proof_extra_encode(&extra, run->fixture.arena).size};
+        *ret_size = size_of(&extra);
         err = tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
                                      &question.asked, now_ms(), &status, &last_diag);
     }
@@ -217,13 +226,22 @@ void oracle_survey(void)
             const struct proof_size size = verify(model, model->live, form);
             struct proof_size *largest = &this_year[model->number][form];
 
-            if (size.entries > largest->entries) largest->entries = size.entries;
-            if (size.bytes > largest->bytes) largest->bytes = size.bytes;
+            if (size.entries >= largest->entries) *largest = size;
         }
         if (model->previous != NULL) oracle_verify(model, model->previous);
         if (model->first != model->previous) oracle_verify(model, model->first);
     }
     if (surveyed_year == 0) memcpy(first_year, this_year, sizeof first_year);
+}
+
+static const char *differences(const struct proof_size *first, const struct proof_size *last)
+{
+    const char *list = text("from %u to %u", first->entries, last->entries);
+
+    for (int tag = 0; tag <= UINT8_MAX; tag++)
+        if (first->by_tag[tag] != last->by_tag[tag])
+            list = text("%s; '%c' from %u to %u", list, tag, first->by_tag[tag], last->by_tag[tag]);
+    return list;
 }
 
 void oracle_compare_years(void)
@@ -245,7 +263,7 @@ void oracle_compare_years(void)
                        (double)last.bytes / 1024);
             if (!lineage_grows && last.entries > first.entries)
                 fault(text("%s reads more entries than in year 1", check_name(model, form)),
-                      text("%s: %u instead of %u", model->name, last.entries, first.entries));
+                      text("%s: %s", model->name, differences(&first, &last)));
         }
     }
     printf("\n");
