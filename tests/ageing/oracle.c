@@ -20,7 +20,7 @@ static const char *const form_names[FORMS] = {"environment", "endpoint", "endpoi
 struct proof_size {
     uint32_t entries;
     uint16_t by_tag[UINT8_MAX + 1]; /* the entries by the first byte of their keys */
-    size_t bytes; /* before base64, and without the checkpoint */
+    size_t bytes;                   /* before base64, and without the checkpoint */
 };
 
 /* The largest proofs in the surveys of the first year, and of the current year. */
@@ -100,10 +100,12 @@ static const char *check_name(const struct model *model, enum form form)
 
 static struct proof_size size_of(const struct proof_extra *extra)
 {
-    struct proof_size size = {.entries = extra->shown_count,
-                              .bytes = proof_extra_encode(extra, recorder_run()->fixture.arena).size};
+    struct proof_size size = {
+        .entries = extra->shown_count,
+        .bytes = proof_extra_encode(extra, recorder_run()->fixture.arena).size};
 
-    for (uint32_t i = 0; i < extra->shown_count; i++) size.by_tag[extra->shown[i].key.data[0]]++;
+    for (uint32_t i = 0; i < extra->shown_count; i++)
+        size.by_tag[extra->shown[i].key.data[0]]++;
     return size;
 }
 
@@ -240,7 +242,8 @@ static const char *differences(const struct proof_size *first, const struct proo
 
     for (int tag = 0; tag <= UINT8_MAX; tag++)
         if (first->by_tag[tag] != last->by_tag[tag])
-            list = text("%s; '%c' from %u to %u", list, tag, first->by_tag[tag], last->by_tag[tag]);
+            list = text("%s; '%c' from %u to %u", list, tag, first->by_tag[tag],
+                        last->by_tag[tag]);
     return list;
 }
 

@@ -259,6 +259,52 @@ static enum tally_err read_items(const struct catalog *catalog,
     return pages.err;
 }
 
+/* Note the endpoints that serve the artifact of the catalog's only version, as the keys of
+ * `endpoints`, and whether an alias points to it. */
+static enum tally_err find_places(const struct catalog *catalog, json_t *endpoints,
+                                  bool *ret_aliased)
+{
+    const json_t *row = json_object_get(catalog->versions, catalog->subject);
+    const struct tally_serving_query query = {catalog->environment, .after = "",
+                                              .without_answers = true};
+    struct pages pages = {catalog->cluster, .diag = catalog->diag};
+
+    *ret_aliased = false;
+    while (pages_serving(&pages, query)) {
+        for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++) {
+            const struct tally_serving *item = &pages.serving->items[i];
+
+            if (!out_is(row, "manifest_root", OUT_HEX(item->manifest_root))) continue;
+            if (item->how == TALLY_SERVING_ALIAS)
+                *ret_aliased = true;
+            else
+                pages.err = stored(json_object_set_new(endpoints, item->subject, json_true()));
+        }
+    }
+    return pages.err;
+}
+
+/* For one version, the node is not made to judge what other endpoints serve. */
+static enum tally_err read_places(const struct catalog *catalog)
+{
+    struct tally_serving_query query = {catalog->environment, .after = ""};
+    bool aliased;
+
+    if (!catalog->of_version) return read_items(catalog, query);
+    json_t *endpoints = json_object(), *unused = NULL;
+    enum tally_err err = find_places(catalog, endpoints, &aliased);
+
+    json_object_foreach(endpoints, query.endpoint, unused)
+    {
+        if (err == TALLY_OK) err = read_items(catalog, query);
+    }
+    json_decref(endpoints);
+    if (err != TALLY_OK || !aliased) return err;
+    /* The aliases follow the endpoints, and this position precedes them all. */
+    return read_items(catalog,
+                      (struct tally_serving_query){catalog->environment, .after = "model/"});
+}
+
 /* The list of models needs only the versions that were ever approved. A node of an earlier
  * release has neither list, and is asked about each version. */
 static enum tally_err read_answers(const struct catalog *catalog, const char *environment)
@@ -347,8 +393,7 @@ enum tally_err catalog_read(struct cluster cluster, const char *subject,
     if (err == TALLY_OK && subject != NULL) err = read_requests(&catalog);
     JSON_EACH (catalog.environments, name)
         if (err == TALLY_OK) err = read_answers(&catalog, json_string_value(name));
-    if (err == TALLY_OK && with_serving)
-        err = read_items(&catalog, (struct tally_serving_query){environment, .after = ""});
+    if (err == TALLY_OK && with_serving) err = read_places(&catalog);
     if (err == TALLY_OK) {
         sum_up(&catalog);
         *ret_list = json_pack("{s:b, s:O, s:o, s:o*}", "verified", 0, "environments",
