@@ -22,7 +22,7 @@ static const char usage[] =
     "  --models=N         9 to 300 (default: 9, one of each kind)\n"
     "  --people=N         14 to 200 (default: 20)\n"
     "  --train-every=N    train the continual model every N days, 1 to 30 (default: 1)\n"
-    "  --test-every=N     evaluate and monitor every N nights, 1 to 7 (default: 1)\n"
+    "  --test-every=N     evaluate and monitor every N nights, 1 to 13 (default: 1)\n"
     "  --upgrade-after=N  begin at feature level 6, and upgrade near the end of year N\n"
     "  --folder=DIR       write a node's files into this empty folder; the history ends now\n";
 
@@ -62,6 +62,13 @@ static struct date date_today(void)
     return (struct date){today() / YEAR_DAYS * MONTHS + month, day - month * MONTH_DAYS};
 }
 
+/* The last year has the weekdays and the failing tests of the first, so that the two years'
+ * proofs differ only by age. */
+static unsigned schedule_day(void)
+{
+    return today() / YEAR_DAYS + 1 == options.years ? today() % YEAR_DAYS : today();
+}
+
 static bool is_upgrade_month(struct date date)
 {
     return date.month + 1 == options.upgrade_after * MONTHS;
@@ -69,10 +76,10 @@ static bool is_upgrade_month(struct date date)
 
 static bool gets_new_version(const struct model *model, struct date date)
 {
-    const unsigned weekday = (today() + model->number) % 7;
+    const unsigned weekday = (schedule_day() + model->number) % 7;
 
     if (model->stop != NULL || model_has_one_version(model)) return false;
-    if (model->kind == MODEL_CONTINUAL) return today() % options.train_every == 0;
+    if (model->kind == MODEL_CONTINUAL) return schedule_day() % options.train_every == 0;
     if (model->kind == MODEL_ASSISTANT) return weekday == 0 || weekday == 3;
     if (model->kind == MODEL_WEEKLY) return weekday == 0;
     return date.day == RETRAINING_DAY &&
@@ -85,7 +92,7 @@ static void look_after(struct model *model, struct date date)
                            (recorder_level() >= LEVEL_AGEING || is_upgrade_month(date));
 
     if (date.day % options.test_every == 0) {
-        evaluate_nightly(model);
+        evaluate_nightly(model, schedule_day());
         serving_report(model);
     }
     if (gets_new_version(model, date)) model_update(model);
@@ -153,7 +160,8 @@ static void play_day(void)
     }
     if (is_upgrade_month(date) && date.day == UPGRADE_DAY) upgrade();
     if (is_upgrade_month(date) && date.day == RELEASE_DAY) catch_up();
-    if (date.day == SURVEY_DAY) oracle_survey();
+    if (date.day == SURVEY_DAY) oracle_survey(date.month % 3 == 0);
+    if (today() % YEAR_DAYS == YEAR_DAYS - 1) oracle_measure();
     recorder_end_day();
 }
 
@@ -181,7 +189,7 @@ static bool take_option(const char *word)
            take_number(word, "--models=", MODEL_KINDS, MODELS_MAX, &options.models) ||
            take_number(word, "--people=", TEAMS + 4, PEOPLE_MAX, &options.people) ||
            take_number(word, "--train-every=", 1, MONTH_DAYS, &options.train_every) ||
-           take_number(word, "--test-every=", 1, 7, &options.test_every) ||
+           take_number(word, "--test-every=", 1, 13, &options.test_every) ||
            take_number(word, "--upgrade-after=", 1, 19, &options.upgrade_after);
 }
 

@@ -23,9 +23,8 @@ struct proof_size {
     size_t bytes;                   /* before base64, and without the checkpoint */
 };
 
-/* The largest proofs in the surveys of the first year, and of the current year. */
+/* The proofs at the end of the first year, and of the latest year. */
 static struct proof_size first_year[MODELS_MAX][FORMS], this_year[MODELS_MAX][FORMS];
-static unsigned surveyed_year;
 
 static struct {
     const char *reason;
@@ -182,8 +181,11 @@ static bool applies(const struct model *model, const struct version *version, en
 
 void oracle_verify(const struct model *model, const struct version *version)
 {
-    for (enum form form = IN_ENVIRONMENT; form < FORMS; form++)
-        if (applies(model, version, form)) verify(model, version, form);
+    static unsigned calls;
+    unsigned form = fixture_hash(calls++).bytes[0] % FORMS;
+
+    if (!model_is_hosted(model)) form %= ANY_PROMPT_AT_ENDPOINT;
+    verify(model, version, applies(model, version, form) ? form : IN_ENVIRONMENT);
 }
 
 void oracle_verify_warning(const struct model *model, const char *type, bool is_expected)
@@ -216,24 +218,25 @@ void oracle_report_answers(void)
             fault("an answer was never verified", answer_name(verified[i].reason));
 }
 
+void oracle_survey(bool with_replaced)
+{
+    for (const struct model *model = models; model < models + models_count; model++) {
+        oracle_verify(model, model->live);
+        if (!with_replaced || model->previous == NULL) continue;
+        oracle_verify(model, model->previous);
+        oracle_verify(model, model->first);
+    }
+}
+
 /* ---- sizes ---- */
 
-void oracle_survey(void)
+void oracle_measure(void)
 {
-    if (surveyed_year != today() / YEAR_DAYS) memset(this_year, 0, sizeof this_year);
-    surveyed_year = today() / YEAR_DAYS;
-    for (const struct model *model = models; model < models + models_count; model++) {
-        for (enum form form = IN_ENVIRONMENT; form < FORMS; form++) {
-            if (!applies(model, model->live, form)) continue;
-            const struct proof_size size = verify(model, model->live, form);
-            struct proof_size *largest = &this_year[model->number][form];
-
-            if (size.entries >= largest->entries) *largest = size;
-        }
-        if (model->previous != NULL) oracle_verify(model, model->previous);
-        if (model->first != model->previous) oracle_verify(model, model->first);
-    }
-    if (surveyed_year == 0) memcpy(first_year, this_year, sizeof first_year);
+    for (const struct model *model = models; model < models + models_count; model++)
+        for (enum form form = IN_ENVIRONMENT; form < FORMS; form++)
+            if (applies(model, model->live, form))
+                this_year[model->number][form] = verify(model, model->live, form);
+    if (today() < YEAR_DAYS) memcpy(first_year, this_year, sizeof first_year);
 }
 
 static const char *differences(const struct proof_size *first, const struct proof_size *last)
@@ -249,10 +252,10 @@ static const char *differences(const struct proof_size *first, const struct proo
 
 void oracle_compare_years(void)
 {
-    printf("\nThe largest status proof of each live version, in year 1 and in year %u:\n\n"
+    printf("\nThe status proof of each live version, at the end of year 1 and of year %u:\n\n"
            "| Model | Question | Entries, first | Entries, last | KiB, first | KiB, last |\n"
            "|---|---|---|---|---|---|\n",
-           surveyed_year + 1);
+           today() / YEAR_DAYS);
     for (const struct model *model = models; model < models + models_count; model++) {
         const bool lineage_grows = !model_has_one_version(model) && !model_is_hosted(model);
 

@@ -175,7 +175,8 @@ void evaluations_revise_tests(void);
 const char *evaluations_test_digest(enum suite suite);
 struct recorded evaluate(const struct version *version, enum suite suite, enum outcome outcome);
 void evaluate_all(const struct version *version);
-void evaluate_nightly(const struct model *model);
+/* The number of the night decides which tests fail. */
+void evaluate_nightly(const struct model *model, unsigned night);
 
 /* ---- approvals.c ---- */
 
@@ -199,7 +200,7 @@ struct recorded serving_report(const struct model *model);
 
 /* ---- stops.c ---- */
 
-/* Plant this month's stop, if it suits the model. Both functions verify the effect. */
+/* Plant this month's stop, if it suits the model. Both functions verify that it holds. */
 void stops_plant(struct model *model, unsigned month);
 void stops_end(struct model *model);
 /* These are planted, verified and dealt with at once. */
@@ -211,12 +212,15 @@ void stops_handle_incident(const struct model *model);
 
 /* The reason for which the version must be refused now, or "" for a yes. */
 const char *oracle_reason(const struct version *version);
-/* Verify status proofs of a version, and compare them with oracle_reason(). */
+/* Verify a status proof of a version, and compare its answer with oracle_reason(). The form of
+ * the question varies from call to call. */
 void oracle_verify(const struct model *model, const struct version *version);
 /* Verify whether a yes for the live version has this warning. */
 void oracle_verify_warning(const struct model *model, const char *type, bool is_expected);
-/* Verify the live, previous and first versions of all models, and note the proofs' sizes. */
-void oracle_survey(void);
+/* Verify the live version of every model, and optionally its previous and first versions. */
+void oracle_survey(bool with_replaced);
+/* Verify every form of question about the live versions, and note the sizes of the proofs. */
+void oracle_measure(void);
 /* Print the sizes in the first and the last year, and report those that must not have grown. */
 void oracle_compare_years(void);
 /* Print how often each answer was verified, and report those that never were. */

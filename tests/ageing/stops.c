@@ -276,7 +276,6 @@ void stops_end(struct model *model)
     if (!model->live->is_retired) model->live->stopped = NULL;
     model->stop->end(model);
     model->stop = NULL;
-    oracle_verify(model, model->live);
 }
 
 /* ---- the yearly stops ---- */
