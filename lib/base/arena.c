@@ -30,7 +30,7 @@ struct chunk {
 
 struct arena {
     size_t size_max, used;
-    struct chunk *first, *current; /* all chunks; the one that is filled now */
+    struct chunk *first, *current; /* all chunks; the one that is filled now, or NULL */
 };
 
 enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
@@ -46,58 +46,59 @@ enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
     return TALLY_OK;
 }
 
-static void free_chunks(struct arena *arena)
+static void free_chunks(struct chunk **list)
 {
-    while (arena->first != NULL) {
-        struct chunk *next = arena->first->next;
+    while (*list != NULL) {
+        struct chunk *next = (*list)->next;
 
-        free(arena->first);
-        arena->first = next;
+        free(*list);
+        *list = next;
     }
 }
 
 void arena_close(struct arena *arena)
 {
-    if (arena != NULL) free_chunks(arena);
+    if (arena != NULL) free_chunks(&arena->first);
     free(arena);
 }
 
 void arena_reset(struct arena *arena, size_t size_max)
 {
     /* Reuse would make stale pointers valid again, whereas freed memory stays poisoned. */
-    if (POISONS) free_chunks(arena);
-    for (struct chunk *chunk = arena->first; chunk != NULL; chunk = chunk->next)
-        chunk->used = 0;
-    arena->current = arena->first;
+    if (POISONS) free_chunks(&arena->first);
+    arena->current = NULL;
     arena->used = 0;
     arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
 }
 
-/* Return a chunk with `size` free bytes: the current one, a later kept one, or a new one. */
-static struct chunk *chunk_with_space(struct arena *arena, size_t size)
+/* Return an empty chunk with `size` bytes, which follows the current one. If no kept chunk is
+ * large enough, they are all freed. Otherwise an arena that is reset after each request would
+ * keep a further chunk whenever a request needs a larger allocation than any before. */
+static struct chunk *next_chunk(struct arena *arena, size_t size)
 {
-    struct chunk *last = NULL, *chunk;
+    struct chunk **kept = arena->current == NULL ? &arena->first : &arena->current->next;
+    struct chunk **link = kept;
 
-    for (chunk = arena->current; chunk != NULL; chunk = chunk->next) {
-        if (chunk->size - chunk->used >= size) return chunk;
-        last = chunk;
-    }
-    const size_t capacity = size > CHUNK_SIZE ? size : CHUNK_SIZE;
+    while (*link != NULL && (*link)->size < size) link = &(*link)->next;
+    struct chunk *chunk = *link;
 
-    chunk = malloc(sizeof *chunk + capacity);
-    if (chunk == NULL) {
-        alloc_failed();
-        return NULL;
-    }
-    chunk->next = NULL;
-    chunk->size = capacity;
-    chunk->used = 0;
-    ASAN_POISON_MEMORY_REGION(chunk->data, capacity);
-    if (last == NULL) {
-        arena->first = chunk;
+    if (chunk != NULL) {
+        *link = chunk->next;
     } else {
-        last->next = chunk;
+        const size_t capacity = size > CHUNK_SIZE ? size : CHUNK_SIZE;
+
+        free_chunks(kept);
+        chunk = malloc(sizeof *chunk + capacity);
+        if (chunk == NULL) {
+            alloc_failed();
+            return NULL;
+        }
+        chunk->size = capacity;
+        ASAN_POISON_MEMORY_REGION(chunk->data, capacity);
     }
+    chunk->used = 0;
+    chunk->next = *kept;
+    *kept = chunk;
     return chunk;
 }
 
@@ -111,7 +112,7 @@ void *arena_alloc(struct arena *arena, size_t size)
     if (size > PTRDIFF_MAX || rounded > arena->size_max - arena->used) return NULL;
     chunk = arena->current;
     if (chunk == NULL || chunk->size - chunk->used < taken) {
-        chunk = chunk_with_space(arena, taken);
+        chunk = next_chunk(arena, taken);
         if (chunk == NULL) return NULL;
         arena->current = chunk;
     }

@@ -1,4 +1,5 @@
 /* lib/base: byte cursors, hex, UTF-8, decimals, lines, arena, buffers, clocks, errors. */
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <tally/err.h>
@@ -345,6 +346,32 @@ START_TEST(an_arena_gives_pieces_of_their_own)
 }
 END_TEST
 
+static size_t heap_in_use(void)
+{
+    const struct mallinfo2 heap = mallinfo2();
+
+    return heap.uordblks + heap.hblkhd;
+}
+
+/* A node reads a state entry that grows a little with each event. */
+START_TEST(an_arena_keeps_no_outgrown_chunks)
+{
+    enum { SIZE = 100000, ROUNDS = 500 };
+    const size_t before = heap_in_use();
+    struct arena *arena = NULL;
+
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    for (size_t i = 0; i < ROUNDS; i++) {
+        ck_assert_ptr_nonnull(arena_alloc(arena, 1));
+        ck_assert_ptr_nonnull(arena_alloc(arena, SIZE + 100 * i));
+        ck_assert_ptr_nonnull(arena_alloc(arena, 1));
+        arena_reset(arena, 0);
+    }
+    ck_assert_uint_lt(heap_in_use(), before + 10 * (size_t)SIZE);
+    arena_close(arena);
+}
+END_TEST
+
 START_TEST(a_buffer_lives_as_long_as_a_holder)
 {
     struct buffer *buffer = buffer_copy(bytes_of("bytes", 5));
@@ -410,6 +437,7 @@ static Suite *make_suite(void)
 #ifdef TALLY_ADDRESS_SANITIZER
     tcase_add_loop_test(tc, the_sanitizer_sees_inside_an_arena, 1, 34);
 #endif
+    tcase_add_test(tc, an_arena_keeps_no_outgrown_chunks);
     tcase_add_test(tc, a_buffer_lives_as_long_as_a_holder);
     tcase_add_test(tc, clocks_run);
     tcase_add_test(tc, errors_have_names_and_texts);
