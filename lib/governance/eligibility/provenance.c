@@ -31,6 +31,7 @@ struct walk {
     struct known_key *keys;
     struct content_cache cache;
     bool reads_current; /* only the main entry of each key */
+    bool left_claim;    /* a claim was not followed, so a weaker link may add inputs */
 };
 
 static enum tally_err read_key(struct walk *walk, const struct tally_hash *hash,
@@ -172,7 +173,6 @@ static enum tally_err add_inputs(struct walk *walk, const struct names *subjects
 static bool follows(const struct walk *walk, const struct provenance_item *item, bool itself,
                     const struct input_claim *claim)
 {
-    if (item->what == ITEM_DATA) return false;
     if (subject_same_top(claim->model, item->subject)) return true;
     if (walk->link == LINK_BY_OTHERS) return claim->by_maker || itself;
     return walk->link == LINK_BY_MAKER && claim->by_maker &&
@@ -234,15 +234,17 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     }
     if (position == 0 && walk->link == LINK_DECLARED)
         walk->direct_count = walk->provenance->count;
-    for (uint32_t i = 0; i < item.registration.keys.count; i++) {
+    for (uint32_t i = 0; item.what != ITEM_DATA && i < item.registration.keys.count; i++) {
         const struct content *content = &item.contents[i];
 
         if (err == TALLY_OK && item.what == ITEM_BASE && i >= item.listed_count)
             err = add_origin(walk, &item, content);
-        for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
-            if (follows(walk, &item, itself, &content->claims[k]) &&
-                !(is_location && text_begins(content->claims[k].input, "base/")))
+        for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++) {
+            if (!follows(walk, &item, itself, &content->claims[k]))
+                walk->left_claim = true;
+            else if (!(is_location && text_begins(content->claims[k].input, "base/")))
                 err = add_input(walk, content->claims[k].input);
+        }
     }
     walk->user = NULL;
     return err;
@@ -253,6 +255,7 @@ static enum tally_err add_all(struct walk *walk, enum provenance_link link, uint
 {
     enum tally_err err = TALLY_OK;
 
+    if (link != LINK_DECLARED && !walk->left_claim) return TALLY_OK;
     walk->link = link;
     walk->count_max = walk->provenance->count + limit;
     for (uint32_t i = 0; i < walk->provenance->count && err == TALLY_OK; i++)
