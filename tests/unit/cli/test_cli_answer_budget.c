@@ -31,8 +31,11 @@ static void register_merge(unsigned number)
 
 static void promote(unsigned number, int status)
 {
+    ledger_cluster_free_results();
     cli_fleet_as("author", 0, "request a/%u --environment=production", number);
+    ledger_cluster_free_results();
     cli_fleet_as("approver", 0, "approve a/%u --environment=production", number);
+    ledger_cluster_free_results();
     cli_fleet_as("everyone", status, "promote a/%u --environment=production", number);
 }
 
@@ -66,6 +69,7 @@ START_TEST(a_promotion_is_denied_before_its_proof_fails)
     expect_proven(LARGE);
     promote(TOO_LARGE, TALLY_E_DENIED);
     cli_must_say("answer_limit");
+    ledger_cluster_free_results();
     cli_as("approver", 0, "pending");
     cli_must_print("an answer that fits into a status proof");
     ledger_run_audit(&ledger_cluster.run);
