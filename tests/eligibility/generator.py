@@ -477,6 +477,7 @@ class Generator(ApplicationRegistrations):
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
             self.incident_about_origin: 0.7, self.observe_replica: 3, self.release_neighbour: 3, self.past_incident: 1,
+            self.lose_replicas: 3 if self.session.driver.has_small_caps else 0,
             self.release_series: 6 if self.session.driver.has_small_caps else 0,
             self.clean_data: 1, self.stop_test_data: 1,
             self.fail_often: 2,

@@ -139,6 +139,9 @@ class ApplicationRegistrations(Registrations):
         word = "stopped" if stops else self.pick(("", "add"))
         root = "" if stops and replica and self.chance(0.4) else root
         self.do("observe", place, root=root, word=word, replica=replica)
-        if self.model.level >= 7 and self.chance(0.2):  # replicas with new names, which are killed
-            for _ in range(self.pick((2, 3, 5))):
-                self.do("observe", place, root=self.subject("version").root, replica=f"pod{len(self.model.records)}")
+
+    def lose_replicas(self) -> None:
+        """Start servers with new names, which never report their stop."""
+        place = self.pick(list(ENDPOINTS))
+        for _ in range(self.pick((3, 6))):
+            self.do("observe", place, root=self.subject("version").root, replica=f"pod{len(self.model.records)}")

@@ -70,7 +70,7 @@ START_TEST(a_promotion_is_denied_before_its_proof_fails)
     promote(TOO_LARGE, TALLY_E_DENIED);
     cli_must_say("answer_limit");
     ledger_cluster_free_results();
-    cli_as("approver", 0, "pending");
+    cli_as("approver", 0, "pending --all");
     cli_must_print("an answer that fits into a status proof");
     ledger_run_audit(&ledger_cluster.run);
 }
