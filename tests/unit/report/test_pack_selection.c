@@ -8,6 +8,7 @@
 
 #include "base/allocated.h"
 #include "evidence/pack/pack.h"
+#include "evidence/write/pack_work.h"
 #include "log/mirror/mirror_internal.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
@@ -198,6 +199,77 @@ START_TEST(a_past_interval_covers_what_was_live)
 }
 END_TEST
 
+/* c/1 and c/2 have one artifact. Deploying c/1 again replaces its first deployment. */
+START_TEST(a_retirement_ends_only_its_own_deployment)
+{
+    const bool retires_both = _i == 1;
+
+    cli_fleet_register("c/1", 2, "");
+    AS("author", 0, "register --model=c --version=2 --base=base/b c1");
+    cli_fleet_approve("c/1");
+    cli_fleet_approve("c/2");
+    for (int i = 0; i < 3; i++) {
+        AS("everyone", 0, "deploy start --endpoint=e --version=c/%d --deployment=d%d",
+           1 + i % 2, i);
+        AS("everyone", 0, "deploy activate --endpoint=e --root=c1 --add");
+    }
+    AS("everyone", 0, "deploy retire --endpoint=e --version=c/1");
+    if (retires_both) AS("everyone", 0, "deploy retire --endpoint=e --version=c/2");
+    cli_fleet_wait(20);
+    const uint64_t failure = record(EVALUATE "--version=c/2 --result=failed");
+
+    cli_fleet_wait(40);
+    cli_fleet_deploy("a/1", "");
+    (void)make("--environment=production" DECEMBER, "verify");
+    ck_assert(has_record(failure) != retires_both);
+    ck_assert((strstr(cli_run_out, "model/c/version/2 may not run") != NULL) != retires_both);
+}
+END_TEST
+
+/* A log has required records, results, reports, anchors and supporting records. */
+enum {
+    EACH = 100,
+    RESULTS_FROM = PACK_RECORDS_MAX - EACH,
+    REPORTS_FROM = RESULTS_FROM + EACH,
+    ANCHORS_FROM = REPORTS_FROM + EACH,
+    SUPPORT_FROM = ANCHORS_FROM + EACH,
+    LOG_SIZE = SUPPORT_FROM + EACH,
+};
+
+static void support_newest_report(struct pack_work *work, uint32_t first)
+{
+    if (first == work->count || work->records[first] != ANCHORS_FROM - 1) return;
+    for (uint64_t i = SUPPORT_FROM; i < LOG_SIZE; i++) pack_choose(work, i);
+}
+
+/* The newest results take half of the free space, and the support of the reports does not fit.
+ * Only the choice is tested, because a full pack takes long to write. */
+START_TEST(optional_records_never_prevent_a_pack)
+{
+    static const struct export_checkpoint checkpoint = {.checkpoint.size = LOG_SIZE};
+    static struct report report = {.checkpoint = &checkpoint};
+    static uint16_t marks[LOG_SIZE];
+    static struct pack_work work = {.report = &report, .marks = marks, .to = LOG_SIZE};
+
+    for (uint64_t i = 0; i < SUPPORT_FROM; i++) {
+        const uint16_t type = i < RESULTS_FROM   ? EVENT_DEPLOYMENT_STARTED
+                              : i < REPORTS_FROM ? EVENT_EVALUATION_RECORDED
+                              : i < ANCHORS_FROM ? EVENT_MONITORING_REPORTED
+                                                 : EVENT_OPLOG_ANCHORED;
+
+        pack_offer(&work, "endpoint/e",
+                   (struct mirror_match){.index = i, .type = type, .allowed = true});
+    }
+    pack_choose_optional(&work, support_newest_report);
+    ck_assert_int_eq(work.err, TALLY_OK);
+    ck_assert_str_eq(report.refusal.text, "");
+    ck_assert_uint_eq(work.count, RESULTS_FROM + EACH / 2);
+    for (uint64_t i = RESULTS_FROM; i < LOG_SIZE; i++)
+        ck_assert(pack_is_chosen(&work, i) ==
+                  (i >= RESULTS_FROM + EACH / 2 && i < REPORTS_FROM));
+}
+END_TEST
+
 static enum tally_err count_record(void *count, const struct replay_item *item)
 {
     (void)item;
@@ -256,6 +328,8 @@ int main(void)
     tcase_add_test(all, a_replaced_breach_stays);
     tcase_add_loop_test(all, an_interval_has_earlier_stops_but_no_routine, 0, 2);
     tcase_add_test(all, a_past_interval_covers_what_was_live);
+    tcase_add_loop_test(all, a_retirement_ends_only_its_own_deployment, 0, 2);
+    tcase_add_test(all, optional_records_never_prevent_a_pack);
     tcase_add_test(all, a_state_without_the_index_is_replayed_once);
     suite_add_tcase(suite, all);
     return check_main(suite);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/allocated.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "governance/eligibility/verdict.h"
@@ -16,38 +17,79 @@
 
 /* ---- what was live when the interval began ----------------------------------------------- */
 
-static void end_live(struct pack_live *live, const struct tally_hash *root)
+static void remove_live(struct pack_live *live, uint32_t at)
 {
-    uint32_t count = 0;
+    live->count--;
+    memmove(&live->items[at], &live->items[at + 1], (live->count - at) * sizeof *live->items);
+}
 
-    for (uint32_t i = 0; i < live->count; i++)
-        if (!hash_equal(&live->items[i].root, root)) live->items[count++] = live->items[i];
-    live->count = count;
+/* Ends the newest deployment with this name and artifact, as the rules do. */
+static void end_deployment(struct pack_live *live, const struct event_deployment *ended)
+{
+    for (uint32_t i = live->count; i-- > 0;) {
+        if (hash_equal(&live->items[i].root, &ended->manifest_root) &&
+            strcmp(live->items[i].name, ended->deployment) == 0) {
+            remove_live(live, i);
+            return;
+        }
+    }
+}
+
+/* The item replaces an earlier deployment of its version. A rollback names no version, so it
+ * may leave an item too many, which only adds a verdict. */
+static void add_live(struct pack_work *work, struct pack_live *live, struct pack_live_item item)
+{
+    struct arena *arena = work->report->arena;
+
+    for (uint32_t i = live->count; item.version != NULL && i-- > 0;)
+        if (text_same(live->items[i].version, item.version)) remove_live(live, i);
+    item.name = allocated(arena_strdup(arena, item.name));
+    (void)pack_work_ok(work, ARENA_APPEND(arena, live->items, live->count, item));
+}
+
+static void learn_alias(struct pack_work *work, const struct event *event, uint64_t index)
+{
+    char place[2 * LIMIT_SUBJECT_SIZE];
+
+    (void)snprintf(place, sizeof place, "%s@%s", event->subject, event->alias.alias);
+    struct pack_live *live = allocated(MAP_PUT(work->report->arena, &work->live, place));
+
+    live->count = 0;
+    if (event->type == EVENT_ALIAS_SET)
+        add_live(work, live, (struct pack_live_item){.index = index, .name = ""});
+}
+
+static void learn_deployment(struct pack_work *work, const struct event *event, uint64_t index)
+{
+    const struct event_deployment *payload = &event->deployment;
+    struct arena *arena = work->report->arena;
+    struct pack_live *live = allocated(MAP_PUT(arena, &work->live, event->subject));
+    struct pack_live_item next = {.index = index, .name = payload->deployment};
+
+    if (event->type == EVENT_DEPLOYMENT_STARTED) {
+        live->started = allocated(arena_strdup(arena, payload->version));
+    } else if (event->type == EVENT_DEPLOYMENT_ACTIVATED) {
+        if (payload->mode == 0) live->count = 0;
+        next.root = payload->manifest_root;
+        next.version = live->started;
+        add_live(work, live, next);
+    } else if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
+        end_deployment(live, payload);
+        next.root = payload->to_root;
+        add_live(work, live, next);
+    } else if (event->type == EVENT_DEPLOYMENT_RETIRED) {
+        end_deployment(live, payload);
+    }
 }
 
 void pack_learn_live(struct pack_work *work, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const bool of_alias = event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED;
-    const bool activates = event->type == EVENT_DEPLOYMENT_ACTIVATED;
-    const bool restores = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
-    struct arena *arena = work->report->arena;
-    struct pack_live_item next = {.index = item->record.index};
-    char place[2 * LIMIT_SUBJECT_SIZE];
 
-    if (!of_alias && !activates && !restores && event->type != EVENT_DEPLOYMENT_RETIRED) return;
-    (void)snprintf(place, sizeof place, "%s@%s", event->subject,
-                   of_alias ? event->alias.alias : "");
-    struct pack_live *live = allocated(MAP_PUT(arena, &work->live, place));
-
-    if (of_alias || (activates && event->deployment.mode == 0))
-        live->count = 0;
-    else
-        end_live(live, &event->deployment.manifest_root);
-    if (activates) next.root = event->deployment.manifest_root;
-    if (restores) next.root = event->deployment.to_root;
-    if (activates || restores || event->type == EVENT_ALIAS_SET)
-        (void)pack_work_ok(work, ARENA_APPEND(arena, live->items, live->count, next));
+    if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED)
+        learn_alias(work, event, item->record.index);
+    else if (event->type >= EVENT_DEPLOYMENT_STARTED && event->type <= EVENT_DEPLOYMENT_RETIRED)
+        learn_deployment(work, event, item->record.index);
 }
 
 void pack_choose_live(struct pack_work *work)

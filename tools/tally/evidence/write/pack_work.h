@@ -28,7 +28,9 @@ struct pack_live {
     struct pack_live_item {
         uint64_t index; /* of the record that made it live */
         struct tally_hash root;
+        const char *name, *version; /* of a deployment; the version is NULL if it is unknown */
     } *items;
+    const char *started; /* the version of the newest rollout */
 };
 
 struct pack_work {
