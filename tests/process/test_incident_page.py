@@ -178,6 +178,19 @@ def every_subject_shows_its_incidents(person):
     person.visit("subject/dataset%2Fcopy", "#open-incidents .mark.proven ~ .mark.proven")  # the severity has a proof
 
 
+def an_edition_shows_the_incident_of_a_far_source(person):
+    """The page does not ask about each edition in turn."""
+    source, editions = "loans", 12
+    for number in range(editions):
+        record(f"dataset register --key=alice --dataset=week{number} --derived-from={source} {number + 1:064x}")
+        source = f"week{number}"
+    person.browser.ask("performance.clearResourceTimings()")
+    person.visit(f"subject/dataset%2F{source}", "#open-incidents")
+    person.browser.shows("case-2", "about loans", within="#open-incidents")
+    urls = person.browser.ask("performance.getEntriesByType('resource').map((one) => one.name)")
+    check(0 < sum("dataset.registered" in url for url in urls) < editions, urls)
+
+
 def an_overridden_quarantine_can_be_repeated(person):
     record("dataset quarantine --dataset=loans --key=alice --cause=safety")
     record("override --subject=dataset/loans --key=bob --with=carol --file=cause.txt")
@@ -268,6 +281,7 @@ def main():
         states_and_effects(person)
         record("incident close --key=bob --with=carol --incident=all --resolution=fixed --report=cause.txt")
         every_subject_shows_its_incidents(person)
+        an_edition_shows_the_incident_of_a_far_source(person)
         a_stop_survives_its_incident_id()
         an_overridden_quarantine_can_be_repeated(person)
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]

@@ -19,6 +19,8 @@ export const namesIncident = (row, own) =>
   row.payload.incident === own[0].subject ||
   (row.event.refs ?? []).some((/** @type {any} */ ref) => ref.rel === 'REL_CAUSED_BY' && own.some(({ hash }) => hash === ref.event_hash));
 
+const LOOK_UPS_MAX = 4; // each takes two requests in turn, so a long chain is read as one list
+
 /**
  * The subjects whose incidents are also those of this one: other names of its content, its sources and its environment.
  * @param {string} subject @param {Row[]} rows
@@ -28,11 +30,16 @@ async function relatives(subject, rows) {
   const registration = rows.find((row) => row.subject === subject && row.type.endsWith('.registered'));
   if (registration?.payload.environment) found.add(`environment/${registration.payload.environment}`);
   if (!registration?.root) return found;
+  const { type } = registration;
+  /** @type {Row[] | undefined} */
+  let all;
   for (const name of found) {
-    const own = await every({ subject: name, type: registration.type });
+    if (found.size > LOOK_UPS_MAX) all ??= (await every({ type })).filter((row) => row.allowed);
+    const own = all ?? (await every({ subject: name, type }));
     const { root, payload } = own.find((row) => row.allowed && row.subject === name) ?? {};
     for (const source of payload?.derived_from ?? []) found.add(source);
-    if (root) for (const row of await registrationsOf(root, registration.type)) found.add(row.subject);
+    if (!root) continue;
+    for (const row of all?.filter((one) => one.root === root) ?? (await registrationsOf(root, type))) found.add(row.subject);
   }
   return found;
 }
