@@ -1,5 +1,7 @@
 #include "governance/authority/in_force.h"
 
+#include "formats/event/level.h"
+
 /* ---- facts that are needed for every event ---- */
 
 /* The tainted state also depends on the status of the inputs. */
@@ -130,6 +132,7 @@ enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
 
     *ret_version = newest_at(&governance, time_ms);
     compromises.from = governance.compromised_from;
+    compromises.may_be_listed = governance.level >= LEVEL_AGEING;
     return err == TALLY_OK ? in_force_stand_in(entries, &compromises, ret_version) : err;
 }
 
