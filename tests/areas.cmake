@@ -47,6 +47,9 @@ tally_area(rules
     "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|hosted|hosted_questions|odd_events|p256|policy_report|prompts|replicas|root|workflow)"
   PROGRAMS eligibility_driver replica)
 
+tally_area(ageing
+  TESTS "ageing/.*")
+
 tally_area(consensus
   TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sample|test_.*)" "fuzz/(peer|raft)"
     "process/test_(bench_report|catch_up|follower|kill9|restored|single)"

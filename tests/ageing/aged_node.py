@@ -13,6 +13,7 @@ from support import check, good, run, until
 
 MIB = 1024 * 1024
 START_SECONDS = 600
+REFUSALS = (20, 21, 27)  # the exit statuses for retired and revoked versions, and for withdrawn data
 
 
 def mib_on_disk(*paths: Path) -> float:
@@ -89,7 +90,8 @@ class AgedNode:
             text=True,
             check=False,
         )
-        if done.returncode != 0:
+        # The status of everything is a no, because killed replicas seem to serve retired versions.
+        if done.returncode != 0 and not (line == "status" and done.returncode in REFUSALS):
             raise CommandError(f"`tally {line}` exits with {done.returncode}: {(done.stdout + done.stderr)[-600:]}")
         return (time.monotonic() - began) * 1000
 

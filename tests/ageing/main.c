@@ -21,7 +21,7 @@ static const char usage[] =
     "  --years=N          the length of the history, 1 to 20 (default: 10)\n"
     "  --models=N         9 to 300 (default: 9, one of each kind)\n"
     "  --people=N         14 to 200 (default: 20)\n"
-    "  --train-every=N    train the continual model every N days, 1 to 30 (default: 1)\n"
+    "  --train-every=N    train a model at most every N days, 1 to 30 (default: 1)\n"
     "  --test-every=N     evaluate and monitor every N nights, 1 to 13 (default: 1)\n"
     "  --upgrade-after=N  begin at feature level 6, and upgrade near the end of year N\n"
     "  --folder=DIR       write a node's files into this empty folder; the history ends now\n";
@@ -79,7 +79,9 @@ static bool gets_new_version(const struct model *model, struct date date)
     const unsigned weekday = (schedule_day() + model->number) % 7;
 
     if (model->stop != NULL || model_has_one_version(model)) return false;
-    if (model->kind == MODEL_CONTINUAL) return schedule_day() % options.train_every == 0;
+    if (model->kind == MODEL_CONTINUAL ||
+        (model->kind == MODEL_WEEKLY && options.train_every > 7))
+        return schedule_day() % options.train_every == 0;
     if (model->kind == MODEL_ASSISTANT) return weekday == 0 || weekday == 3;
     if (model->kind == MODEL_WEEKLY) return weekday == 0;
     return date.day == RETRAINING_DAY &&
@@ -119,6 +121,7 @@ static void upgrade(void)
         "helpdesk model (model, any prompt)",
     };
 
+    oracle_measure();
     for (size_t i = 0; i < COUNT(limits); i++)
         if (!faults_reached_limit(limits[i]))
             fault(text("level 6 did not reach a limit: %s", limits[i]), "lengthen the history");
@@ -221,7 +224,8 @@ int main(int argc, char **argv)
                    today() / YEAR_DAYS, ledger_size(recorder_run()->ledger),
                    (double)clock() / CLOCKS_PER_SEC);
     }
-    oracle_compare_years();
+    /* A first year at level 6 has another history, because of its denials. */
+    if (options.upgrade_after == 0 && options.years > 1) oracle_compare_years();
     oracle_report_answers();
     administration_end();
     models_end();

@@ -199,7 +199,9 @@ void oracle_verify_warning(const struct model *model, const char *type, bool is_
     if (status == NULL) return;
     for (size_t i = 0; i < status->details->warnings_count; i++)
         if (strcmp(status->details->warnings[i].type, type) == 0) found = true;
-    if (found != is_expected)
+    if (status->answer.answer != TALLY_OK)
+        verify(model, model->live, AT_ENDPOINT); /* to report the no */
+    else if (found != is_expected)
         fault(text("the warning %s %s", type, found ? "does not end" : "is missing"),
               model->live->input.subject);
     tally_status_free(status);
