@@ -9,6 +9,8 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "formats/event/hosted.h"
+#include "ledger/effects/overlay.h"
+#include "ledger/storage/answer_reads.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
 
@@ -232,8 +234,32 @@ void oracle_survey(bool with_replaced)
 
 /* ---- sizes ---- */
 
+/* Every command that records an event begins with a dry run. Once the node's cache is filled, a
+ * dry run must not judge a version that the event does not concern, however long its lineage. */
+static void verify_dry_run_skips(const struct model *model)
+{
+    const struct ledger_run *run = recorder_run();
+    uint32_t unrelated = answer_reads_fingerprint(text_bytes("an unrelated entry"));
+    const struct overlay event = {
+        .time_ms = now_ms(), .readable = &unrelated, .readable_count = 1};
+    const struct eligibility_question question = {.root = hash_of(model->live->input.subject),
+                                                  .environment = text_bytes("production"),
+                                                  .time_ms = now_ms()};
+    struct answer_pairs first = {.store = run->store,
+                                 .overlay = &event,
+                                 .answer_reads = ledger_answer_reads(run->ledger),
+                                 .arena = run->fixture.arena,
+                                 .diag = &last_diag};
+    struct answer_pairs second = first;
+
+    must(answer_pairs_find(&first, &question, false));
+    must(answer_pairs_find(&second, &question, false));
+    if (second.pair.computed) fault("every dry run judges an unrelated version", model->name);
+}
+
 void oracle_measure(void)
 {
+    verify_dry_run_skips(&models[MODEL_CONTINUAL]);
     for (const struct model *model = models; model < models + models_count; model++)
         for (enum form form = IN_ENVIRONMENT; form < FORMS; form++)
             if (applies(model, model->live, form))

@@ -1,5 +1,7 @@
 #include "ledger/effects/overlay.h"
 
+#include <stdlib.h>
+
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/rules/govern.h"
@@ -214,12 +216,27 @@ static void note_read(struct overlay_view *view, const struct entry_key *key)
 {
     const uint32_t fingerprint = answer_reads_fingerprint(codec_bytes(key));
 
-    for (uint32_t i = 0; i < view->reads_count; i++)
-        if (view->reads[i] == fingerprint) return;
-    if (view->reads_count == OVERLAY_READS_MAX)
+    if (ARENA_APPEND(view->stored->arena, view->reads, view->reads_count, fingerprint) !=
+        TALLY_OK)
         view->uncacheable = true;
-    else
-        view->reads[view->reads_count++] = fingerprint;
+}
+
+static int compare_fingerprints(const void *a, const void *b)
+{
+    const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+static void drop_repeated_reads(struct overlay_view *view)
+{
+    uint32_t kept = 1;
+
+    if (view->reads_count == 0) return;
+    qsort(view->reads, view->reads_count, sizeof *view->reads, compare_fingerprints);
+    for (uint32_t i = 1; i < view->reads_count; i++)
+        if (view->reads[i] != view->reads[kept - 1]) view->reads[kept++] = view->reads[i];
+    view->reads_count = kept;
 }
 
 static enum tally_err get_viewed(void *context, const struct entry_key *key,
@@ -319,13 +336,14 @@ static enum tally_err compute(struct answer_pairs *pairs,
     if (reading->before.stale || reading->after.stale) return TALLY_E_BUSY;
     if (err != TALLY_OK) return err;
     pairs->pair.computed = true;
-    if (cache != NULL && !reading->before.uncacheable)
-        answer_reads_keep(cache, &(struct cached_reads){.question = pairs->question,
-                                                        .flushes = flushes,
-                                                        .from_ms = question->time_ms,
-                                                        .until_ms = reading->changes_ms,
-                                                        .keys = reading->before.reads,
-                                                        .count = reading->before.reads_count});
+    if (cache == NULL || reading->before.uncacheable) return TALLY_OK;
+    drop_repeated_reads(&reading->before);
+    answer_reads_keep(cache, &(struct cached_reads){.question = pairs->question,
+                                                    .flushes = flushes,
+                                                    .from_ms = question->time_ms,
+                                                    .until_ms = reading->changes_ms,
+                                                    .keys = reading->before.reads,
+                                                    .count = reading->before.reads_count});
     return TALLY_OK;
 }
 

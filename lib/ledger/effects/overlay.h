@@ -36,8 +36,6 @@ TALLY_NODISCARD enum tally_err overlay_build(struct store *store, const struct b
 const struct overlay_write *overlay_find(const struct overlay *overlay,
                                          const struct entry_key *key);
 
-enum { OVERLAY_READS_MAX = 1024 };
-
 /* Set the first three members, and zero the others. */
 struct overlay_view {
     const struct overlay *overlay;
@@ -45,10 +43,10 @@ struct overlay_view {
     bool after;   /* show the state with the event */
     bool touched; /* an entry that the event writes was read */
     bool stale;   /* another event has since changed such an entry for answers */
-    /* The fingerprints of the entries that were read. */
-    uint32_t reads[OVERLAY_READS_MAX];
+    /* The fingerprints of the entries that were read, with repeats, in the arena of `stored`. */
+    uint32_t *reads;
     uint32_t reads_count;
-    bool uncacheable; /* they do not fit, or storage/answer_reads.h does not mark one of them */
+    bool uncacheable; /* memory ran out, or storage/answer_reads.h does not mark one of them */
 };
 /* Read-only entries with the arena and the diagnostic of view->stored. */
 struct entries overlay_entries(struct overlay_view *view);
