@@ -116,7 +116,6 @@ static void upgrade(void)
         "rule lineage_limit",   /* the continual model */
         "rule input_withdrawn", /* a cleaned edition */
         "rule recipe_results",  /* a renewal by recipe */
-        "rule 3310",            /* a vote whose results were evicted */
         "rule 4001",            /* a killed replica's version as a baseline */
         "helpdesk model (model, any prompt)",
     };
