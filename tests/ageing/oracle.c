@@ -235,7 +235,8 @@ void oracle_survey(bool with_replaced)
 /* ---- sizes ---- */
 
 /* Every command that records an event begins with a dry run. Once the node's cache is filled, a
- * dry run must not judge a version that the event does not concern, however long its lineage. */
+ * dry run must not judge a version that the event does not concern, however long its
+ * lineage. */
 static void verify_dry_run_skips(const struct model *model)
 {
     const struct ledger_run *run = recorder_run();

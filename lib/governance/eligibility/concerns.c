@@ -23,6 +23,7 @@ struct search {
     const struct terms *terms;
     struct evidence evidence; /* opened for the first failure */
     struct input_findings findings;
+    bool only_assessments;
 };
 
 static bool is_binding(const struct search *search, const struct provenance_item *item,
@@ -167,7 +168,8 @@ static enum tally_err add_concerns_of(struct search *search, const struct proven
 
     inquiry_note(search->inquiry, item->registration.index);
     for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
-        if (adverse_reaches(search->inquiry, &search->concerns->provenance, item,
+        if ((!search->only_assessments || list.items[i].finding->kind == FINDING_ASSESSMENT) &&
+            adverse_reaches(search->inquiry, &search->concerns->provenance, item,
                             list.items[i].finding))
             err = add_concern(search, item, list.items[i]);
     return err;
@@ -219,6 +221,23 @@ enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
 {
     *ret_concerns = (struct concerns){.count = 0};
     return find(inquiry, subject, registration, terms, ret_concerns);
+}
+
+enum tally_err concerns_find_assessments(struct inquiry *inquiry, const char *subject,
+                                         const struct registration *registration,
+                                         struct concerns *ret_concerns)
+{
+    struct search search = {.inquiry = inquiry,
+                            .concerns = ret_concerns,
+                            .terms = &no_terms,
+                            .only_assessments = true};
+
+    *ret_concerns = (struct concerns){.count = 0};
+    enum tally_err err = open_search(&search, subject, registration, inquiry->found);
+
+    for (uint32_t i = 0; i < ret_concerns->provenance.count && err == TALLY_OK; i++)
+        err = add_concerns_of(&search, &ret_concerns->provenance.items[i]);
+    return err;
 }
 
 uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms,

@@ -174,6 +174,10 @@ TALLY_NODISCARD enum tally_err concerns_find_for(struct inquiry *inquiry, const 
                                                  const struct registration *registration,
                                                  const struct terms *terms,
                                                  struct concerns *ret_concerns);
+/* Like concerns_find(), but only for risk assessments, which is enough for ancestry_tier(). */
+TALLY_NODISCARD enum tally_err concerns_find_assessments(
+    struct inquiry *inquiry, const char *subject, const struct registration *registration,
+    struct concerns *ret_concerns);
 /* The same for a recorded approval, with the help of its summary (current_findings.h). Of the
  * concerns with the same concern_effect(), only some may be listed. */
 TALLY_NODISCARD enum tally_err concerns_of_approval(

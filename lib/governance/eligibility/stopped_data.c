@@ -83,11 +83,14 @@ enum tally_err stopped_data_find(struct inquiry *inquiry, const char *version,
                                  const struct result *result, const struct tally_hash *tests,
                                  struct names sets, struct stopped_data *ret_stop)
 {
+    struct names stoppable;
     enum tally_err err = TALLY_OK;
 
+    *ret_stop = (struct stopped_data){.finding = NULL};
     if (result->standing != RESULT_UNKNOWN && !hash_is_zero(tests))
         err = data_sets_identified(inquiry->entries, tests, &sets);
-    return err == TALLY_OK ? find(inquiry, version, &sets, false, NULL, ret_stop) : err;
+    if (err == TALLY_OK) err = select_stoppable(inquiry, &sets, &stoppable);
+    return err == TALLY_OK ? find(inquiry, version, &stoppable, false, NULL, ret_stop) : err;
 }
 
 enum tally_err stopped_data_warning(struct inquiry *inquiry, const char *version,

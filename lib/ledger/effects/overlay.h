@@ -43,7 +43,8 @@ struct overlay_view {
     bool after;   /* show the state with the event */
     bool touched; /* an entry that the event writes was read */
     bool stale;   /* another event has since changed such an entry for answers */
-    /* The fingerprints of the entries that were read, with repeats, in the arena of `stored`. */
+    /* The fingerprints of the entries that were read, with repeats, in the arena of
+     * `stored`. */
     uint32_t *reads;
     uint32_t reads_count;
     bool uncacheable; /* memory ran out, or storage/answer_reads.h does not mark one of them */

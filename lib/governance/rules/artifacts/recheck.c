@@ -188,8 +188,8 @@ static enum tally_err view_promotion(struct work *work, struct policy_view *ret_
 {
     struct concerns concerns;
     uint8_t tier = 0;
-    enum tally_err err =
-        concerns_find(&work->inquiry, work->event->subject, work->artifact, &concerns);
+    enum tally_err err = concerns_find_assessments(&work->inquiry, work->event->subject,
+                                                   work->artifact, &concerns);
 
     if (err == TALLY_OK) err = ancestry_applied_tier(&work->inquiry, &concerns, &tier);
     if (err != TALLY_OK) return err;

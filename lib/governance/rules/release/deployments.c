@@ -263,7 +263,7 @@ static enum tally_err gather_monitored(const struct event *event, struct facts *
             facts->version = ++count == 1 ? item->version : NULL;
     }
     if (count != 1 || facts->governance.level < LEVEL_APPLICATIONS) return err;
-    err = concerns_find(&inquiry, facts->version, NULL, &concerns);
+    err = concerns_find_assessments(&inquiry, facts->version, NULL, &concerns);
     return err == TALLY_OK ? gather_tier(&inquiry, &concerns, facts) : err;
 }
 
