@@ -21,11 +21,11 @@ static const struct {
     const char *name;
     uint32_t counts[COUNTS]; /* the medians over the rounds */
 } steps[STEPS] = {
-    [REGISTER] = {"version.registered", {5, 16, 4}},
-    [EVALUATE] = {"evaluation.recorded", {5, 17, 6}},
+    [REGISTER] = {"version.registered", {6, 16, 4}},
+    [EVALUATE] = {"evaluation.recorded", {6, 18, 7}},
     [REQUEST] = {"approval.requested", {2, 15, 3}},
-    [APPROVE] = {"approval.granted", {3, 16, 4}},
-    [PROMOTE] = {"stage.transitioned", {3, 23, 6}},
+    [APPROVE] = {"approval.granted", {4, 16, 4}},
+    [PROMOTE] = {"stage.transitioned", {7, 25, 6}},
     [MONITOR] = {"monitoring.reported", {1, 11, 1}},
     [NOTE] = {"annotation.added", {0, 13, 1}},
     [NOTES] = {"annotation.added*64", {0, 173, 76}},
