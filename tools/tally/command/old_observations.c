@@ -7,18 +7,20 @@
 #include <tally/event.h>
 
 #include "base/os/clock.h"
+#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "formats/event/level.h"
-#include "governance/rule_table/rules.h"
+#include "formats/record/batch.h"
+#include "status/denial.h"
 #include "status/serving_list.h"
 
-enum { BATCH_EVENTS = 128, AGE_MAX_S = 3653 * 24 * 3600 };
+enum { BATCH_EVENTS = 128 };
 
 const struct cli_option old_observations_option =
-    OPTION_DURATION("older-than", "DURATION", 0, AGE_MAX_S,
-                    "with --stopped: end every observation of the endpoint that was recorded "
-                    "at least this long ago, such as 30d; no receipts are written");
+    OPTION_TEXT("older-than", "DURATION",
+                "with --stopped: end every observation of the endpoint that was recorded "
+                "at least this long ago, such as 30d; no receipts are written");
 
 struct cleanup {
     struct cli *cli;
@@ -55,8 +57,8 @@ static bool add_if_old(void *context, const struct tally_serving *item)
 
     if (item->how == TALLY_SERVING_OBSERVED &&
         item->time_ms + cleanup->age_ms <= cleanup->now_ms)
-        out_push_pack(cleanup->rows, "{s:s, s:s}", "replica", item->name, "manifest_root",
-                      OUT_HEX(item->manifest_root));
+        out_push_pack(cleanup->rows, "{s:s, s:s, s:s}", "recorded", OUT_TIME_MS(item->time_ms),
+                      "replica", item->name, "manifest_root", OUT_HEX(item->manifest_root));
     return true;
 }
 
@@ -76,7 +78,26 @@ static const char *stop_of(const struct cleanup *cleanup, const json_t *row)
     return copy;
 }
 
-static enum tally_err take_outcomes(struct cleanup *cleanup,
+/* The events of a batch have the same actor and subject, so the first explains any denial. */
+static enum tally_err tell_denial(const struct cleanup *cleanup, const struct tally_batch *sent,
+                                  const struct tally_outcome *outcome)
+{
+    struct cli *cli = cleanup->cli;
+    struct tally_diag diag = {""};
+    struct batch batch;
+    char decision[OUTPUT_MESSAGE_SIZE];
+    enum tally_err err = batch_decode(bytes_of(sent->data, sent->size), &cleanup->ledger_id,
+                                      cli->arena, &batch, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = cli_failf(cli, TALLY_E_DENIED, "record %llu: %s", (unsigned long long)outcome->index,
+                    denial_decision(cli->cluster.client, cli->arena, batch.events, outcome,
+                                    decision, sizeof decision));
+    denial_tell(cli->output, cli->cluster.client, cli->arena, batch.events, outcome);
+    return err;
+}
+
+static enum tally_err take_outcomes(struct cleanup *cleanup, const struct tally_batch *sent,
                                     const struct tally_append_result *result, size_t count)
 {
     if (result->outcomes_count != count)
@@ -85,12 +106,7 @@ static enum tally_err take_outcomes(struct cleanup *cleanup,
     for (size_t i = 0; i < count; i++) {
         const struct tally_outcome *outcome = &result->outcomes[i];
 
-        if (!outcome->allowed)
-            return cli_failf(
-                cleanup->cli, TALLY_E_DENIED, "the stop was denied in record %llu, because %s",
-                (unsigned long long)outcome->index,
-                rule_info(outcome->failed_rules_count == 0 ? 0 : outcome->failed_rules[0])
-                    ->text);
+        if (!outcome->allowed) return tell_denial(cleanup, sent, outcome);
         out_put(json_array_get(cleanup->rows, cleanup->ended++), "index",
                 out_json_number(outcome->index));
     }
@@ -116,10 +132,13 @@ static enum tally_err record_batch(struct cleanup *cleanup, struct bytes trust, 
     if (err == TALLY_OK)
         err = cluster_calls->append(cli->cluster.client, batch->data, batch->size,
                                     TALLY_ACK_COMMITTED, &result, &diag);
+    if (err == TALLY_OK) {
+        err = take_outcomes(cleanup, batch, result, count);
+        cluster_calls->free_result(result);
+    } else {
+        err = cluster_fail(cli->output, err, &diag);
+    }
     tally_batch_free(batch);
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    err = take_outcomes(cleanup, result, count);
-    cluster_calls->free_result(result);
     return err;
 }
 
@@ -153,13 +172,15 @@ static enum tally_err report(const struct cleanup *cleanup, bool dry_run)
     JSON_EACH (cleanup->rows, row) {
         const char *replica = out_text_in(row, "replica");
 
-        cli_line(cli, dry_run ? "would end" : "ended", "%s%s%s",
-                 out_text_in(row, "manifest_root"), replica[0] == '\0' ? "" : " at replica ",
-                 replica);
+        cli_line(cli, dry_run ? "would end" : "ended", "%s  %s%s%s",
+                 out_text_in(row, "recorded"), out_text_in(row, "manifest_root"),
+                 replica[0] == '\0' ? "" : " at replica ", replica);
     }
     if (json_array_size(cleanup->rows) == 0)
         cli_line(cli, "unchanged", "%s has no observation of that age; nothing was recorded",
                  cleanup->endpoint);
+    else
+        cli_line(cli, "total", "%zu", json_array_size(cleanup->rows));
     return TALLY_OK;
 }
 
@@ -169,15 +190,16 @@ enum tally_err old_observations_run(struct cli *cli)
         cli_first_given(cli, "replica", "root", "hosted", "method", "add", "claimed-version",
                         "observed", "commit", "out", "with", "draft");
     const bool dry_run = cli_flag(cli, "dry-run");
-    struct cleanup cleanup = {.cli = cli,
-                              .now_ms = clock_wall_ms(),
-                              .age_ms = cli_duration_ms(cli, "older-than", 0),
-                              .rows = cli_keep(cli, json_array())};
+    struct cleanup cleanup = {
+        .cli = cli, .now_ms = clock_wall_ms(), .rows = cli_keep(cli, json_array())};
 
     if (!cli_flag(cli, "stopped")) return cli_usage(cli, "--older-than needs --stopped");
     if (of_one != NULL) return cli_usage(cli, "--%s cannot be used with --older-than", of_one);
     if (cli_flag(cli, "ack") && !text_same(cli_text(cli, "ack"), "committed"))
         return cli_usage(cli, "--older-than writes no receipts, so --ack must be 'committed'");
+    /* A bare number is refused: as seconds, a forgotten unit would end nearly everything. */
+    if (!duration_parse(cli_text(cli, "older-than"), &cleanup.age_ms))
+        return cli_usage(cli, "--older-than needs a duration with a unit, such as 30d");
     enum tally_err err = cli_subject(cli, SUBJECT_ENDPOINT, &cleanup.endpoint);
     const struct tally_serving_query query = {.endpoint = cleanup.endpoint,
                                               .without_answers = true};
