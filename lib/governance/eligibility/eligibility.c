@@ -550,7 +550,7 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
     } else if (relatives.is_partial) {
         best->why = inquiry_text(inquiry,
                                  "%s; only recent approvals of this hosted model were "
-                                 "considered, so name an older version to ask about it",
+                                 "considered, and --version asks about an older one",
                                  best->why);
     }
     if (best->verdict.version != NULL) return TALLY_OK;

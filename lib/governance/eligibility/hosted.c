@@ -178,6 +178,27 @@ static enum tally_err find_approved(const struct inquiry *inquiry,
     return names_add(entries->arena, ret_versions, question->version);
 }
 
+/* A full list may have lost the question's versions at level 6, so a no must not claim that
+ * none of them is approved. */
+static enum tally_err explain_displaced(const struct inquiry *inquiry,
+                                        const struct eligibility_question *question,
+                                        struct hosted_relatives *relatives)
+{
+    struct names listed;
+
+    if (!inquiry_at_level_7(inquiry)) return TALLY_OK;
+    const enum tally_err err =
+        hosted_index_get(inquiry->entries, &question->hosted[HOSTED_ASKS_DIGEST],
+                         question->environment, &listed);
+
+    if (err == TALLY_OK && listed.count >= HOSTED_VERSIONS_MAX)
+        relatives->why =
+            "no version that the question accepts is among the listed approvals of this "
+            "hosted model; if one was approved below feature level 7, renew it, or "
+            "record an observation at an endpoint where it is live";
+    return err;
+}
+
 enum tally_err hosted_relatives(struct inquiry *inquiry,
                                 const struct eligibility_question *question,
                                 struct hosted_relatives *ret_relatives)
@@ -203,6 +224,8 @@ enum tally_err hosted_relatives(struct inquiry *inquiry,
     err = find_approved(inquiry, question, &approved);
     ret_relatives->is_partial = inquiry_at_level_7(inquiry) && question->version == NULL &&
                                 approved.count >= HOSTED_VERSIONS_MAX;
+    if (err == TALLY_OK && named != NULL)
+        err = explain_displaced(inquiry, question, ret_relatives);
     for (uint32_t i = approved.count; i > 0 && err == TALLY_OK; i--)
         err = names_add(entries->arena, versions, approved.items[i - 1]);
     /* It explains the no if nothing is approved. */

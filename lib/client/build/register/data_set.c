@@ -566,7 +566,7 @@ static void tell_related(const struct workflow_run *run, const struct search *se
     if (count > 0)
         context_note(run->context,
                      "%s has files in common with %s; a withdrawal or a quarantine on either "
-                     "side also applies to the other",
+                     "side also applies to the other, unless that is exempt from it",
                      run->subject, line);
 }
 
