@@ -30,7 +30,7 @@ def load(browser: Browser, address: str) -> dict:
     browser.call("Page.navigate", url=address)
     browser.wait(SETTLED, 300)
     text = browser.ask("document.body.innerText")
-    check("could not be loaded" not in text and "is incomplete" not in text, f"{address} failed:\n{text[:1000]}")
+    check("could not be loaded" not in text and "is incomplete" not in text, f"{address} failed:\n{text}")
     probe = browser.ask("probe")
     check(probe["requests"], f"no query of {address} was observed")
     return probe
