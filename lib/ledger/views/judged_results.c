@@ -146,7 +146,7 @@ static enum tally_err add_open_failures(struct evidence *evidence,
                                         const struct concerns *concerns)
 {
     const struct tally_hash *list =
-        registration_results(&evidence->provenance->items[0].registration);
+        registration_results(&concerns->provenance.items[0].registration);
     struct evidence_results *results = &evidence->results;
     enum tally_err err = reserve(evidence, concerns->count);
 

@@ -112,7 +112,7 @@ struct listing {
     struct tally_serving *items;
     uint32_t count, examined;
     size_t answers_size, last_size; /* of all answers, and of the last item's */
-    bool full; /* the page ends at `position` */
+    bool full;                      /* the page ends at `position` */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
 

@@ -422,7 +422,7 @@ enum tally_err result_list_retract(const struct event *event, const struct facts
 {
     struct list_marks marks;
     struct event_position position = {.index = 0};
-    struct auth_chain chain;
+    struct auth_chain chain = {.count = 0};
     enum tally_err err = list_marks_get(facts->entries, list, &marks);
 
     if (err != TALLY_OK || marks.parties.count == 0) return err; /* no result has left */
