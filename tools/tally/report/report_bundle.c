@@ -500,6 +500,7 @@ struct search {
     struct bundle bundle; /* the subjects whose records may all belong to the bundle */
     text_set keys;        /* roots and content keys, in hexadecimal */
     struct arena *arena;  /* for one subject or key */
+    text_set followed; /* hashes of referred events in hexadecimal, and subjects of results */
 };
 
 static void follow_each(struct search *search, const text_set *queue,
@@ -519,6 +520,13 @@ static void push_subject(void *context, const struct replay_item *item)
     add_subject(&search->bundle, item->event.subject);
 }
 
+/* Years of results refer to the same few events, each of which is read only once. */
+static void follow_ref(struct search *search, const struct event_ref *ref)
+{
+    if (text_set_add(search->report->arena, &search->followed, OUT_HEX(ref->event_hash.bytes)))
+        needs_event(search->needs, &ref->event_hash, push_subject, search);
+}
+
 /* Follows a record that may be in the bundle to its incident, its recipe or its test data. */
 static void follow_member(void *context, const struct replay_item *item)
 {
@@ -531,7 +539,7 @@ static void follow_member(void *context, const struct replay_item *item)
     if (report_recipe(event, recipe)) add_subject(&search->bundle, recipe);
     for (uint32_t i = 0; i < event->refs_count; i++)
         if (event->type == EVENT_EVALUATION_RECORDED && event->refs[i].rel == REL_TESTED_ON)
-            needs_event(search->needs, &event->refs[i].event_hash, push_subject, search);
+            follow_ref(search, &event->refs[i]);
 }
 
 static void follow_origins(void *context, const struct replay_item *item)
@@ -539,8 +547,7 @@ static void follow_origins(void *context, const struct replay_item *item)
     struct search *search = context;
 
     for (uint32_t i = 0; i < item->event.refs_count; i++)
-        if (report_is_origin(item->event.refs[i].rel))
-            needs_event(search->needs, &item->event.refs[i].event_hash, push_subject, search);
+        if (report_is_origin(item->event.refs[i].rel)) follow_ref(search, &item->event.refs[i]);
     report_add_origins(&item->event, search->report->arena, &search->bundle.subjects);
 }
 
@@ -601,7 +608,8 @@ static void follow_twin(void *context, const struct replay_item *item)
         !shares)
         return;
     push_keys(search, item->event.subject, false);
-    needs_each(search->needs, results, follow_member, search);
+    if (text_set_add(search->report->arena, &search->followed, item->event.subject))
+        needs_each(search->needs, results, follow_member, search);
 }
 
 /* Adds the registrations and the deployments of a root or a content key. */
@@ -632,6 +640,7 @@ static void bundle_needs(struct report *report, struct needs *needs)
 
     search.arena = arena_or_stop();
     needs_each(needs, own, follow_own, &search);
+    (void)text_set_add(report->arena, &search.followed, report->subject);
     needs_each(needs, incidents, follow_member, &search);
     (void)needs_ok(needs, add_from_state(report, &search.bundle));
     MAP_EACH (&search.bundle.records, index)
