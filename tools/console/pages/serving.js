@@ -80,6 +80,8 @@ export function lazy(load) {
   });
 }
 
+const DISPLACED = 'displaced-replicas'; // its observations were recorded under other names
+
 /**
  * Returns the newest record that made the row's artifact serve in its place, and a mark that verifies it.
  * @param {Row} row
@@ -87,7 +89,7 @@ export function lazy(load) {
 export async function servingRecord(row) {
   const keep = (/** @type {any} */ { payload }) =>
     (payload.manifest_root ?? payload.to_root ?? payload.new_root) === row.manifest_root &&
-    (payload.replica ?? '') === (row.replica ?? '') &&
+    (row.replica === DISPLACED || (payload.replica ?? '') === (row.replica ?? '')) &&
     !payload.stopped &&
     (!row.alias || (payload.alias === row.alias && payload.environment === row.environment));
   const found = await Promise.all(
