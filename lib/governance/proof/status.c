@@ -118,7 +118,7 @@ static enum tally_err grow(struct status_notes *notes, struct arena *arena)
     uint32_t *slots = arena_zalloc(arena, slots_count, sizeof *slots);
 
     if (items == NULL || slots == NULL) return TALLY_E_NO_MEMORY;
-    if (notes->count > 0) memcpy(items, notes->items, notes->count * sizeof *items);
+    if (notes->items != NULL) memcpy(items, notes->items, notes->count * sizeof *items);
     notes->items = items;
     notes->slots = slots;
     notes->slots_count = slots_count;
@@ -129,8 +129,8 @@ static enum tally_err grow(struct status_notes *notes, struct arena *arena)
 enum tally_err status_notes_add(struct status_notes *notes, struct shown_entry entry,
                                 struct arena *arena)
 {
-    const enum tally_err err =
-        notes->count < notes->slots_count / 2 ? TALLY_OK : grow(notes, arena);
+    const bool has_space = notes->items != NULL && notes->count < notes->slots_count / 2;
+    const enum tally_err err = has_space ? TALLY_OK : grow(notes, arena);
 
     if (err != TALLY_OK) return err;
     notes->items[notes->count++] = entry;
