@@ -59,7 +59,8 @@ class CandidateLists(Applications):
 
     def add_to_shortlist(self, version: Subject, environment: str) -> None:
         def rank(each: Subject) -> tuple[bool, float, int]:
-            return each is version, self.end_of(each, environment), self.approvals[each.name, environment].record.step.id
+            approval = self.approvals[each.name, environment]
+            return each is version, self.end_of(each, environment), approval.record.step.id
 
         def is_displaced(one: Subject) -> bool:
             rivals = (each for each in listed if (each.model, base_of(each).root) == (one.model, base_of(one).root))
