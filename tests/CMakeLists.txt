@@ -87,6 +87,9 @@ tally_test(mutation/mutants 1800 THOROUGH FIRST COMMAND ${here}/mutation/run --c
 # ---- Check suites ----
 
 set(options_test_ledger_random THOROUGH) # long histories
+foreach(name test_cli_answer_budget test_cli_long_lineage test_long_lineage)
+  set(options_${name} FIRST) # it records thousands of digests
+endforeach()
 set(options_test_store_beside THOROUGH) # a search for a race
 set(options_test_store_damage THOROUGH) # a campaign of faults
 foreach(name test_client test_client_reach test_listener test_peer_net test_service test_tls)
@@ -96,7 +99,7 @@ foreach(source ${suites})
   get_filename_component(name ${source} NAME_WE)
   string(REGEX MATCH "^[a-z]+" tier ${source})
   # They yield to the process tests, and can then take ten times as long as alone.
-  tally_test(${tier}/${name} 900 ${options_${name}} COMMAND ${name})
+  tally_test(${tier}/${name} 1800 ${options_${name}} COMMAND ${name})
   if(name IN_LIST threaded)
     set_property(TEST ${tier}/${name} APPEND PROPERTY LABELS threads)
   endif()
