@@ -89,7 +89,13 @@ class Rules(Approvals):
         return (step.word, step.other) in self.roles[step.subject.removeprefix("principal/")]
 
     def allows_key_revoke(self, step: Step) -> bool:
-        return step.target < self.compromised.get(step.subject.removeprefix("principal/"), step.id)
+        """A key that is already rotated or revoked can only be reported as compromised earlier than was known."""
+        person = step.subject.removeprefix("principal/")
+        earlier = (each.step for each in self.all("key revoke") if each.step.subject == step.subject)
+        revoked = {self.rotations(person, each.target) for each in earlier}
+        key = self.rotations(person, step.target)
+        is_valid = key == self.rotations(person, step.id) and key not in revoked
+        return step.target < (step.id if is_valid else self.compromised.get(person, step.id))
 
     def allows_policy_publish(self, step: Step) -> bool:
         return self.pending is None and step.time <= self.now + 30 * DAY

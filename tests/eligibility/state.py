@@ -256,7 +256,9 @@ class State:
         elif command in ("role grant", "role revoke"):
             self.change_role(step)
         elif command == "key revoke":
-            self.compromised[step.subject.removeprefix("principal/")] = step.target
+            person = step.subject.removeprefix("principal/")
+            known = self.compromised.get(person, step.target) if self.level > 5 else step.target
+            self.compromised[person] = min(known, step.target)
         elif command == "cluster upgrade":
             self.set_level(step.level)
         elif step.policy:
