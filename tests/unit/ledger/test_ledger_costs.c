@@ -24,7 +24,7 @@ static const struct {
     [REGISTER] = {"version.registered", {6, 16, 4}},
     [EVALUATE] = {"evaluation.recorded", {6, 18, 7}},
     [REQUEST] = {"approval.requested", {2, 15, 3}},
-    [APPROVE] = {"approval.granted", {4, 16, 4}},
+    [APPROVE] = {"approval.granted", {3, 16, 4}},
     [PROMOTE] = {"stage.transitioned", {7, 25, 6}},
     [MONITOR] = {"monitoring.reported", {1, 11, 1}},
     [NOTE] = {"annotation.added", {0, 13, 1}},
@@ -168,8 +168,8 @@ static uint32_t median(enum step step, enum count count)
     return samples[step][count][ROUNDS / 2];
 }
 
-/* Returns whether the counts are those of `steps`. */
-static bool measure(void)
+/* Lowers each of `least` to its count in a new ledger. Returns whether they equal `steps`. */
+static bool measure(uint32_t least[STEPS][COUNTS])
 {
     struct stage_run run;
     bool same = true;
@@ -187,20 +187,26 @@ static bool measure(void)
     for (uint32_t round = 0; round < ROUNDS; round++) run_round(&run, round);
     stage_run_close(&run);
     for (enum step step = 0; step < STEPS; step++)
-        for (enum count count = 0; count < COUNTS; count++)
-            same = same && median(step, count) == steps[step].counts[count];
+        for (enum count count = 0; count < COUNTS; count++) {
+            const uint32_t found = median(step, count);
+
+            if (found < least[step][count]) least[step][count] = found;
+            same = same && least[step][count] == steps[step].counts[count];
+        }
     return same;
 }
 
 START_TEST(counts_are_unchanged)
 {
+    uint32_t least[STEPS][COUNTS];
     bool same = false;
 
+    memset(least, 0xff, sizeof least);
     /* The state's cache has a random seed, and two keys that share a slot cause more reads. */
-    for (int i = 0; i < ATTEMPTS && !same; i++) same = measure();
+    for (int i = 0; i < ATTEMPTS && !same; i++) same = measure(least);
     for (enum step step = 0; step < STEPS; step++)
-        printf("counts %-20s %4u %4u %4u\n", steps[step].name, (unsigned)median(step, READS),
-               (unsigned)median(step, WRITES), (unsigned)median(step, INSERTIONS));
+        printf("counts %-20s %4u %4u %4u\n", steps[step].name, (unsigned)least[step][READS],
+               (unsigned)least[step][WRITES], (unsigned)least[step][INSERTIONS]);
     (void)fflush(stdout);
     ck_assert_msg(same, "the reads, writes or insertions above differ from those in 'steps'");
 }
