@@ -84,7 +84,7 @@ class ResultLists(Premises):
         if self.list_of(version) not in self.converted:
             self.converted.add(self.list_of(version))
             self.stages.add((version.name, "production"))
-            self.stages.update(stage for stage, each in self.approvals.items() if each.record.level > 4)
+            self.stages.update(self.approvals)
 
     def take_out(self, result: Record, place: str, is_doubtful: bool) -> None:
         assert result.subject
