@@ -146,7 +146,7 @@ static enum tally_err add_open_failures(struct evidence *evidence,
                                         const struct concerns *concerns)
 {
     const struct tally_hash *list =
-        registration_results(&concerns->provenance.items[0].registration);
+        registration_results(&evidence->provenance->items[0].registration);
     struct evidence_results *results = &evidence->results;
     enum tally_err err = reserve(evidence, concerns->count);
 
@@ -512,6 +512,7 @@ enum tally_err judged_results_find(const struct approval_check *checker, const c
                                               checker->govern.time_ms),
                         .view = tried ? &checker->facts->view.view : NULL};
     struct registration registration;
+    struct evidence evidence;
     enum tally_err err = registration_get(&checker->govern.entries, version, &registration);
 
     if (err == TALLY_OK && tried) err = approval_check_terms(checker, &work.terms);
@@ -519,11 +520,11 @@ enum tally_err judged_results_find(const struct approval_check *checker, const c
         err = concerns_find_for(&work.inquiry, version, &registration, &work.terms,
                                 &work.concerns);
     if (err == TALLY_OK)
-        err = evidence_open(&work.inquiry, &work.concerns.provenance, &work.terms,
-                            &work.evidence);
-    if (err == TALLY_OK && tried) err = add_archived(&work.evidence, &checker->facts->view);
-    if (err == TALLY_OK) err = add_open_failures(&work.evidence, &work.concerns);
+        err = evidence_open(&work.inquiry, &work.concerns.provenance, &work.terms, &evidence);
+    if (err == TALLY_OK && tried) err = add_archived(&evidence, &checker->facts->view);
+    if (err == TALLY_OK) err = add_open_failures(&evidence, &work.concerns);
     if (err != TALLY_OK) return err;
+    work.evidence = evidence;
     work.rows =
         arena_zalloc(arena, work.evidence.results.count + RELATIVES_MAX, sizeof *work.rows);
     if (work.rows == NULL) return TALLY_E_NO_MEMORY;
