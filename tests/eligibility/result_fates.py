@@ -165,5 +165,7 @@ class Suite:
             if self.leaving.get(result) == "archived" and result in self.valid:
                 is_last = all(each.step.test != result.step.test for each in self.as_good(result))
                 kept = (each for each in self.older(result) if each not in self.leaving)
-                if is_last and any(each.step.test == result.step.test for each in kept):
+                # Below level 6, only a result with metrics has a stored test digest.
+                known = (one for one in kept if one.level > 5 or one.step.metrics or one.step.command != "evaluate")
+                if is_last and any(each.step.test == result.step.test for each in known):
                     del self.leaving[result]
