@@ -278,12 +278,18 @@ class Lineage:
     def making(self, digest: str) -> list[Subject]:
         """Return the first registration of these weights, and the runs that produced them."""
         origin = self.origin(digest)
+        return [origin, *self.runs_before(origin)] if self.first[origin.root] is origin else [origin]
+
+    def runs_before(self, subject: Subject) -> list[Subject]:
+        """Return the runs that produced a subject's artifact before its registration."""
         runs = (each for each in self.subjects.values() if each.kind == "run")
-        before = (each for each in runs if each.root == origin.root and each.index < origin.index)
-        return [origin, *before] if self.first[origin.root] is origin else [origin]
+        return [each for each in runs if each.root == subject.root and each.index < subject.index]
 
     def makers(self, digest: str) -> frozenset[str]:
-        return frozenset().union(*(each.parties for each in self.making(digest)))
+        records = self.making(digest)
+        if (first := self.first.get(digest)) and first is not records[0]:  # an application with an older root
+            records = self.runs_before(first)
+        return frozenset().union(*(each.parties for each in records))
 
     def made(self, claim: Subject, weights: frozenset[str]) -> bool:
         """Did a maker of some of these weights record this version or run?"""

@@ -356,6 +356,18 @@ def version_that_states_a_hosted_root(script: Script) -> None:
     script.expect(bare._replace(version=copy, hosted=False), "", "monitoring_breach")
 
 
+def application_with_the_root_of_a_fine_tune(script: Script) -> None:
+    """Registering it makes nobody a maker of that artifact, so its inputs are not established for a later copy."""
+    script.set_up()
+    tuned, copy = host(script, A2, "p1", TUNED), "model/a/version/v3"
+    artifact = hosted(TUNED, "p1")
+    script.do("base register", "base/b3", artifact=hosted(TUNED))
+    script.do("register", B1, word="full", artifact=artifact, names=("base/b3",))
+    script.do("revoke", B1, REVIEWERS)
+    script.do("register", copy, word="adapter", artifact=artifact._replace(hosted="", prompts=""), names=("base/b2",))
+    script.expect(tuned._replace(version=copy, hosted=False), "revoked")
+
+
 def derived_from_a_part_of_the_training_data(script: Script) -> None:
     script.set_up()
     for name, files in (("part", "xy"), ("whole", "xyz")):
@@ -507,6 +519,8 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(services=True, recipe_votes=1), sibling_with_a_pass_that_its_approval_refuses),
     (6, Policy(), invented_date_of_a_base),
     (6, Policy(), version_that_states_a_hosted_root),
+    (6, Policy(), application_with_the_root_of_a_fine_tune),
+    (7, Policy(), application_with_the_root_of_a_fine_tune),
     (6, Policy(), derived_from_a_part_of_the_training_data),
     (6, Policy(), derived_from_training_data_that_name_their_copy),
     (6, Policy(quality=BY_SIZE), clauses_with_different_baselines),
