@@ -175,7 +175,9 @@ static enum tally_err gather_facts(struct approval_check *checker,
     memcpy(event.transition.policy_digest.bytes, approval->policy_digest, 32);
     memcpy(event.transition.request.bytes, approval->request, 32);
     err = govern_gather(&checker->govern, &batch, &event, checker->facts);
-    return err == TALLY_OK ? answer_budget_measure(&event, checker->facts) : err;
+    if (err != TALLY_OK || checker->facts->facts.stage.answer_cost != 0) return err;
+    /* The rules measure only a promotion that they allow, but approvers must know earlier. */
+    return answer_budget_measure(&event, checker->facts);
 }
 
 /* The actor of the step is not known yet, so assume a person who has every role. */
