@@ -3,9 +3,9 @@
  *
  * A version is updated at its promotion, when the findings on its weights or on its nearest
  * inputs change, and by its first result after a week or after a key compromise. An event thus
- * updates a bounded number of versions. No verdict depends on when that happens, but every pass
- * that stops counting must be given to summaries_lose_pass(). Errors are those of the
- * entries. */
+ * updates a bounded number of versions. An update changes no verdict, but it marks the passes
+ * that clear failures, and those are kept longer. Every pass that stops counting must be given
+ * to summaries_lose_pass(). Errors are those of the entries. */
 #ifndef ARTIFACTS_SUMMARIES_H
 #define ARTIFACTS_SUMMARIES_H
 
