@@ -71,13 +71,25 @@ static enum tally_err add_answer(struct listing *listing, const struct tally_ser
     return add_row(listing, kind, answer->valid_until_ms, version, item->environment);
 }
 
+/* The replicas of one artifact at an endpoint have the same answer. */
+static bool repeats_previous(const struct tally_serving *items, size_t at)
+{
+    if (at == 0) return false;
+    const struct tally_serving *item = &items[at], *previous = &items[at - 1];
+
+    return item->how == TALLY_SERVING_OBSERVED && previous->how == item->how &&
+           strcmp(previous->subject, item->subject) == 0 &&
+           memcmp(previous->manifest_root, item->manifest_root, TALLY_HASH_BYTES) == 0;
+}
+
 static enum tally_err add_serving(struct listing *listing, bool strict)
 {
     struct pages pages = {listing->cluster, .diag = listing->diag};
 
     while (pages_serving(&pages, (struct tally_serving_query){.strict = strict}))
         for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
-            pages.err = add_answer(listing, &pages.serving->items[i], strict);
+            if (!repeats_previous(pages.serving->items, i))
+                pages.err = add_answer(listing, &pages.serving->items[i], strict);
     return pages.err;
 }
 
