@@ -26,13 +26,13 @@ NAME = "Risk &amp; &lt;b&gt;"  # the ledger refuses a name with angle brackets
 OLD_VERSIONS = 16  # with the other versions, more than one page
 
 
-def register(ledger, number, base="small", data="old"):
+def register(ledger, number, base="small", data="old", model="scorer", **more):
     folder = ledger.folder / f"v{number}"
     shutil.copytree(ledger.folder / "sample", folder)
     weights = folder / "adapter_model.safetensors"
     weights.write_bytes(weights.read_bytes()[:-4] + bytes([number, 0, 0, 0]))
     (folder / "README.md").write_text(f"# Card\n\n{HTML.format(number)}\n")
-    ledger.record("author", "register", folder, model="scorer", version=str(number), base=base, trained_on=data)
+    ledger.record("author", "register", folder, model=model, version=str(number), base=base, trained_on=data, **more)
 
 
 def evaluate(ledger, number, rows):
@@ -376,6 +376,36 @@ def incidents(ledger, url):
     check(listed("model/scorer-b") == ["other"], "another model has them too")
 
 
+def chain(ledger: Ledger, url: str) -> None:
+    """In a chain of versions, an incident counts if it was open while any version had its input."""
+
+    def incident(name: str, about: str) -> None:
+        ledger.record("officer", "incident open", incident=name, severity="low", kind="harm", about=about)
+        ledger.record("officer", "incident close", incident=name, resolution="fixed", report="p")
+
+    ledger.record("author", "model create", model="chain", owner="author", risk_tier="low")
+    for day in range(4):
+        data = f"day{day}"
+        ledger.record("author", "dataset register", ledger.write(f"{data}/x", data).parent, dataset=data)
+        if day == 1:
+            incident("before-use", f"dataset/{data}")
+        sources = {"merges": f"chain/{49 + day}", "kind": "adapter"} if day else {}
+        register(ledger, 50 + day, data=data, model="chain", **sources)
+        if day in (0, 2):
+            incident(data, f"dataset/{data}")
+    ledger.publish()
+    page = json.loads(get(f"{url}api/records?subject=model/chain&related=1&type=incident.opened")[1])
+    listed = [row["record"]["event"]["event"]["subject"] for row in page["records"]]
+    check(listed == ["incident/day2", "incident/day0"], f"the chain has the incidents {listed}")
+
+    def graph(route: str, number: int) -> dict:
+        return json.loads(get(f"{url}{route}?subject=model/chain/version/{number}")[1])["graph"]
+
+    check(graph("api/lineage", 53) == graph("v1/impact", 53), "the graphs of a version without users differ")
+    nodes = {node["id"] for node in graph("api/lineage", 51)["nodes"]}
+    check("dataset/day0" in nodes and "model/chain/version/52" not in nodes, f"the inputs are {nodes}")
+
+
 def indirect_incidents(pages):
     pages.open("model/scorer", "An incident is open", "about production")
     pages.open("model/scorer/history/kind=incidents", "leak about new")
@@ -403,6 +433,7 @@ def main():
                 incidents(ledger, url)
                 indirect_incidents(Pages(browser))
                 people_and_recipes(Pages(browser), ledger)
+                chain(ledger, url)
                 purpose_after_compromise(Pages(browser), ledger)
                 # Version 99, a bad date, an unknown owner, and a slow first start.
                 expected = "api/version", "2026-02-30", "owner=nobody", "status of 503"

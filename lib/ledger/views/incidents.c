@@ -105,7 +105,9 @@ struct search {
     uint64_t since;
     struct arena *arena;
     struct names *found;
-    enum tally_err err; /* the first one */
+    struct incident_ancestors *ancestors;
+    uint64_t settled_since; /* the record after the last closure of an omitted incident */
+    enum tally_err err;     /* the first one */
 };
 
 /* `list` may be NULL. */
@@ -114,9 +116,12 @@ static void add_listed(struct search *search, const struct names *list)
     for (uint32_t i = 0; list != NULL && i < list->count && search->err == TALLY_OK; i++) {
         const struct incident *incident = MAP_GET(&search->incidents->all, list->items[i]);
 
-        if (incident != NULL &&
-            (incident->closed_index == 0 || incident->closed_index >= search->since))
+        if (incident == NULL) continue;
+        if (incident->closed_index == 0 || incident->closed_index >= search->since)
             search->err = names_add(search->arena, search->found, map_key(incident));
+        else if (incident->closed_index >= search->settled_since &&
+                 !names_have(search->found, map_key(incident)))
+            search->settled_since = incident->closed_index + 1;
     }
 }
 
@@ -127,6 +132,37 @@ static void add_attached(struct search *search, const char *key)
         search->err = TALLY_E_NO_MEMORY;
     else
         add_listed(search, MAP_GET(&search->incidents->attached, key));
+}
+
+/* Unless a provenance was cut, it includes that of each older ancestor. A walk from such an
+ * ancestor can therefore add only the incidents that this search has omitted. */
+static enum tally_err settle_ancestors(const struct search *search,
+                                       const struct provenance *provenance)
+{
+    if (search->ancestors == NULL ||
+        provenance->established_count - provenance->declared_count >= PROVENANCE_BY_MAKER_MAX)
+        return TALLY_OK;
+    for (uint32_t i = 1; i < provenance->count; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (!provenance_is_ancestor(item) ||
+            item->registration.index > provenance->items[0].registration.index)
+            continue;
+        uint64_t *since =
+            MAP_PUT(search->arena, &search->ancestors->settled_since, item->subject);
+
+        if (since == NULL) return TALLY_E_NO_MEMORY;
+        *since = search->settled_since;
+    }
+    return TALLY_OK;
+}
+
+static bool is_settled(const struct search *search, const char *version)
+{
+    if (search->ancestors == NULL) return false;
+    const uint64_t *since = MAP_GET(&search->ancestors->settled_since, version);
+
+    return since != NULL && search->since >= *since;
 }
 
 /* An input that only others attributed to the weights does not count, because anybody can do
@@ -151,14 +187,16 @@ static enum tally_err add_of_lineage(struct search *search, const struct entries
         for (uint32_t k = 0; k < item->registration.origins.count; k++)
             add_attached(search, item->registration.origins.items[k]);
     }
-    return search->err;
+    if (search->err != TALLY_OK || !inquiry_at_level_5(&inquiry)) return search->err;
+    return settle_ancestors(search, &provenance);
 }
 
 enum tally_err incidents_find(const struct incidents *incidents, const struct entries *entries,
                               const struct incident_query *query, struct arena *arena,
                               struct names *found)
 {
-    struct search search = {incidents, query->since, arena, found, TALLY_OK};
+    struct search search = {incidents, query->since, arena, found,
+                            .ancestors = query->ancestors};
 
     if (found->count == incidents->all.map.count) return TALLY_OK;
     if (query->model != NULL) add_listed(&search, MAP_GET(&incidents->of_models, query->model));
@@ -166,7 +204,7 @@ enum tally_err incidents_find(const struct incidents *incidents, const struct en
         add_attached(&search,
                      arena_printf(entries->arena, "environment/%s", query->environment));
     if (query->endpoint != NULL) add_attached(&search, query->endpoint);
-    return text_or_null(query->version) == NULL
+    return text_or_null(query->version) == NULL || is_settled(&search, query->version)
                ? search.err
                : add_of_lineage(&search, entries, query->version);
 }

@@ -40,12 +40,19 @@ TALLY_NODISCARD enum tally_err incidents_read(struct incidents *incidents,
 TALLY_NODISCARD enum tally_err incidents_learn(struct incidents *incidents,
                                                const struct replay_item *item);
 
+/* What earlier queries with the same `found` and arena have learnt about the ancestors of their
+ * versions. If the newest versions come first, a chain needs few walks. Zero it. */
+struct incident_ancestors {
+    MAP_OF(uint64_t) settled_since; /* a query with at least this `since` finds nothing new */
+};
+
 /* Each subject may be NULL or empty. An incident is found if it concerns any of them. */
 struct incident_query {
     const char *model;
     const char *version; /* registered; with its weights, its inputs and its ancestors */
     const char *environment, *endpoint; /* the environment is a name */
     uint64_t since; /* omit the incidents that were closed before this record */
+    struct incident_ancestors *ancestors; /* or NULL */
 };
 /* Adds the subjects of the incidents to `found`, whose list is in `arena`. */
 TALLY_NODISCARD enum tally_err incidents_find(const struct incidents *incidents,

@@ -152,6 +152,7 @@ ROUTES = [
     Read("/api/inbox", "?principal=carol", subject("waiting")),
     Read("/api/inherited", "?subject=dataset/suspect", "inherited"),
     Read("/api/ledger", "", "demo"),
+    Read("/api/lineage", f"?subject={CHAT_VERSION}", CHAT_VERSION),
     Read("/api/log", f"?subject={CHAT_VERSION}", CHAT),
     Read("/api/names", "", "Example"),
     Read("/api/nodes", "", "n2"),

@@ -1,6 +1,6 @@
 // The "Used by" list and the lineage graph of a base, data set, piece of code or version. Both come from
 // GET /v1/impact, which follows the same lineage as `tally check`.
-import { askRoute } from '../api.js';
+import { askJson, askRoute } from '../api.js';
 import { graphView } from '../ui/graph.js';
 import { cursorList, grouped, mirrored, sourceNote } from '../ui/mirrored.js';
 import { prose, subjectAddress, subjectLink } from '../ui/names.js';
@@ -26,15 +26,21 @@ const WAYS = new Map([
 /** @param {string} subject */
 export const hasUsers = (subject) => /^(base|code|dataset)\/[^/]+$/.test(subject);
 
+/** @param {string} subject @param {string} cursor */
+const askImpact = (subject, cursor) => askRoute('impact', { subject, limit: PAGE, cursor });
+
+/** Reads only the graph of the inputs, which needs no search among all versions. @param {string} subject */
+const askLineage = (subject) => askJson('lineage', { subject });
+
 /**
  * Returns the query of a registered subject. The server's copy has a new registration after the next checkpoint, so
  * a missing one is at first a reason to wait.
  * @param {string} subject
  */
-export function impactQuery(subject) {
+export function impactQuery(subject, ask = askImpact) {
   const patience = Date.now() + CHECKPOINT_MS;
   return (/** @type {string} */ cursor = '') =>
-    askRoute('impact', { subject, limit: PAGE, cursor }).catch((error) => {
+    ask(subject, cursor).catch((error) => {
       if (error.status !== NOT_FOUND || Date.now() > patience) throw error;
       throw Object.assign(new Error("the server's copy of the log does not have this registration yet"), {
         busy: true,
@@ -134,7 +140,7 @@ function inputsOf(results) {
 /** A graph of what some versions were built from. @param {string} title @param {string[]} versions */
 export function inputsCard(title, versions) {
   const graph = deferred(async () => {
-    const queries = versions.map((version) => impactQuery(version));
+    const queries = versions.map((version) => impactQuery(version, askLineage));
     return mirrored(
       'The lineage',
       () => Promise.all(queries.map((query) => query())),

@@ -342,6 +342,7 @@ enum tally_err impact_open(const struct impact_query *query, struct impact *impa
         .query = *query, .entries = {.get = get_entry, .context = impact, .diag = query->diag}};
     impact->arena = arena_or_stop();
     impact->entries.arena = arena_or_stop();
+    if (query->without_users) return read_places(impact);
     enum tally_err err = copy_entries(impact);
     struct entries lasting = impact->entries;
 

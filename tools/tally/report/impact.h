@@ -27,6 +27,7 @@ struct impact_query {
     const char *subject;
     const struct ran_code *ran_code; /* see below; it may be NULL unless the subject is code */
     struct tally_diag *diag;
+    bool without_users; /* skip the search, for a graph of the inputs alone */
 };
 
 struct impact {

@@ -29,7 +29,7 @@ static enum tally_err open_impact(struct report *report)
 {
     struct derived *derived = report->state;
     const struct impact_query query = {report->replay, report->subject, &derived->ran_code,
-                                       &report->refusal};
+                                       .diag = &report->refusal};
 
     if (derived->of_row != NULL) return TALLY_OK;
     derived->of_row = arena_or_stop();

@@ -9,6 +9,7 @@
  * nothing in the scope. They come from ledger/views/incidents.h, as those of the inventory do,
  * once the state is known. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/allocated.h"
@@ -156,12 +157,37 @@ static enum tally_err find_at_endpoint(struct report *report, const struct entri
     return err;
 }
 
+struct use {
+    const char *key;
+    uint64_t since;
+};
+
+static int compare_uses(const void *a, const void *b)
+{
+    const struct use *x = a, *y = b;
+
+    return (x->since < y->since) - (x->since > y->since);
+}
+
+/* Lists scope->uses, newest first. */
+static const struct use *sorted_uses(struct arena *arena, const struct report_scope *scope)
+{
+    struct use *uses = allocated(arena_zalloc(arena, scope->uses.map.count, sizeof *uses));
+    size_t count = 0;
+
+    MAP_EACH (&scope->uses, since) uses[count++] = (struct use){map_key(since), *since};
+    qsort(uses, count, sizeof *uses, compare_uses);
+    return uses;
+}
+
 enum tally_err report_scope_add_incidents(struct report *report)
 {
     struct report_scope *scope = &report->scopes[REPORT_MODEL];
     struct names found = {.count = 0};
+    struct incident_ancestors ancestors = {0};
 
     if (!report_filters_by_model(report)) return TALLY_OK;
+    const struct use *uses = sorted_uses(report->arena, scope);
     enum tally_err err =
         incidents_read(&report->incidents, report->replay, false, &report->refusal);
 
@@ -169,13 +195,14 @@ enum tally_err report_scope_add_incidents(struct report *report)
         err = incidents_find(&report->incidents, report_entries(report),
                              &(struct incident_query){.model = scope->subject}, report->arena,
                              &found);
-    MAP_EACH (&scope->uses, since) {
+    for (size_t i = 0; i < scope->uses.map.count; i++) {
         const struct entries *entries = report_entries(report);
-        const char *key = map_key(since);
+        const char *key = uses[i].key;
         const bool is_version = text_begins(key, "model/");
         const struct incident_query query = {.version = is_version ? key : NULL,
                                              .environment = is_version ? NULL : key,
-                                             .since = *since};
+                                             .since = uses[i].since,
+                                             .ancestors = &ancestors};
 
         if (err != TALLY_OK) return err;
         err = text_begins(key, "endpoint/")

@@ -20,6 +20,9 @@ TALLY_NODISCARD enum tally_err reads_review(struct call *call, struct review_que
 TALLY_NODISCARD enum tally_err reads_pending(struct call *call);
 /* Responds with the diff from the version `from`, which may be absent, to `to`. */
 TALLY_NODISCARD enum tally_err reads_diff(struct call *call);
+/* Responds with the `graph`, `time` and `size` of GET /v1/impact, for the inputs of `subject`
+ * alone. It does not search for users. */
+TALLY_NODISCARD enum tally_err reads_lineage(struct call *call);
 /* Responds with the state of a subject. */
 TALLY_NODISCARD enum tally_err reads_subject(struct call *call, const char *subject);
 /* Responds with the record of `event` or, without that, the record at `index`. */

@@ -6,6 +6,7 @@
 #include "output/out.h"
 #include "report/impact.h"
 #include "server/api/list_cursor.h"
+#include "server/api/reads.h"
 #include "server/api/schemas.h"
 
 SCHEMA(
@@ -74,7 +75,11 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
         if (json_array_append_new(items, item) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
     }
     if (err == TALLY_OK) err = impact_view_graph(impact, items, &graph);
-    if (err == TALLY_OK)
+    if (err == TALLY_OK && impact->query.without_users)
+        err = list_respond(
+            call, cursor, 0,
+            json_pack("{s:o, s:O}", "time", out_json_time(cursor->time_ms), "graph", graph));
+    else if (err == TALLY_OK)
         err = list_respond(
             call, cursor, next < impact->count ? next : 0,
             json_pack("{s:s, s:o, s:o, s:o, s:O, s:O}", "subject", impact->query.subject,
@@ -85,11 +90,13 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
     return err;
 }
 
-static enum tally_err get_impact(struct call *call)
+static enum tally_err answer(struct call *call, bool without_users)
 {
     struct ran_code ran_code = {.arena = NULL};
-    struct impact_query query = {
-        .subject = call_text(call, "subject"), .ran_code = &ran_code, .diag = &call->diag};
+    struct impact_query query = {.subject = call_text(call, "subject"),
+                                 .ran_code = &ran_code,
+                                 .diag = &call->diag,
+                                 .without_users = without_users};
     struct impact impact = {.count = 0};
     struct list_cursor cursor;
 
@@ -115,6 +122,16 @@ static enum tally_err get_impact(struct call *call)
     impact_close(&impact);
     arena_close(ran_code.arena);
     return err;
+}
+
+static enum tally_err get_impact(struct call *call)
+{
+    return answer(call, false);
+}
+
+enum tally_err reads_lineage(struct call *call)
+{
+    return answer(call, true);
 }
 
 static const struct api_field parameters[] = {

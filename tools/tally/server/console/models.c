@@ -234,17 +234,20 @@ static enum tally_err read_incidents(struct model_scope *scope, struct call *cal
 static enum tally_err model_scope_complete(struct model_scope *scope, struct call *call)
 {
     static const enum event_type no_types[] = {0};
-    static const enum event_type measurements[] = {EVENT_EVALUATION_RECORDED,
-                                                   EVENT_MONITORING_REPORTED, 0};
+    /* No incident is linked to a model through one of these alone. */
+    static const enum event_type skipped[] = {
+        EVENT_EVALUATION_RECORDED,  EVENT_MONITORING_REPORTED, EVENT_RUN_STARTED,
+        EVENT_RUN_COMPLETED,        EVENT_APPROVAL_REQUESTED,  EVENT_APPROVAL_GRANTED,
+        EVENT_DEPLOYMENT_ACTIVATED, EVENT_VERSION_RETIRED,     0};
     static const struct report_kind without_rows = {.types = no_types,
-                                                    .interval_types = measurements};
+                                                    .interval_types = skipped};
     const char *incident;
     json_t *unused;
     struct report report;
     struct report_scope *found = &report.scopes[REPORT_MODEL];
     enum tally_err err = report_open(&call->output, &without_rows, &report);
 
-    report.has_from = true; /* the interval is empty, so no measurement is read */
+    report.has_from = true; /* the interval is empty, so none of those is read */
     report.from_ms = UINT64_MAX;
     report.reader = call->reader;
     report.checkpoint = mirror_checkpoint(call->reader);

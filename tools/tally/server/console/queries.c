@@ -288,6 +288,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/inbox", answer_inbox, WITH(MAY_TEXT("principal"))),
     OF_NODES("/api/inherited", models_inherited, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES("/api/ledger", answer_ledger),
+    OF_NODES("/api/lineage", reads_lineage, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES(
         "/api/log", answer_log,
         WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
