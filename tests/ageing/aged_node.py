@@ -6,13 +6,15 @@ import secrets
 import shutil
 import subprocess
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 from support import check, good, run, until
 
 MIB = 1024 * 1024
 START_SECONDS = 600
+REPLAY_SECONDS = 3600
 REFUSALS = (20, 21, 27)  # the exit statuses for retired and revoked versions, and for withdrawn data
 
 
@@ -71,12 +73,27 @@ class AgedNode:
         status = self.status()
         return bool(status) and status["records"] == status["published"]
 
-    def serve(self) -> subprocess.Popen:
+    def serve(self) -> None:
+        """Start the server, and wait until it has verified the log, which would slow down the timed pages."""
         settings = {"cluster": [self.url], "trust": self.trust, "state": "server", "listen": f"{self.host}:7700"}
-        (self.folder / "server.yaml").write_text(json.dumps(settings | {"access": {"anonymous": "full"}}))
+        settings |= {"monitoring": f"{self.host}:7701", "access": {"anonymous": "full"}}
+        (self.folder / "server.yaml").write_text(json.dumps(settings))
+        if (self.folder / "audit").exists():  # the packs have verified the log already
+            shutil.copytree(self.folder / "audit", self.folder / "server/log")
         server = self.start("tally", "serve", "--config=server.yaml")
-        until(lambda: ":7700" in (self.folder / "tally.log").read_text(), "the server listens")
-        return server
+        end = time.monotonic() + REPLAY_SECONDS
+        while not self.is_server_ready():
+            if server.poll() is not None or time.monotonic() > end:
+                raise CommandError("the server is not ready: " + (self.folder / "tally.log").read_text()[-600:])
+            time.sleep(1)
+
+    def is_server_ready(self) -> bool:
+        try:
+            with closing(HTTPConnection(self.host, 7701, timeout=60)) as connection:
+                connection.request("GET", "/readyz")
+                return connection.getresponse().status == 200
+        except OSError:
+            return False
 
     def tally(self, line: str) -> float:
         """Run a command, which must succeed, and return its duration in milliseconds."""
@@ -104,5 +121,5 @@ class AgedNode:
         return names
 
 
-class CommandError(Exception):
+class CommandError(RuntimeError):
     """A command did not succeed."""
