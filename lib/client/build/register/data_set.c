@@ -136,6 +136,7 @@ struct search {
     struct tally_hash primary; /* its primary digest, or zeros */
     struct tally_hash root;
     MAP_OF(bool) flagged; /* data sets that were ever withdrawn or quarantined */
+    bool knows_flagged;
 
     bool *listed; /* for each of `files`: the registration must list it */
     uint32_t listed_count;
@@ -190,6 +191,31 @@ static size_t common_file(const struct search *search, const struct event_artifa
             best = at;
     }
     return best;
+}
+
+static enum tally_err add_subject(void *context, const struct history_event *item)
+{
+    struct search *search = context;
+
+    return MAP_PUT(search->arena, &search->flagged, item->event.subject) != NULL
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* Fill in search->flagged once. Their number grows with the ledger's age, so only a
+ * search that needs them reads them. */
+static enum tally_err find_flagged(struct search *search)
+{
+    struct workflow_run *run = search->run;
+
+    if (search->knows_flagged) return TALLY_OK;
+    search->knows_flagged = true;
+    const enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
+                                                 add_subject, search, &run->diag);
+
+    if (err != TALLY_OK) return err;
+    return history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, search,
+                             &run->diag);
 }
 
 /* One file that returns from a flagged data set is enough to end an exemption. */
@@ -317,8 +343,7 @@ static enum tally_err add_related(struct search *search, const char *subject,
     enum naming *entry = MAP_PUT(search->arena, &search->related, subject);
 
     if (entry == NULL) return TALLY_E_NO_MEMORY;
-    *entry =
-        naming == OVERLAPPING && MAP_GET(&search->flagged, subject) != NULL ? FLAGGED : naming;
+    *entry = naming;
     return TALLY_OK;
 }
 
@@ -379,13 +404,14 @@ static enum tally_err compare_candidates(struct search *search)
     event_terms_add(&terms, search->arena, term_of_digest(&search->primary));
     for (size_t i = 0; i < search->files.count; i++)
         event_terms_add(&terms, search->arena, term_of_digest(&search->files.digests[i]));
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = search->has_sources ? find_flagged(search) : TALLY_OK;
 
     /* Files that return are chosen first, because other overlaps can fill the list. */
-    if (search->has_sources && search->flagged.map.count > 0)
+    if (err == TALLY_OK && search->has_sources && search->flagged.map.count > 0)
         err = search_each(run->cluster, &candidates, compare_flagged, &run->diag);
     if (err == TALLY_OK)
         err = search_each(run->cluster, &candidates, compare_registration, &run->diag);
+    if (err == TALLY_OK && search->unknown.map.count > 0) err = find_flagged(search);
     if (err != TALLY_OK) return err;
     terms = (struct event_terms){0};
     MAP_EACH (&search->unknown, primary)
@@ -412,6 +438,12 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct search *sea
         if (err == TALLY_OK && overlap != NULL && *overlap)
             err = add_related(search, map_key(primary), OVERLAPPING);
     }
+    /* Findings decide which data sets are named if not all names fit. */
+    if (err == TALLY_OK && search->related.map.count > LIMIT_REPEATED)
+        err = find_flagged(search);
+    MAP_EACH (&search->related, naming)
+        if (*naming == OVERLAPPING && MAP_GET(&search->flagged, map_key(naming)) != NULL)
+            *naming = FLAGGED;
     /* Data sets that are registered at the same time then tend to list the same files. */
     for (enum rank rank = LISTED_BY_SOURCE; err == TALLY_OK && rank < RANKS; rank++)
         for (size_t i = 0; i < search->files.count; i++)
@@ -422,27 +454,6 @@ static enum tally_err find_overlaps(struct workflow_run *run, struct search *sea
 /* ---- findings that may be inherited unnoticed -------------------------------------------- */
 
 enum { UNCOMPARED_SHOWN = 5 };
-
-static enum tally_err add_subject(void *context, const struct history_event *item)
-{
-    struct search *search = context;
-
-    return MAP_PUT(search->arena, &search->flagged, item->event.subject) != NULL
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
-}
-
-/* Add the data sets that were ever withdrawn or quarantined. */
-static enum tally_err find_flagged(struct workflow_run *run, struct search *search)
-{
-    enum tally_err err = history_scan_type(run->cluster, EVENT_DATASET_CONSENT_WITHDRAWN,
-                                           add_subject, search, &run->diag);
-
-    if (err == TALLY_OK)
-        err = history_scan_type(run->cluster, EVENT_DATASET_QUARANTINED, add_subject, search,
-                                &run->diag);
-    return find_checked(run, err);
-}
 
 /* Print a note for each open finding of a data set that could not be compared. The node's
  * remarks name those that the ledger knows of. */
@@ -590,8 +601,7 @@ static enum tally_err connect_data_set(struct workflow_run *run, struct tally_ha
     enum tally_err err = arena_open(0, &search.arena);
 
     if (err != TALLY_OK) return context_fail(run->context, err, NULL);
-    err = find_flagged(run, &search);
-    if (err == TALLY_OK) err = describe_new(run, &search);
+    err = describe_new(run, &search);
     if (err == TALLY_OK) err = find_overlaps(run, &search);
     if (err == TALLY_OK) err = list_files(run, &search);
     if (err == TALLY_OK) err = name_data_sets(run, &search);
