@@ -26,6 +26,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "formats/event/json/observation.h"
 #include "formats/event/level.h"
 #include "formats/event/observations.h"
 
@@ -264,22 +265,16 @@ static void remember(const struct plan *plan, const struct tally_append_result *
 
 /* ---- the differences ------------------------------------------------------------------- */
 
-/* The names need no escaping, because they are valid segments. */
 static void add_event(struct plan *plan, const uint8_t *root, bool stopped)
 {
-    const bool named = plan->level >= LEVEL_ENDPOINTS;
-    const char *change = plan->level < LEVEL_ELIGIBILITY ? ""
-                         : stopped                       ? ",\"stopped\":true"
-                                                         : ",\"mode\":\"SERVING_MODE_ADD\"";
-
-    const char *text = arena_printf(
-        plan->arena,
-        "{\"ledger_id\":\"%s\",\"subject\":\"%s\",\"deployment_observed\":{"
-        "\"manifest_root\":\"%s\",\"method\":\"OBSERVATION_METHOD_FILES\","
-        "\"observed_ms\":%llu%s%s%s%s}}",
-        plan->ledger_id, plan->endpoint, OUT_HEX(root), (unsigned long long)clock_wall_ms(),
-        change, named ? ",\"replica\":\"" : "", named ? plan->replica->name : "",
-        named ? "\"" : "");
+    const struct observation_change change = {.ledger_id = plan->ledger_id,
+                                              .manifest_root = OUT_HEX(root),
+                                              .endpoint = plan->endpoint,
+                                              .replica = plan->replica->name,
+                                              .observed_ms = clock_wall_ms(),
+                                              .stopped = stopped,
+                                              .from_files = true};
+    const char *text = observation_event(&change, plan->level, plan->arena);
 
     plan->no_memory |= text == NULL;
     plan->events[plan->count++] = text;

@@ -3,13 +3,13 @@
 #include "command/old_observations.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 #include <tally/event.h>
 
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "command/options.h"
+#include "formats/event/json/observation.h"
 #include "formats/event/level.h"
 #include "formats/record/batch.h"
 #include "status/denial.h"
@@ -65,17 +65,14 @@ static bool add_if_old(void *context, const struct tally_serving *item)
 /* Returns the event as JSON text in the command's arena, or NULL without memory. */
 static const char *stop_of(const struct cleanup *cleanup, const json_t *row)
 {
-    json_t *event = json_pack(
-        "{s:s, s:s, s:{s:s, s:s*, s:b, s:o}}", "ledger_id", OUT_HEX(cleanup->ledger_id.bytes),
-        "subject", cleanup->endpoint, "deployment_observed", "manifest_root",
-        out_text_in(row, "manifest_root"), "replica", text_or_null(out_text_in(row, "replica")),
-        "stopped", true, "observed_ms", out_json_number(cleanup->now_ms));
-    char *text = json_dumps(event, JSON_COMPACT);
-    const char *copy = text == NULL ? NULL : arena_strdup(cleanup->cli->arena, text);
+    const struct observation_change stop = {.ledger_id = OUT_HEX(cleanup->ledger_id.bytes),
+                                            .manifest_root = out_text_in(row, "manifest_root"),
+                                            .endpoint = cleanup->endpoint,
+                                            .replica = out_text_in(row, "replica"),
+                                            .observed_ms = cleanup->now_ms,
+                                            .stopped = true};
 
-    free(text);
-    json_decref(event);
-    return copy;
+    return observation_event(&stop, LEVEL_ENDPOINTS, cleanup->cli->arena);
 }
 
 /* The events of a batch have the same actor and subject, so the first explains any denial. */

@@ -1,0 +1,27 @@
+#include "formats/event/json/observation.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "base/text/text.h"
+#include "formats/event/level.h"
+
+const char *observation_event(const struct observation_change *change, uint32_t level,
+                              struct arena *arena)
+{
+    const char *method = change->from_files ? "OBSERVATION_METHOD_FILES" : NULL;
+    const char *mode =
+        level >= LEVEL_ELIGIBILITY && !change->stopped ? "SERVING_MODE_ADD" : NULL;
+    const char *replica = level >= LEVEL_ENDPOINTS ? text_or_null(change->replica) : NULL;
+    json_t *event = json_pack(
+        "{s:s, s:s, s:{s:s, s:I, s:s*, s:s*, s:s*, s:o*}}", "ledger_id", change->ledger_id,
+        "subject", change->endpoint, "deployment_observed", "manifest_root",
+        change->manifest_root, "observed_ms", (json_int_t)change->observed_ms, "method", method,
+        "mode", mode, "replica", replica, "stopped", change->stopped ? json_true() : NULL);
+    char *text = json_dumps(event, JSON_COMPACT);
+    const char *copy = text == NULL ? NULL : arena_strdup(arena, text);
+
+    free(text);
+    json_decref(event);
+    return copy;
+}
