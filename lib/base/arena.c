@@ -31,7 +31,47 @@ struct chunk {
 struct arena {
     size_t size_max, used;
     struct chunk *first, *current; /* all chunks; the one that is filled now, or NULL */
+    struct arena *next, **link;    /* in the list of its scope; `link` is NULL without one */
 };
+
+static _Thread_local struct arena_scope *innermost;
+
+static void join_scope(struct arena *arena)
+{
+    if (innermost == NULL) return;
+    arena->next = innermost->first;
+    arena->link = &innermost->first;
+    if (arena->next != NULL) arena->next->link = &arena->next;
+    innermost->first = arena;
+}
+
+static void leave_scope(const struct arena *arena)
+{
+    if (arena->link == NULL) return;
+    *arena->link = arena->next;
+    if (arena->next != NULL) arena->next->link = arena->link;
+}
+
+void arena_scope_begin(struct arena_scope *ret_scope)
+{
+    *ret_scope = (struct arena_scope){.outer = innermost};
+    innermost = ret_scope;
+}
+
+void arena_scope_end(struct arena_scope *scope, bool closes)
+{
+    innermost = scope->outer;
+    while (scope->first != NULL) {
+        struct arena *arena = scope->first;
+
+        scope->first = arena->next;
+        arena->link = NULL;
+        if (closes)
+            arena_close(arena);
+        else
+            join_scope(arena);
+    }
+}
 
 enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
 {
@@ -42,6 +82,7 @@ enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
         return TALLY_E_NO_MEMORY;
     }
     arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
+    join_scope(arena);
     *ret_arena = arena;
     return TALLY_OK;
 }
@@ -58,7 +99,9 @@ static void free_chunks(struct chunk **list)
 
 void arena_close(struct arena *arena)
 {
-    if (arena != NULL) free_chunks(&arena->first);
+    if (arena == NULL) return;
+    leave_scope(arena);
+    free_chunks(&arena->first);
     free(arena);
 }
 

@@ -50,4 +50,13 @@ bool arena_extend(struct arena *arena, void *items_address, uint32_t count, size
 /* Return the bytes allocated since the arena was opened or reset. */
 size_t arena_used(const struct arena *arena);
 
+/* The open arenas that a thread has opened since arena_scope_begin(), for trap.h. */
+struct arena_scope {
+    struct arena_scope *outer;
+    struct arena *first;
+};
+void arena_scope_begin(struct arena_scope *ret_scope);
+/* End the innermost scope. Its arenas are closed, or else pass to the enclosing scope. */
+void arena_scope_end(struct arena_scope *scope, bool closes);
+
 #endif

@@ -54,6 +54,8 @@ void remote_log_close(struct remote_log *log);
 void remote_log_set_timeout(struct remote_log *log, uint32_t timeout_ms);
 /* Returns the pause that the last reply asked for, or 0. */
 uint32_t remote_log_retry_after_s(const struct remote_log *log);
+/* Returns http_reply_clock_ms() of the last reply, which must have been a success. */
+uint64_t remote_log_clock_ms(const struct remote_log *log);
 
 /* Fetches a note into the arena, and parses it. */
 TALLY_NODISCARD enum tally_err remote_log_note(struct remote_log *log, enum remote_note which,

@@ -21,6 +21,13 @@ TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
                                              const struct tally_question *question,
                                              const struct tally_answer **ret_answer,
                                              struct tally_diag *diag);
+/* Asks every reachable node once for the answer in its own state, which needs no quorum but may
+ * lag. `take` gets each answer, and must free it with tally_client_result_free(). Regardless of
+ * the client's timeout, a node has a second to connect and a second to respond. Returns true if
+ * any node responded, even with an error. */
+bool client_poll_nodes(struct tally_client *client, const struct tally_question *question,
+                       void (*take)(void *context, const struct tally_answer *answer),
+                       void *context);
 /* The checkpoint and the links that a status proof must have. An older node ignores them. */
 struct proof_terms {
     uint32_t cosignatures_min; /* the node waits until this many members have cosigned */

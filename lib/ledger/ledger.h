@@ -35,6 +35,7 @@ struct ledger;
 struct batch_cache;           /* ledger/apply/batch_cache.h */
 struct state_tree;            /* ledger/state_tree/state_tree.h */
 struct batch;                 /* formats/record/batch.h */
+struct event;                 /* formats/event/event.h */
 struct tally_approvals_query; /* these four: tally/client.h */
 struct tally_approvals_result;
 struct tally_live_query;
@@ -134,6 +135,9 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
                                             bool verified,
                                             struct ledger_block_result *ret_result,
                                             struct tally_diag *diag);
+/* After ledger_apply() has failed, return the event that it was deciding, or NULL. It is valid
+ * until the ledger is closed. */
+const struct event *ledger_failed_event(const struct ledger *ledger);
 /* Return the decoded-batch cache that apply uses for verified blocks. Thread-safe. */
 struct batch_cache *ledger_batch_cache(const struct ledger *ledger);
 /* The cache for ledger_effects(), which lives as long as the ledger. Thread-safe. */

@@ -12,12 +12,28 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/trap.h"
 #include "crypto/hash.h"
 #include "store/index_buffer.h"
 #include "store/store_internal.h"
 
 enum { CHECK_SIZE = 8 };
 enum frame_version { FRAME_SHA256 = 1, FRAME_SIPHASH = 2 };
+
+static _Thread_local uint64_t failures;
+
+uint64_t store_failures(void)
+{
+    return failures;
+}
+
+/* End an operation that began with trap_suspend(). Returns `err`. */
+static enum tally_err end_operation(struct trap *trap, enum tally_err err)
+{
+    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) failures++;
+    trap_resume(trap);
+    return err;
+}
 
 struct bytes store_block_key(uint64_t index, uint8_t ret_key[8])
 {
@@ -169,7 +185,15 @@ void store_new_forms(struct store *store)
 
 void store_begin(struct store *store, const struct store_ops *ops)
 {
+    pthread_rwlockattr_t attributes;
+
     store->ops = ops;
+    /* Overlapping pauses must not keep a put waiting for ever. */
+    (void)pthread_rwlockattr_init(&attributes);
+    (void)pthread_rwlockattr_setkind_np(&attributes,
+                                        PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
+    (void)pthread_rwlock_init(&store->puts_lock, &attributes);
+    (void)pthread_rwlockattr_destroy(&attributes);
     (void)pthread_mutex_init(&store->held_lock, NULL);
 }
 
@@ -188,6 +212,7 @@ void store_close(struct store *store)
     if (store == NULL) return;
     release_held(store);
     (void)pthread_mutex_destroy(&store->held_lock);
+    (void)pthread_rwlock_destroy(&store->puts_lock);
     store->ops->close(store);
 }
 
@@ -251,7 +276,9 @@ static enum tally_err collect_read(struct store *store, uint64_t from, size_t co
             .from = from,
             .count_max = count_max <= last - from ? count_max : (size_t)(last - from + 1),
             .size_max = size_max};
-        err = store->ops->read(store, ret_collect, diag);
+        struct trap *trap = trap_suspend();
+
+        err = end_operation(trap, store->ops->read(store, ret_collect, diag));
         if (err != TALLY_OK) collect_free(ret_collect);
         /* A block below `last` may be missing because it was truncated after we read `last`.
          * Retry in that case; each retry needs another truncation. */
@@ -343,9 +370,26 @@ enum tally_err store_put(struct store *store, const struct store_put *puts, size
         ASSERT(puts[i].key.size > 0 && puts[i].key.size <= STORE_KEY_SIZE_MAX);
     }
     if (puts_count == 0) return TALLY_OK;
+    struct trap *trap = trap_suspend();
+    enum tally_err err;
+
+    (void)pthread_rwlock_wrlock(&store->puts_lock);
     if (store->index_buffer != NULL && atomic_load(&store->new_forms))
-        return index_buffer_put(store->index_buffer, store, puts, puts_count, diag);
-    return store->ops->put(store, puts, puts_count, diag);
+        err = index_buffer_put(store->index_buffer, store, puts, puts_count, diag);
+    else
+        err = store->ops->put(store, puts, puts_count, diag);
+    (void)pthread_rwlock_unlock(&store->puts_lock);
+    return end_operation(trap, err);
+}
+
+void store_pause_puts(struct store *store)
+{
+    (void)pthread_rwlock_rdlock(&store->puts_lock);
+}
+
+void store_resume_puts(struct store *store)
+{
+    (void)pthread_rwlock_unlock(&store->puts_lock);
 }
 
 enum tally_err store_clear(struct store *store, struct tally_diag *diag)
@@ -357,11 +401,13 @@ enum tally_err store_clear(struct store *store, struct tally_diag *diag)
 enum tally_err store_get(struct store *store, enum store_family family, struct bytes key,
                          struct store_value *ret_value, struct tally_diag *diag)
 {
+    struct trap *trap = trap_suspend();
+
     ASSERT(family < STORE_FAMILIES);
     if (family == STORE_STATE && store->index_buffer != NULL &&
         index_buffer_get(store->index_buffer, key, ret_value))
-        return TALLY_OK;
-    return store->ops->get(store, family, key, ret_value, diag);
+        return end_operation(trap, TALLY_OK);
+    return end_operation(trap, store->ops->get(store, family, key, ret_value, diag));
 }
 
 enum tally_err store_value_copy(struct bytes value, struct store_value *ret_value)
@@ -381,21 +427,66 @@ void store_value_free(struct store_value *value)
     *value = (struct store_value){0};
 }
 
+/* A visitor that runs in a trap of its own, so that the backend can release its iterator. */
+struct trapped_visitor {
+    store_visit *visit;
+    void *context;
+    struct bytes key, value;
+    bool continues;
+    enum tally_err err;
+    struct tally_diag why;
+};
+
+static enum tally_err call_visitor(void *context)
+{
+    struct trapped_visitor *visitor = context;
+
+    visitor->continues = visitor->visit(visitor->context, visitor->key, visitor->value);
+    return TALLY_OK;
+}
+
+static bool visit_trapped(void *context, struct bytes key, struct bytes value)
+{
+    struct trapped_visitor *visitor = context;
+
+    visitor->key = key;
+    visitor->value = value;
+    visitor->err = trap_run(call_visitor, visitor, &visitor->why);
+    return visitor->err == TALLY_OK && visitor->continues;
+}
+
+static enum tally_err scan(struct store *store, enum store_family family, struct bytes prefix,
+                           struct bytes from, bool back, store_visit *visit, void *context,
+                           struct tally_diag *diag)
+{
+    struct trapped_visitor visitor = {.visit = visit, .context = context};
+    struct trap *trap = trap_suspend();
+
+    ASSERT(family < STORE_FAMILIES);
+    if (trap != NULL) {
+        visit = visit_trapped;
+        context = &visitor;
+    }
+    const enum tally_err err = end_operation(
+        trap, store->ops->scan(store, family, prefix, from, back, visit, context, diag));
+
+    if (visitor.err != TALLY_OK) trap_leave(visitor.why.text);
+    return err;
+}
+
 enum tally_err store_scan(struct store *store, enum store_family family, struct bytes prefix,
                           struct bytes from, store_visit *visit, void *context,
                           struct tally_diag *diag)
 {
-    ASSERT(family < STORE_FAMILIES);
     if (bytes_compare(from, prefix) < 0) from = prefix;
-    return store->ops->scan(store, family, prefix, from, false, visit, context, diag);
+    return scan(store, family, prefix, from, false, visit, context, diag);
 }
 
 enum tally_err store_scan_back(struct store *store, enum store_family family,
                                struct bytes prefix, store_visit *visit, void *context,
                                struct tally_diag *diag)
 {
-    ASSERT(family < STORE_FAMILIES);
-    return store->ops->scan(store, family, prefix, prefix, true, visit, context, diag);
+    return scan(store, family, prefix, prefix, true, visit, context, diag);
 }
 
 const char *store_path(const struct store *store)

@@ -16,7 +16,10 @@
  *
  * After any write error the outcome is unknown. The caller must stop the process without
  * retrying, and must not trust the store until it is reopened. A missing or damaged block is
- * reported as TALLY_E_CORRUPT, never as "not found". */
+ * reported as TALLY_E_CORRUPT, never as "not found".
+ *
+ * Reads and puts may run in a trap (base/trap.h). It catches no assertion of the store, and a
+ * visitor that leaves it ends the scan first. */
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 
@@ -171,6 +174,13 @@ TALLY_NODISCARD enum tally_err store_whole(const struct store *store, struct tal
 /* Apply all puts or none, in order. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_put(struct store *store, const struct store_put *puts,
                                          size_t puts_count, struct tally_diag *diag);
+/* Make store_put() wait, so that the reads in between see one state. Several threads may do so
+ * at once, but none may nest these calls or put meanwhile. */
+void store_pause_puts(struct store *store);
+void store_resume_puts(struct store *store);
+/* Count the reads and puts of this thread that have failed in any store, other than with
+ * TALLY_E_NOT_FOUND. An error during which the count did not change is not the store's. */
+uint64_t store_failures(void);
 /* Delete all keys of all families, atomically and durably. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_clear(struct store *store, struct tally_diag *diag);
 /* Errors: TALLY_E_NOT_FOUND (which leaves `diag` unchanged), TALLY_E_CORRUPT, TALLY_E_IO. */

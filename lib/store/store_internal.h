@@ -48,6 +48,7 @@ struct store {
     const char *lacks;     /* why store_whole() fails, as found when it was opened; or NULL */
     struct index_buffer *index_buffer; /* NULL if there is no index write buffer */
     char *path;                        /* store_path() */
+    pthread_rwlock_t puts_lock;        /* store_pause_puts() takes it for reading */
     /* A cache of recent blocks. A truncation invalidates its entries. */
     pthread_mutex_t held_lock;
     struct {

@@ -59,7 +59,7 @@ target_include_directories(libraries SYSTEM PUBLIC ${generated} ${sodium}/includ
 
 # ---- Tally: no network, database or key file. A call that leads outside this list fails the link. ----
 set(patterns
-  lib/base/{alloc,arena,assert,buffer,bytes,err,map}.c
+  lib/base/{alloc,arena,assert,buffer,bytes,err,map,work}.c
   lib/base/os/{clock,disk,file,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,lines,moment,out_values}.c
   lib/base/text/{redact,text}.c

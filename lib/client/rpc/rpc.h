@@ -107,6 +107,7 @@ struct rpc_response {
     const char *message;     /* human-readable; NULL means ""; never NULL after decoding */
     const char *leader_url;  /* as in proto/rpc.proto; NULL as for `message` */
     const char *member_urls; /* the same */
+    uint32_t refused_event;  /* of an append with TALLY_E_FAULT, from 1; otherwise 0 */
     enum rpc_kind kind;      /* RPC_NONE unless code is TALLY_OK */
     union {
         struct tally_append_result append;

@@ -608,6 +608,7 @@ static const struct binding_row response_rows[] = {
     TEXT(ENVELOPE, leader_url, leader_url),
     BYTES_LIST(ENVELOPE, chain, chain.proofs, chain.proofs_count),
     TEXT(ENVELOPE, member_urls, member_urls),
+    U32(ENVELOPE, refused_event, refused_event),
 };
 static const struct binding envelope = {BINDING(response)};
 
@@ -649,6 +650,9 @@ static Tally__Response *message_of(const struct rpc_response *response, struct a
         message->message = arena_printf(arena, "%.*s", size, message->message);
     }
     if (message->message == NULL) return NULL;
+    /* A released recorder would retry a code that it does not know for ever. */
+    if (response->code == TALLY_E_FAULT && response->refused_event > 0)
+        message->code = TALLY_E_TOO_LARGE;
     if (response->kind == RPC_NONE) return message;
     message->body_case = body->field;
     message->append = binding_message(&body->binding, &response->append, arena);
@@ -698,6 +702,8 @@ enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
         return binding_invalid(&reader, "the response has an error code above 255");
     memset(&response, 0, sizeof response); /* an initialiser clears only the first body */
     err = binding_take(&envelope, message, &response, &reader);
+    if (response.code == TALLY_E_TOO_LARGE && response.refused_event > 0)
+        response.code = TALLY_E_FAULT;
     if (err == TALLY_OK && response.code == TALLY_OK)
         err = take_body(message, &response, &reader);
     if (err == TALLY_OK) *ret_response = response;

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/work.h"
 
 struct entry_key *entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
                                      size_t number_size, struct entry_key *ret_key)
@@ -52,12 +53,17 @@ enum tally_err entry_get(const struct entries *entries, const struct entry_key *
                          struct bytes *ret_value)
 {
     *ret_value = (struct bytes){0};
-    return entries->get(entries->context, key, entries->arena, ret_value, entries->diag);
+    const enum tally_err err =
+        entries->get(entries->context, key, entries->arena, ret_value, entries->diag);
+
+    work_charge(WORK_ACCESS + ret_value->size);
+    return err;
 }
 
 enum tally_err entry_put(const struct entries *entries, const struct entry_key *key,
                          struct bytes value)
 {
+    work_charge(WORK_ACCESS + value.size);
     return entries->put(entries->context, key, value);
 }
 

@@ -84,6 +84,9 @@ struct entries {
     void *context;
     struct arena *arena;
     struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */
+    /* value_put() fails for a value that could not be read back. Only a trial sets it, because
+     * released logs may hold such values. */
+    bool checks_writes;
 };
 
 /* Build a key from a one-character tag followed by `data`. These functions return ret_key. */

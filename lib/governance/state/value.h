@@ -18,6 +18,7 @@ struct codec {
     struct bytes_writer out;
     struct arena *arena;
     bool out_of_memory;
+    bool unreadable; /* what was written could not be read back */
 };
 
 typedef void value_code(struct codec *codec, void *value);
@@ -56,6 +57,7 @@ static inline uint64_t value_number(struct codec *codec, uint64_t number, size_t
 {
     ASSERT(size <= sizeof number);
     if (codec->reads) return bytes_get_number(&codec->in, size);
+    if (size < sizeof number && number >> 8 * size != 0) codec->unreadable = true;
     bytes_put_number(&codec->out, number, size);
     return number;
 }
@@ -73,7 +75,7 @@ bool value_optional(struct codec *codec, bool present);
 /* The same without a flag, for fields that a later feature level appends to a value. */
 bool value_continues(const struct codec *codec, bool present);
 /* A value that is read is corrupt unless `valid` holds. Returns false if it is corrupt for any
- * reason. Writing checks nothing. */
+ * reason. Writing goes on, and only sets codec->unreadable. */
 bool value_check(struct codec *codec, bool valid);
 
 /* A set of strings, in the order in which they were added. */

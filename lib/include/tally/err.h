@@ -2,7 +2,8 @@
  *
  * A function that can fail returns an enum tally_err. It passes results through parameters
  * named `ret_*`, which it writes only on TALLY_OK unless its description states otherwise.
- * Programming errors have no code: they abort the process with a failed assertion.
+ * Programming errors have no code: they abort the process with a failed assertion. Only a node
+ * contains those in its rules, and answers the request with TALLY_E_FAULT.
  *
  * The values are part of the client protocol (Response.code) and are the exit statuses of
  * `tally`, so a value never changes its meaning.
@@ -58,7 +59,8 @@ extern "C" {
     X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
     X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")           \
     X(E_LOST, 31, false, "the record was lost in a disaster recovery")                         \
-    X(E_ACCESS, 32, false, "the node refused access to this client")
+    X(E_ACCESS, 32, false, "the node refused access to this client")                           \
+    X(E_FAULT, 33, false, "the rules failed on the request, or exceeded their work budget")
 
 /* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`. */
 enum tally_err {

@@ -116,7 +116,8 @@ struct tally_gate_result {
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be
  * a no. Free the result with tally_gate_result_free(). The call is a linearizable read. It
  * takes at most the client's timeout, unless it reads files or cannot prove weight digests. It
- * then asks again, and the timeout applies to each question.
+ * then asks again, and the timeout applies to each question. Before it answers from a cache, it
+ * asks each reachable node for a later no in its own state, and waits a second for each reply.
  *
  * A node's no is final. With a trust file, a yes needs a status proof that satisfies the whole
  * file and is at most 10 minutes old. A response that contradicts the file is always an error.

@@ -47,7 +47,10 @@ enum tally_trouble {
     /* The node has just started and is reading its ledger before it applies events. */
     TALLY_TROUBLE_READS,
     /* The node is waiting for the other members to report what it had acknowledged. */
-    TALLY_TROUBLE_ASKS
+    TALLY_TROUBLE_ASKS,
+    /* The node cannot apply a committed block, and gives no yes. This reason is reported before
+     * any other. */
+    TALLY_TROUBLE_APPLY_FAILED
 };
 
 /* The state of one node, from tally_client_status(). */
@@ -114,6 +117,7 @@ struct tally_status_result {
     uint32_t trouble_kind;
     uint32_t readers; /* A checksum of the node's rules for readers; 0 if anyone may read. */
     uint32_t reading_flags; /* Bits of enum tally_reading. An older node sets none. */
+    uint64_t clock_ms;      /* The node's wall clock, since 1970; 0 from an older node. */
 };
 
 /* Where a node's rules for readers come from. */

@@ -113,6 +113,9 @@ enum tally_cache_source {
     /* Like TALLY_CACHE_FALLBACK, but a node gets at most 3 seconds for each question, and the
      * tile server is not asked to confirm a yes. */
     TALLY_CACHE_BRIEF = 3,
+    /* From the cache, unless a reachable node has a later no in its own state. The call does
+     * not wait for a quorum. */
+    TALLY_CACHE_NO_QUORUM = 4,
 };
 
 /* A directory of status proofs that answers while the ledger is unreachable. Threads and

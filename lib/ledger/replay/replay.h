@@ -122,6 +122,12 @@ bool replay_waits(const struct ledger_replay *replay);
  * Errors: TALLY_E_MISMATCH. */
 TALLY_NODISCARD enum tally_err replay_end(struct ledger_replay *replay,
                                           struct tally_diag *diag);
+/* Encode the StateRoot that could be the next record. Call it only between batches. Errors:
+ * TALLY_E_NO_MEMORY, and those of the state's files. */
+TALLY_NODISCARD enum tally_err replay_next_state_root(struct ledger_replay *replay,
+                                                      struct arena *arena,
+                                                      struct bytes *ret_leaf,
+                                                      struct tally_diag *diag);
 /* The record that the last error was about. */
 uint64_t replay_fault_index(const struct ledger_replay *replay);
 

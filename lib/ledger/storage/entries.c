@@ -1,5 +1,6 @@
 #include "ledger/storage/entries.h"
 
+#include "base/work.h"
 #include "governance/state/subject.h"
 
 static const enum store_family families[] = {
@@ -30,6 +31,7 @@ static enum tally_err find_subject(void *context, const struct entry_key *key, b
         state_subject(context, bytes_of(key->data, key->size), &now, diag);
 
     if (err != TALLY_OK) return err;
+    work_charge(WORK_ACCESS);
     *ret_found = now->found;
     *ret_subject_state = now->subject_state;
     return TALLY_OK;

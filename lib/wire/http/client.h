@@ -75,6 +75,9 @@ void http_connection_close(struct http_client_connection *connection);
 /* Return the value of the reply's first header with this name, in any case, or NULL. It is
  * valid until `body` is freed. */
 const char *http_reply_header(const struct http_reply *reply, const char *name);
+/* Return the server's clock from the header Date, in milliseconds since 1970. It is 0 if the
+ * reply has no valid date, or came from a cache. */
+uint64_t http_reply_clock_ms(const struct http_reply *reply);
 /* Write the start of the body as one line that is safe to print, or "". Servers often repeat
  * parts of a request, so each word of `secrets`, which ends with NULL, becomes "***". With
  * `proxy_login` it writes "", because a proxy can repeat its credential in any encoding. */

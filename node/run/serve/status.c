@@ -51,6 +51,8 @@ const char *serve_trouble(enum tally_trouble trouble)
         return "its clock differs from the clocks of the other members";
     case TALLY_TROUBLE_BLOCK_EARLY:
         return "its newest block has a timestamp in the future";
+    case TALLY_TROUBLE_APPLY_FAILED:
+        return "it cannot apply a committed block";
     case TALLY_TROUBLE_ASKS:
         return "it is waiting for the other members to confirm that its log was not rolled "
                "back";

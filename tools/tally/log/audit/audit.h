@@ -54,6 +54,9 @@ struct audit_options {
     /* Do not verify the signatures of events. The result is then no audit, only the state that
      * the checkpoint's signers committed to. */
     bool skip_signatures;
+    /* Optional, for audit_run(). Records that follow the checkpoint (log/snapshot_tail.h). They
+     * are audited too, and a StateRoot is added unless they end with one. */
+    struct bytes tail;
 };
 /* Returns the default of `threads`: one for each core. */
 uint32_t audit_default_threads(void);
