@@ -317,7 +317,7 @@ static enum tally_err get_rocksdb(struct store *store, enum store_family family,
  * prefix. */
 static void seek_end(rocksdb_iterator_t *iterator, struct bytes prefix)
 {
-    uint8_t behind[16];
+    uint8_t behind[STORE_KEY_SIZE_MAX];
 
     if (prefix.size == 0) {
         rocksdb_iter_seek_to_last(iterator);
