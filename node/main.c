@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -384,6 +385,9 @@ int main(int argc, char **argv)
         return wrong_usage("an argument contains the text of a secret key", REDACT_REMEDY);
     for (int i = 1; i < argc; i++) text_cut_end(argv[i]);
     restart_arguments = argv;
+    const char *assertions = getenv("TALLY_ASSERTIONS");
+
+    trap_assertions(assertions == NULL || strcmp(assertions, "abort") != 0);
     run_memory_guard();
     poptContext context = poptGetContext(NULL, argc, (const char **)argv, table, 0);
     got = poptGetNextOpt(context);

@@ -16,6 +16,7 @@ endif()
 set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
   "TALLY_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "TALLY_BUILD_DIR=${CMAKE_BINARY_DIR}"
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= TALLY_DIGESTS= # no test writes to the home folder
+  TALLY_ASSERTIONS=abort # a node must not hide a failed assertion from a test
   "TSAN_OPTIONS=ignore_noninstrumented_modules=1 halt_on_error=1"
   "UBSAN_OPTIONS=print_stacktrace=1" ASAN_OPTIONS=handle_abort=1)
 if(NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE) # Python cannot load an instrumented library, so pip then compiles one

@@ -201,11 +201,11 @@ foreach(name chain_vectors client_data_forms grow http_peer impostor member pari
 endforeach()
 target_link_libraries(impostor PRIVATE PkgConfig::SODIUM)
 
-# tallyd_faults is tallyd whose disk and clock obey the test.
-add_executable(tallyd_faults ${PROJECT_SOURCE_DIR}/node/main.c support/program/fault_io.c)
+# tallyd_faults is tallyd whose disk, clock and rules obey the test.
+add_executable(tallyd_faults ${PROJECT_SOURCE_DIR}/node/main.c support/program/fault_io.c support/program/fault_rules.c)
 target_include_directories(tallyd_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(tallyd_faults PRIVATE tally_build_id tally_node ${POPT})
-target_link_options(tallyd_faults PRIVATE -rdynamic)
+target_link_options(tallyd_faults PRIVATE -rdynamic -Wl,--wrap=govern_gather,--wrap=govern_change,--wrap=eligibility_answer)
 
 # network_faults is the network of tests/process/chaos.
 add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)

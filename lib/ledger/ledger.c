@@ -32,7 +32,7 @@ static enum tally_err adopt_level(struct ledger *ledger, uint32_t level,
                                   struct tally_diag *diag)
 {
     ledger->level = level;
-    if (level >= LEVEL_STATUS_PROOFS) store_new_forms(ledger->store);
+    if (level >= LEVEL_STATUS_PROOFS && !ledger->is_trial) store_new_forms(ledger->store);
     if (level_known(level)) return TALLY_OK;
     return fail(diag, TALLY_E_LEVEL,
                 "the ledger is at feature level %u, but this program supports levels up to "
@@ -47,7 +47,8 @@ enum tally_err level_need(struct ledger *ledger, uint32_t level, struct tally_di
     const uint32_t value = htobe32(level);
     const struct store_put put = {
         .family = STORE_META, .key = CODEC_KEY_LEVEL, .value = bytes_of(&value, sizeof value)};
-    const enum tally_err err = store_put(ledger->store, &put, 1, diag);
+    const enum tally_err err =
+        ledger->is_trial ? TALLY_OK : store_put(ledger->store, &put, 1, diag);
     return err == TALLY_OK ? adopt_level(ledger, level, diag) : err;
 }
 
@@ -78,7 +79,7 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf,
     ASSERT(leaf.size > 0 && leaf.size <= LIMIT_RECORD_SIZE);
     if (bytes_equal(leaf, ledger->expected))
         ledger->leaf = *ledger->expected_hash;
-    else
+    else if (!ledger->is_trial)
         hash_leaf(leaf.data, leaf.size, &ledger->leaf);
     ledger->expected = (struct bytes){0}; /* the caller owns its memory */
     locator->hash = ledger->leaf;
@@ -86,6 +87,10 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf,
     const struct bytes value = codec_locator_put(locator, ledger->scratch);
 
     if (value.data == NULL) return TALLY_E_NO_MEMORY;
+    if (ledger->is_trial) { /* the rest does not depend on what the record contains */
+        ledger->applied.size++;
+        return TALLY_OK;
+    }
     const uint32_t count = merkle_append(&ledger->frontier, &ledger->leaf, nodes);
     enum tally_err err =
         locators_add(&ledger->locators, &ledger->govern.entries, ledger->applied.size, value);

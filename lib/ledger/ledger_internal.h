@@ -58,7 +58,9 @@ struct ledger {
     struct tally_hash leaf; /* hash of the newest leaf that was added */
     struct bytes expected;  /* the predicted next leaf; empty if there is none */
     const struct tally_hash *expected_hash; /* its hash */
-    struct govern govern; /* its ledger id is zeros until genesis is applied */
+    struct govern govern;         /* its ledger id is zeros until genesis is applied */
+    const struct event *applying; /* NULL between events */
+    bool is_trial; /* it has no trees, and never writes to the store (apply/trial.h) */
     enum ledger_tree tree;
     struct state_tree *state_tree;    /* the state tree; readers use it for proofs */
     struct state_tree_keeper *keeper; /* persists the state tree */

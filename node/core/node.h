@@ -147,8 +147,11 @@ struct node_event {
             uint64_t handle;      /* names the request in the answer; not 0 */
             struct buffer *batch; /* encoded Batch */
             uint32_t events_count;
-            bool proof;             /* answer with proof files */
-            enum tally_err refused; /* the ingress error against applied state, or OK */
+            bool proof; /* answer with proof files */
+            /* The ingress error against applied state, or OK. E_FAULT is answered only when
+             * every earlier append is applied, and the caller must then look for the record of
+             * an earlier attempt. */
+            enum tally_err refused;
             struct admission admission;
             struct bytes request; /* the payload for a follower to forward; empty: none */
             uint64_t deadline_ms;

@@ -50,6 +50,20 @@ static const char *cause_of(const struct node *node, enum tally_err code)
 
 /* ---- waits ----------------------------------------------------------------------------- */
 
+static bool has_earlier(const struct pending_list *list, uint64_t number)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].number < number) return true;
+    return false;
+}
+
+/* Return true if no append that arrived before this one can still be recorded. */
+static bool earlier_are_applied(const struct node *node, uint64_t number)
+{
+    return raft_role(node->raft) == RAFT_LEADER && !has_earlier(&node->queue, number) &&
+           !has_earlier(&node->proposed, number);
+}
+
 /* Return true if the condition that this request waits for is met. */
 static bool waiting_done(const struct node *node, const struct waiting *waiting,
                          const struct buffer **ret_checkpoint)
@@ -63,6 +77,7 @@ static bool waiting_done(const struct node *node, const struct waiting *waiting,
     case NODE_WAIT_RECORDS:
         return node->size > waiting->index;
     case NODE_WAIT_READ:
+        if (waiting->refusal != 0 && !earlier_are_applied(node, waiting->refusal)) return false;
         return waiting->released && (waiting->member != 0 || node->applied >= waiting->index);
     }
     UNREACHABLE("wait kind");
@@ -88,6 +103,13 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
 {
     if (waiting->member != 0) {
         if (code == TALLY_OK) reply_to_follower(node, waiting); /* otherwise it asks again */
+        return;
+    }
+    if (waiting->refusal != 0) {
+        struct node_action *refusal = node_action_add(node->out, NODE_ANSWER_APPEND);
+
+        refusal->answer_append.handle = waiting->handle;
+        refusal->answer_append.code = code == TALLY_OK ? TALLY_E_FAULT : TALLY_E_TIMEOUT;
         return;
     }
     struct node_action *action = node_action_add(node->out, NODE_ANSWER_WAIT);
@@ -391,6 +413,36 @@ static void refuse_if_current(struct node *node, struct pending *pending, enum t
     answer_append(node, pending, sure ? code : TALLY_E_BUSY, NULL);
 }
 
+/* An earlier attempt of a batch that failed its trial may have passed on an older state, here
+ * or on another leader. The refusal therefore waits like a linearizable read, and also for the
+ * appends in progress. If that wait fails, the outcome is unknown. */
+static void refuse_after_trial(struct node *node, const struct pending *pending,
+                               struct admission_trial trial)
+{
+    struct waiting waiting = {.handle = pending->handle,
+                              .kind = NODE_WAIT_READ,
+                              .deadline_ms = pending->deadline_ms,
+                              .refusal = pending->number};
+
+    buffer_release(pending->batch);
+    trial.size = max_u64(trial.size, node->size);
+    node->failed_trials[node->failed_trials_count++ % FAILED_TRIALS_KEPT] = trial;
+    read_begin(node, &waiting);
+    wait_add(node, &waiting, false);
+}
+
+/* Trials run in parallel, so a retry can fail on a newer state before the attempt that passed
+ * arrives here. That attempt must not be recorded after the refusal. */
+static bool failed_since(const struct node *node, struct admission_trial trial)
+{
+    for (size_t i = 0; i < FAILED_TRIALS_KEPT; i++) {
+        const struct admission_trial *failed = &node->failed_trials[i];
+
+        if (failed->batch_id == trial.batch_id && failed->size > trial.size) return true;
+    }
+    return false;
+}
+
 /* Count and log a refusal by one of the limits. */
 static void note_refusal(struct node *node, const struct admission *admission,
                          enum admission_limit limit)
@@ -433,6 +485,7 @@ void node_client_append(struct node *node, const struct node_event *event)
 {
     struct pending pending = {
         .handle = event->append.handle,
+        .number = ++node->appends,
         .batch = buffer_hold(event->append.batch),
         .events_count = event->append.events_count,
         .proof = event->append.proof,
@@ -451,9 +504,11 @@ void node_client_append(struct node *node, const struct node_event *event)
             answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (node_no_space(node)) {
         answer_append(node, &pending, TALLY_E_BUSY, NULL);
+    } else if (event->append.refused == TALLY_E_FAULT) {
+        refuse_after_trial(node, &pending, admission->trial);
     } else if (event->append.refused != TALLY_OK) {
         refuse_if_current(node, &pending, event->append.refused);
-    } else if (in_work >= LIMIT_REQUESTS_IN_WORK) {
+    } else if (in_work >= LIMIT_REQUESTS_IN_WORK || failed_since(node, admission->trial)) {
         answer_append(node, &pending, TALLY_E_BUSY, NULL);
     } else if (!denials_admit(&node->denials, &admission->barred)) {
         note_refusal(node, admission, ADMISSION_DENIALS);
@@ -649,7 +704,9 @@ void node_client_stepped_down(struct node *node)
 {
     answer_all(node, &node->queue, TALLY_E_NOT_LEADER);
     for (size_t i = 0; i < node->waits_count;) {
-        if (node->waits[i].kind == NODE_WAIT_READ && !node->waits[i].released)
+        const struct waiting *waiting = &node->waits[i];
+
+        if (waiting->kind == NODE_WAIT_READ && (!waiting->released || waiting->refusal != 0))
             end_wait(node, i, TALLY_E_NOT_LEADER, NULL);
         else
             i++;

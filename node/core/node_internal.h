@@ -37,6 +37,7 @@ struct held_message {
 /* An append between its arrival and its answer. */
 struct pending {
     uint64_t handle;
+    uint64_t number;      /* in the order of arrival, from 1 */
     struct buffer *batch; /* until it is proposed */
     uint32_t events_count;
     bool proof;
@@ -65,9 +66,11 @@ struct waiting {
     /* On a follower, when it stops waiting for its leader; 0: the wait does not involve the
      * leader. Such a READ has a request id in place of the round. */
     uint64_t give_up_ms;
+    uint64_t refusal; /* READ: the number of the append that it ends by refusing; or 0 */
 };
 
 enum { FORWARDS_MAX = 256 };
+enum { FAILED_TRIALS_KEPT = 16 };
 
 /* An append that this node has forwarded to the leader. */
 struct forwarded {
@@ -206,6 +209,9 @@ struct node {
     struct pending_list proving;  /* applied, waiting for a checkpoint */
     struct waiting waits[NODE_WAITS_MAX];
     size_t waits_count;
+    uint64_t appends; /* that have arrived since the start */
+    struct admission_trial failed_trials[FAILED_TRIALS_KEPT]; /* a ring of the newest */
+    uint64_t failed_trials_count;
 
     /* Serving clients as a follower. Both kinds of ids count up from a random number, so that a
      * reply to a request from before a restart matches nothing. */

@@ -604,6 +604,7 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     run->restart = restart;
     run->election_ms = config->profile == NODE_PROFILE_WAN ? 1000 : 150;
     set_rate_limits(run, &config->rate_limits);
+    (void)pthread_mutex_init(&run->faults.lock, NULL);
     (void)pthread_mutex_init(&run->directory.lock, NULL);
     (void)pthread_mutex_init(&run->space.lock, NULL);
     (void)pthread_mutex_init(&run->follow.lock, NULL);
@@ -622,6 +623,7 @@ enum tally_err run_open(const struct node_config *config, char **restart, struct
     if (err == TALLY_OK) err = open_queues(run);
     struct arena *arena = arena_or_stop();
     if (err == TALLY_OK) err = run_files_open(run, arena, diag);
+    if (err == TALLY_OK) run->trials = allocated(trials_open(run->store));
     if (err == TALLY_OK) err = open_node(run, arena, diag);
     arena_close(arena);
     if (err == TALLY_OK && !run->read_only) err = open_peers(run, diag);
@@ -791,8 +793,10 @@ void run_close(struct run *run)
     (void)pthread_mutex_destroy(&run->readers_in_use.lock);
     arena_close(run->chain.arena);
     search_cache_close(run->searches);
+    trials_close(run->trials);
     proof_cache_close(run->proofs);
     proof_cache_close(run->large_proofs);
+    (void)pthread_mutex_destroy(&run->faults.lock);
     (void)pthread_mutex_destroy(&run->directory.lock);
     (void)pthread_mutex_destroy(&run->turn);
     free(run);

@@ -63,6 +63,7 @@ struct served_request {
     bool reading;                    /* waiting until all acknowledged writes are applied */
     uint32_t events_count;           /* append */
     struct tally_diag refused;       /* append: why ingress would refuse it */
+    struct job_fault fault;          /* append that failed its trial */
     struct node_answer_event *known; /* append that was recorded before; in the arena */
     uint32_t leader;                 /* append: the member that it was forwarded to; 0: none */
     struct node_status status;       /* status */
@@ -154,6 +155,12 @@ struct run {
         _Atomic uint64_t searched;
     } follow; /* peers/follow.c */
     struct run_chain chain;
+    struct trials *trials;
+    struct {
+        pthread_mutex_t lock;
+        struct log_limit log_limit;                   /* under the lock */
+        atomic_uint_least64_t counts[MONITOR_FAULTS]; /* since the start */
+    } faults;                                         /* of the rules, in requests */
     struct search_cache *searches;
     struct proof_cache *proofs;
     struct proof_cache *large_proofs; /* kept apart, so that they evict no others */

@@ -117,7 +117,8 @@ static void perform(struct run *run, struct node_action *action)
 static bool is_light(const struct node_action *action)
 {
     if (action->type == NODE_VERIFY) return action->verify.block->size <= LIGHT_BLOCK_SIZE;
-    return action->type == NODE_ANSWER_APPEND && action->answer_append.checkpoint == NULL;
+    return action->type == NODE_ANSWER_APPEND && action->answer_append.checkpoint == NULL &&
+           action->answer_append.code != TALLY_E_FAULT;
 }
 
 /* Start the actions from node_step(), and empty run->actions. */

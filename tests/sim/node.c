@@ -22,6 +22,8 @@ static void stop(struct machine *machine)
     if (machine->node == NULL) return;
     node_actions_clear(&machine->actions);
     node_close(machine->node);
+    trials_close(machine->trials);
+    machine->trials = NULL;
     ledger_close(machine->ledger);
     machine->node = NULL;
     machine->ledger = NULL;

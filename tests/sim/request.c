@@ -195,14 +195,21 @@ static void request_append(struct machine *machine, struct buffer *batch, bool p
 
     err = arena_open(0, &arena);
     ASSERT(err == TALLY_OK);
-    err = job_ingress(machine->store, &machine->publish.ledger_id, &(struct rate_limits){0},
-                      batch, ledger_batch_cache(machine->ledger), arena, &ingress, &diag);
+    if (machine->trials == NULL) machine->trials = trials_open(machine->store);
+    ASSERT(machine->trials != NULL);
+    const struct job_ingress_setup setup = {.store = machine->store,
+                                            .ledger_id = &machine->publish.ledger_id,
+                                            .limits = &(struct rate_limits){0},
+                                            .batch_cache = ledger_batch_cache(machine->ledger),
+                                            .trials = machine->trials};
+
+    err = job_ingress(&setup, batch, arena, &ingress, &diag);
     if (err == TALLY_E_CORRUPT) {
         machine_break(machine, diag.text);
         arena_close(arena);
         return;
     }
-    if (err != TALLY_OK) {
+    if (err != TALLY_OK || ingress.refused == TALLY_E_FAULT) {
         world_violation(machine->world, CHECK_ANSWERS, "ingress: %s", diag.text);
     }
     if (ingress.known) {

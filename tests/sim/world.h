@@ -88,7 +88,8 @@ struct machine {
     struct node_keys keys;
     struct publish_config publish;
     struct ledger *ledger;
-    struct node *node; /* NULL: down */
+    struct trials *trials; /* from the first append until the node stops */
+    struct node *node;     /* NULL: down */
     struct node_actions actions;
     uint32_t epoch;
     uint32_t priority; /* its leader_priority */

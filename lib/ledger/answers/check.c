@@ -10,6 +10,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/text.h"
+#include "base/trap.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
@@ -128,6 +129,20 @@ static enum tally_err find_change(const struct attempt *attempt, bool *ret_chang
     return TALLY_OK;
 }
 
+struct reader_call {
+    consistent_reader *reader;
+    const struct entries *entries;
+    const struct applied *applied;
+    void *context;
+};
+
+static enum tally_err call_reader(void *context)
+{
+    const struct reader_call *call = context;
+
+    return call->reader(call->entries, call->applied, call->context);
+}
+
 enum tally_err consistent_read(struct store *store, struct arena *arena,
                                consistent_reader *reader, void *context,
                                struct tally_diag *diag)
@@ -140,7 +155,8 @@ enum tally_err consistent_read(struct store *store, struct arena *arena,
         const struct entries entries = {
             .get = get_and_remember, .context = &attempt, .arena = arena, .diag = diag};
         const uint64_t block = applied.block;
-        const enum tally_err result = reader(&entries, &applied, context);
+        struct reader_call call = {reader, &entries, &applied, context};
+        const enum tally_err result = trap_run(call_reader, &call, diag);
         bool changed = false;
 
         err = ledger_read_applied(store, &applied, diag);

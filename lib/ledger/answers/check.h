@@ -52,7 +52,7 @@ TALLY_NODISCARD enum tally_err check_note_subjects(const struct entries *stored,
  * it. Thread-safe if each thread has its own arena. */
 
 /* Computes a result from `entries`, which are at least as new as `applied`. It can be called
- * several times, and only the last call counts. */
+ * several times, and only the last call counts. It runs in a trap (base/trap.h). */
 typedef enum tally_err consistent_reader(const struct entries *entries,
                                          const struct applied *applied, void *context);
 

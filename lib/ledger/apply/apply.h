@@ -47,6 +47,14 @@ TALLY_NODISCARD enum tally_err apply_event(struct apply *apply, const struct bat
                                            uint32_t part, uint32_t position,
                                            struct record *record, struct facts *facts,
                                            struct decide_verdict *ret_verdict);
+/* The two halves of apply_event(), between which a trial chooses the event's budget. */
+TALLY_NODISCARD enum tally_err apply_decide(struct apply *apply, const struct batch *batch,
+                                            uint32_t position, struct facts *facts,
+                                            struct decide_verdict *ret_verdict);
+TALLY_NODISCARD enum tally_err apply_record(struct apply *apply, const struct batch *batch,
+                                            uint32_t part, uint32_t position,
+                                            struct record *record, struct facts *facts,
+                                            const struct decide_verdict *verdict);
 /* Add the StateRoot leaf that ends a boundary block. */
 TALLY_NODISCARD enum tally_err apply_boundary(struct apply *apply);
 /* Apply a CONFIG block. It becomes a Void record unless it is identical to the authorised

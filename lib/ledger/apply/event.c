@@ -194,9 +194,8 @@ void apply_signers(const struct batch *batch, struct record *record)
             batch_signer_record(&batch->signers[i], batch->events_count, 0);
 }
 
-enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint32_t part,
-                           uint32_t position, struct record *record, struct facts *facts,
-                           struct decide_verdict *ret_verdict)
+enum tally_err apply_decide(struct apply *apply, const struct batch *batch, uint32_t position,
+                            struct facts *facts, struct decide_verdict *ret_verdict)
 {
     struct ledger *ledger = apply->ledger;
     const struct event *event = &batch->events[position];
@@ -205,11 +204,30 @@ enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint3
     enum tally_err err = govern_gather(ledger_govern(ledger, apply->diag), batch, event, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, event, ret_verdict);
-    const struct bytes leaf = event_leaf(ledger, ledger->applied.size, event, position,
-                                         ret_verdict, record, ledger->scratch);
+    return TALLY_OK;
+}
+
+enum tally_err apply_record(struct apply *apply, const struct batch *batch, uint32_t part,
+                            uint32_t position, struct record *record, struct facts *facts,
+                            const struct decide_verdict *verdict)
+{
+    struct ledger *ledger = apply->ledger;
+    const struct event *event = &batch->events[position];
+    const struct bytes leaf = event_leaf(ledger, ledger->applied.size, event, position, verdict,
+                                         record, ledger->scratch);
 
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
     return apply_add_event(apply, leaf, part, position, &record->event.decision, event, facts);
+}
+
+enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint32_t part,
+                           uint32_t position, struct record *record, struct facts *facts,
+                           struct decide_verdict *ret_verdict)
+{
+    const enum tally_err err = apply_decide(apply, batch, position, facts, ret_verdict);
+
+    if (err != TALLY_OK) return err;
+    return apply_record(apply, batch, part, position, record, facts, ret_verdict);
 }
 
 /* ---- batches --------------------------------------------------------------------------- */

@@ -81,7 +81,7 @@ enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
 struct entry {
     uint64_t hash;
     struct entry *next; /* in its bucket */
-    struct entry *next_changed, *next_told;
+    struct entry *next_changed, *next_told, *older;
     size_t key_size;
     bool changed, told;
     struct state_subject state; /* callers hold a pointer to it */
@@ -91,7 +91,7 @@ struct entry {
 struct subject_cache {
     struct arena *arena; /* of entries */
     size_t count;
-    struct entry *changed, *told;
+    struct entry *changed, *told, *newest;
     struct entry *buckets[BUCKETS];
 };
 
@@ -136,6 +136,15 @@ static enum tally_err subject_cache_put(struct subject_cache *subject_cache,
     return TALLY_OK;
 }
 
+static void subject_cache_clear(struct subject_cache *subject_cache)
+{
+    for (const struct entry *entry = subject_cache->newest; entry != NULL; entry = entry->older)
+        subject_cache->buckets[entry->hash % BUCKETS] = NULL;
+    subject_cache->changed = subject_cache->told = subject_cache->newest = NULL;
+    arena_reset(subject_cache->arena, 0);
+    subject_cache->count = 0;
+}
+
 /* Call this after a flush. It invalidates pointers to subject states, and empties the cache if
  * it has grown large. */
 static void subject_cache_flushed(struct subject_cache *subject_cache)
@@ -144,16 +153,14 @@ static void subject_cache_flushed(struct subject_cache *subject_cache)
          entry = entry->next_changed)
         entry->changed = entry->told = false;
     subject_cache->changed = subject_cache->told = NULL;
-    if (subject_cache->count <= KEPT_MAX) return;
-    memset(subject_cache->buckets, 0, sizeof subject_cache->buckets);
-    arena_reset(subject_cache->arena, 0);
-    subject_cache->count = 0;
+    if (subject_cache->count > KEPT_MAX) subject_cache_clear(subject_cache);
 }
 
 /* ---- opening --------------------------------------------------------------------------- */
 
 enum {
-    CACHE_SLOTS = 4096,    /* 2 MiB */
+    CACHE_SLOTS = 4096, /* 2 MiB */
+    SMALL_CACHE_SLOTS = 1024,
     CACHE_DATA_SIZE = 496, /* key and value together; larger ones are not cached */
     ABSENT = UINT16_MAX,   /* as a value_size: the store has no such key */
     PUTS_FIRST = 1024,     /* initial capacity */
@@ -169,6 +176,7 @@ struct slot {
 /* A current value, pending or stored; state_set() writes through. */
 struct cached {
     uint64_t hash;
+    uint32_t epoch;                /* the slot is empty unless this is the state's */
     uint16_t key_size, value_size; /* key_size 0: empty */
     uint8_t data[CACHE_DATA_SIZE];
 };
@@ -185,6 +193,8 @@ struct ledger_state {
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
     size_t written_count, written_capacity;
     struct cached *cache;
+    size_t cache_slots; /* a power of two */
+    uint32_t epoch;     /* of the cache */
     struct subject_cache subjects;
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
@@ -235,7 +245,8 @@ static uint64_t hash_of(const struct ledger_state *state, enum store_family fami
     return hash ^ hash >> 29;
 }
 
-enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
+static enum tally_err open_with(struct store *store, size_t cache_slots,
+                                struct ledger_state **ret_state)
 {
     struct ledger_state *state = calloc(1, sizeof *state);
 
@@ -245,7 +256,8 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     state->slots_count = 2 * (size_t)PUTS_FIRST;
     state->puts = calloc(state->puts_capacity, sizeof *state->puts);
     state->slots = calloc(state->slots_count, sizeof *state->slots);
-    state->cache = calloc(CACHE_SLOTS, sizeof *state->cache);
+    state->cache_slots = cache_slots;
+    state->cache = calloc(cache_slots, sizeof *state->cache);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
         answer_reads_open(&state->answer_reads) != TALLY_OK ||
@@ -260,6 +272,16 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     state->ids.older = UINT64_MAX;
     *ret_state = state;
     return TALLY_OK;
+}
+
+enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
+{
+    return open_with(store, CACHE_SLOTS, ret_state);
+}
+
+enum tally_err state_open_small(struct store *store, struct ledger_state **ret_state)
+{
+    return open_with(store, SMALL_CACHE_SLOTS, ret_state);
 }
 
 void state_filter_ids(struct ledger_state *state)
@@ -321,8 +343,9 @@ static bool cacheable(enum store_family family, struct bytes key)
 static bool cache_get(struct ledger_state *state, uint64_t hash, struct bytes key,
                       struct bytes *ret_value)
 {
-    const struct cached *cached = &state->cache[hash % CACHE_SLOTS];
+    const struct cached *cached = &state->cache[hash & (state->cache_slots - 1)];
 
+    if (cached->epoch != state->epoch) return false;
     if (cached->hash != hash || cached->key_size != key.size) return false;
     if (memcmp(cached->data, key.data, key.size) != 0) return false;
     *ret_value = cached->value_size == ABSENT
@@ -336,12 +359,13 @@ static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes ke
                       const struct bytes *found)
 {
     const struct bytes value = found == NULL ? (struct bytes){0} : *found;
-    struct cached *cached = &state->cache[hash % CACHE_SLOTS];
+    struct cached *cached = &state->cache[hash & (state->cache_slots - 1)];
 
     if (key.size + value.size > CACHE_DATA_SIZE) {
         cached->key_size = 0; /* the slot may hold this key's old value */
         return;
     }
+    cached->epoch = state->epoch;
     cached->hash = hash;
     cached->key_size = (uint16_t)key.size;
     cached->value_size = found == NULL ? ABSENT : (uint16_t)value.size;
@@ -520,6 +544,8 @@ enum tally_err state_subject(struct ledger_state *state, struct bytes key,
         memcpy(entry->key, key.data, key.size);
         entry->next = *bucket;
         *bucket = entry;
+        entry->older = state->subjects.newest;
+        state->subjects.newest = entry;
         state->subjects.count++;
     }
     *ret_subject_state = &entry->state;
@@ -579,6 +605,23 @@ static int compare_puts(const void *a, const void *b)
     return bytes_compare(x->key, y->key);
 }
 
+static void clear_puts(struct ledger_state *state)
+{
+    state->puts_count = state->written_count = 0;
+    memset(state->slots, 0, state->slots_count * sizeof *state->slots);
+    arena_reset(state->arena, 0);
+}
+
+void state_discard(struct ledger_state *state)
+{
+    /* One large batch must not make every later call clear a large table. */
+    state->puts_capacity = PUTS_FIRST;
+    state->slots_count = 2 * (size_t)PUTS_FIRST;
+    clear_puts(state);
+    subject_cache_clear(&state->subjects);
+    if (++state->epoch == 0) memset(state->cache, 0, state->cache_slots * sizeof *state->cache);
+}
+
 enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 {
     enum tally_err err = subject_cache_put(&state->subjects, state);
@@ -592,8 +635,6 @@ enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     answer_reads_flushed(state->answer_reads);
     subject_cache_flushed(&state->subjects);
-    state->puts_count = state->written_count = 0;
-    memset(state->slots, 0, state->slots_count * sizeof *state->slots);
-    arena_reset(state->arena, 0);
+    clear_puts(state);
     return TALLY_OK;
 }

@@ -7,8 +7,8 @@
  * Results never depend on what is cached or how writes are grouped. The hash seed is random so
  * that an attacker cannot choose colliding event ids, but it affects no result.
  *
- * Only the apply thread uses it, through ledger.c. codec.h defines the keys and
- * values. */
+ * One thread at a time uses it: the apply thread, or that of a trial, which discards its writes.
+ * codec.h defines the keys and values. */
 #ifndef STORAGE_STATE_H
 #define STORAGE_STATE_H
 
@@ -24,6 +24,11 @@ struct ledger_state;
 
 /* Errors: TALLY_E_NO_MEMORY, TALLY_E_IO (no seed from the operating system). */
 TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_state **ret_state);
+/* The same with a smaller cache, for a state that is discarded after each batch. */
+TALLY_NODISCARD enum tally_err state_open_small(struct store *store,
+                                                struct ledger_state **ret_state);
+/* Drop the pending writes and all cached values, so that the next reads see the store. */
+void state_discard(struct ledger_state *state);
 enum { RECENT_IDS = 8192 }; /* the filter remembers at least this many */
 /* Find the largest event id in the store, so that a filter can recognise most new ids without a
  * read. Call it before the first write. */

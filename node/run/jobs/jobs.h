@@ -17,6 +17,7 @@
 #include "core/publish.h"
 #include "formats/receipt/recovery_proof.h"
 #include "formats/record/block.h"
+#include "ledger/apply/trial.h"
 #include "ledger/ledger.h"
 #include "run/jobs/proof_cache.h"
 #include "store/store.h"
@@ -34,16 +35,32 @@ struct job_ingress {
     bool known;                       /* already recorded; `events` has the original results */
     struct node_answer_event *events; /* in the arena; NULL unless known */
     uint64_t index_max;
-    enum tally_err refused; /* from ledger_ingress, for the leader to confirm; see the diag */
+    enum tally_err refused;     /* for the leader to confirm; see the diag */
     struct admission admission; /* the diag has the message for a refusal by a limit */
+    /* The event because of which `refused` is TALLY_E_FAULT. */
+    struct job_fault {
+        uint32_t position; /* from 0 */
+        struct tally_hash event_hash;
+        const char *actor; /* in the arena */
+    } fault;
 };
-/* Check an append against the limits, its signatures and the applied state, and add a new batch
- * to the decoded-batch cache. Errors: as batch_check, and those of reading. An error of
- * ledger_ingress that newer state could resolve is returned in `refused` instead. */
-TALLY_NODISCARD enum tally_err job_ingress(
-    struct store *store, const struct tally_hash *ledger_id, const struct rate_limits *limits,
-    struct buffer *batch, struct batch_cache *batch_cache, struct arena *arena,
-    struct job_ingress *ret_ingress, struct tally_diag *diag);
+/* The parts of a node that ingress uses. */
+struct job_ingress_setup {
+    struct store *store;
+    const struct tally_hash *ledger_id;
+    const struct rate_limits *limits;
+    struct batch_cache *batch_cache;
+    struct trials *trials;
+    uint64_t wall_ms;
+};
+/* Check an append against the limits, its signatures and the applied state. A new batch is then
+ * tried, and added to the decoded-batch cache. Errors: as batch_check, and those of reading. An
+ * error of ledger_ingress or trial_run that newer state could resolve is returned in `refused`
+ * instead. */
+TALLY_NODISCARD enum tally_err job_ingress(const struct job_ingress_setup *setup,
+                                           struct buffer *batch, struct arena *arena,
+                                           struct job_ingress *ret_ingress,
+                                           struct tally_diag *diag);
 
 /* ---- blocks.c -------------------------------------------------------------------------- */
 

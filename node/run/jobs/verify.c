@@ -4,10 +4,13 @@
  * They run before apply and in parallel, because signatures are most of the cost of an
  * append. Only a batch that passed enters the decoded-batch cache, from which apply takes it
  * without decoding it again. Ingress reads the applied state, which may be behind the log,
- * so apply checks the signers of an admitted batch again. */
+ * so apply checks the signers of an admitted batch again. A follower runs the trial too,
+ * because it may lead by the time that the core gets the batch; only a leader acts on it. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/allocated.h"
+#include "base/trap.h"
 #include "formats/record/batch.h"
 #include "formats/record/body.h"
 #include "ledger/apply/batch_cache.h"
@@ -109,21 +112,64 @@ static enum tally_err ask_ledger(struct store *store, const struct rate_limits *
     return TALLY_OK;
 }
 
-enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
-                           const struct rate_limits *limits, struct buffer *batch,
-                           struct batch_cache *batch_cache, struct arena *arena,
-                           struct job_ingress *ret_ingress, struct tally_diag *diag)
+/* A batch whose signatures are verified. */
+struct arrival {
+    const struct job_ingress_setup *setup;
+    const struct batch *batch;
+    struct arena *arena;
+    struct job_ingress *ingress;
+    struct tally_diag *diag;
+};
+
+static enum tally_err ask_ledger_about(void *context)
+{
+    const struct arrival *arrival = context;
+
+    return ask_ledger(arrival->setup->store, arrival->setup->limits, arrival->batch,
+                      arrival->arena, arrival->ingress, arrival->diag);
+}
+
+static enum tally_err examine(struct arrival *arrival)
+{
+    const struct job_ingress_setup *setup = arrival->setup;
+    const struct batch *batch = arrival->batch;
+    const struct trial_request request = {.batch = batch, .time_ms = setup->wall_ms};
+    struct job_ingress *to = arrival->ingress;
+    struct admission_trial *trial = &to->admission.trial;
+    struct trial_result result = {.position = 0};
+    enum tally_err err = trap_run(ask_ledger_about, arrival, arrival->diag);
+
+    if (err == TALLY_OK && (to->known || to->refused != TALLY_OK)) return TALLY_OK;
+    memcpy(&trial->batch_id, batch->events[0].hash.bytes, sizeof trial->batch_id);
+    if (err == TALLY_OK) err = ledger_read_size(setup->store, &trial->size, arrival->diag);
+    if (err == TALLY_OK) err = trial_run(setup->trials, &request, &result, arrival->diag);
+    if (err != TALLY_E_FAULT) return err;
+    const struct event *event = &batch->events[result.position];
+
+    to->known = false;
+    to->refused = TALLY_E_FAULT;
+    to->fault =
+        (struct job_fault){.position = result.position,
+                           .event_hash = event->hash,
+                           .actor = allocated(arena_strdup(arrival->arena, event->actor))};
+    return TALLY_OK;
+}
+
+enum tally_err job_ingress(const struct job_ingress_setup *setup, struct buffer *batch,
+                           struct arena *arena, struct job_ingress *ret_ingress,
+                           struct tally_diag *diag)
 {
     struct arena *own = arena_or_stop();
     struct body_part *part = allocated(arena_zalloc(own, 1, sizeof *part));
-    enum tally_err err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
+    enum tally_err err =
+        batch_check(buffer_bytes(batch), setup->ledger_id, own, &part->batch, diag);
 
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK)
-        err = ask_ledger(store, limits, &part->batch, arena, ret_ingress, diag);
+        err = examine(&(struct arrival){setup, &part->batch, arena, ret_ingress, diag});
     if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK &&
         ret_ingress->admission.barred.events_count == 0)
-        batch_cache_put(batch_cache, part, 1, own, batch);
+        batch_cache_put(setup->batch_cache, part, 1, own, batch);
     else
         arena_close(own);
     return err;

@@ -200,6 +200,17 @@ static void put_refusals(struct text *to, const struct node_status *status)
     put_labelled(to, name, "limit", "rate", status->refused[ADMISSION_RATE]);
 }
 
+static void put_faults(struct text *to, const struct monitor_values *metrics)
+{
+    static const char name[] = "tally_server_rule_faults_total";
+
+    put_head(to, name, "counter",
+             "Number of requests that this node has refused since it started, because the "
+             "rules failed on them or exceeded their work budget.");
+    put_labelled(to, name, "request", "append", metrics->faults[MONITOR_FAULT_APPEND]);
+    put_labelled(to, name, "request", "query", metrics->faults[MONITOR_FAULT_QUERY]);
+}
+
 static void put_memory(struct text *to, const struct monitor_values *metrics)
 {
     static const char used[] = "tally_memory_used_bytes";
@@ -306,5 +317,6 @@ void monitor_metrics(const struct watch *watch, const struct monitor_values *met
     put_refusals(to, &watch->status);
     put_syncs(to, metrics);
     put_machine(to, watch, metrics);
+    put_faults(to, metrics);
     put_memory(to, metrics);
 }

@@ -46,6 +46,7 @@ bool monitor_lives(const struct watch *watch, uint64_t now_ms, struct text *to);
 bool monitor_ready(const struct watch *watch, uint64_t now_ms, struct text *to);
 
 enum monitor_verdict { MONITOR_ALLOW, MONITOR_DENY, MONITOR_VOID, MONITOR_VERDICTS };
+enum monitor_fault { MONITOR_FAULT_APPEND, MONITOR_FAULT_QUERY, MONITOR_FAULTS };
 enum monitor_queue {
     MONITOR_LOOP,
     MONITOR_WRITES,
@@ -70,6 +71,7 @@ struct monitor_values {
     bool reachable[LIMIT_MEMBERS]; /* indexed like status.members */
     uint64_t syncs[MONITOR_SYNC_BOUNDS + 1], syncs_us;
     uint64_t verdicts[MONITOR_VERDICTS];
+    uint64_t faults[MONITOR_FAULTS];
     uint64_t requests, queues[MONITOR_QUEUES];
     uint64_t checkpoint_age_s, scrub_age_s;
     uint64_t free_size, memory_size;                                             /* bytes */

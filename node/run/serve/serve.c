@@ -16,6 +16,8 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/out_values.h"
+#include "base/trap.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 #include "ledger/read/search.h"
@@ -28,6 +30,41 @@
 enum { LOG_SIZE_MAX = 1024 * 1024 };
 
 enum { READ_MS = 5000 }; /* time to obtain a read index and to apply it */
+
+/* ---- faults of the rules ---- */
+
+/* Count a fault. Returns false if it must not be logged, because there are too many. */
+static bool count_fault(struct run *run, enum monitor_fault kind, const char *name)
+{
+    uint64_t left_out = 0;
+
+    atomic_fetch_add(&run->faults.counts[kind], 1);
+    pthread_mutex_lock(&run->faults.lock);
+    const bool logs =
+        log_limit_pass(&run->faults.log_limit, name, clock_monotonic_ms(), &left_out);
+
+    pthread_mutex_unlock(&run->faults.lock);
+    if (logs && left_out > 0)
+        run_log(run, RUN_LOG_ERROR, name, "left_out=%llu", (unsigned long long)left_out);
+    return logs;
+}
+
+/* Report an error of a request, if it concerns the operator. */
+static void report_error(struct run *run, enum tally_err err, const struct tally_diag *diag)
+{
+    /* A client request never triggers a rebuild directly; the scrub confirms the damage. */
+    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    if (err == TALLY_E_FAULT && count_fault(run, MONITOR_FAULT_QUERY, "query_failed"))
+        run_log(run, RUN_LOG_ERROR, "query_failed", "why=\"%s\"", diag->text);
+}
+
+/* The arguments of a query that runs in a trap. */
+struct query {
+    struct run *run;
+    struct served_request *request;
+    struct rpc_response *response;
+    struct tally_diag *diag;
+};
 
 /* ---- responding and waiting ---- */
 
@@ -64,8 +101,7 @@ bool serve_if_error(struct run *run, struct served_request *request, enum tally_
                     const struct tally_diag *diag)
 {
     if (err == TALLY_OK) return false;
-    /* A client request never triggers a rebuild directly; the scrub confirms the damage. */
-    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    report_error(run, err, diag);
     serve_answer(request, &(struct rpc_response){.code = err, .message = diag->text});
     return true;
 }
@@ -247,9 +283,13 @@ static void serve_append(struct run *run, struct served_request *request)
     struct tally_diag diag = {{0}};
     struct job_ingress ingress;
     struct inbox *inbox;
-    enum tally_err err =
-        job_ingress(run->store, &run->publish.ledger_id, &run->rate_limits, batch,
-                    ledger_batch_cache(run->ledger), request->arena, &ingress, &diag);
+    const struct job_ingress_setup setup = {.store = run->store,
+                                            .ledger_id = &run->publish.ledger_id,
+                                            .limits = &run->rate_limits,
+                                            .batch_cache = ledger_batch_cache(run->ledger),
+                                            .trials = run->trials,
+                                            .wall_ms = clock_wall_ms()};
+    enum tally_err err = job_ingress(&setup, batch, request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
         ingress.events_count > NODE_PROOF_EVENTS_MAX)
@@ -275,8 +315,31 @@ static void serve_append(struct run *run, struct served_request *request)
     inbox->event.append.admission = ingress.admission;
     inbox->event.append.request = serve_forward_payload(request);
     request->refused = diag;
+    request->fault = ingress.fault;
     inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
     run_post(run, inbox);
+}
+
+static const char outcome_unknown[] =
+    "it is unknown whether the events were recorded; send the "
+    "identical request again, which cannot record them twice";
+
+/* The response to a batch that failed its trial. Any earlier attempt has been applied by now.
+ * If there was one, the client's next retry gets its results. */
+static struct rpc_response refusal_of(struct run *run, const struct served_request *request)
+{
+    const struct job_fault *fault = &request->fault;
+    uint64_t index = 0;
+
+    if (ledger_read_event_index(run->store, &fault->event_hash, &index, NULL) !=
+        TALLY_E_NOT_FOUND)
+        return (struct rpc_response){.code = TALLY_E_TIMEOUT, .message = outcome_unknown};
+    if (count_fault(run, MONITOR_FAULT_APPEND, "batch_refused"))
+        run_log(run, RUN_LOG_ERROR, "batch_refused", "actor=%s event=%s why=\"%s\"",
+                fault->actor, OUT_HEX(fault->event_hash.bytes), request->refused.text);
+    return (struct rpc_response){.code = TALLY_E_FAULT,
+                                 .message = request->refused.text,
+                                 .refused_event = fault->position + 1};
 }
 
 void serve_append_answer(struct run *run, const struct node_action *action)
@@ -303,8 +366,10 @@ void serve_append_answer(struct run *run, const struct node_action *action)
         response.leader_url = serve_leader_url(run, action->answer_append.leader, url);
         break;
     case TALLY_E_TIMEOUT:
-        response.message = "it is unknown whether the events were recorded; send the identical "
-                           "request again, which cannot record them twice";
+        response.message = outcome_unknown;
+        break;
+    case TALLY_E_FAULT:
+        response = refusal_of(run, request);
         break;
     case TALLY_E_BUSY:
         response.message = action->answer_append.rate_limited ? request->refused.text
@@ -404,6 +469,14 @@ static enum tally_err read_key(struct run *run, struct served_request *request,
     return TALLY_OK;
 }
 
+static enum tally_err read_lapsed(void *context)
+{
+    const struct query *query = context;
+
+    return ledger_read_lapsed(query->run->store, query->request->rpc.subject, clock_wall_ms(),
+                              &query->response->subject, query->diag);
+}
+
 enum tally_err serve_find_subject(struct run *run, struct served_request *request,
                                   struct rpc_response *response, struct tally_diag *diag)
 {
@@ -418,14 +491,13 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
     response->subject.has_manifest_root = !hash_is_zero(&subject.manifest_root);
     response->subject.index = subject.head_index;
     response->subject.events = subject.events;
-    return ledger_read_lapsed(run->store, request->rpc.subject, clock_wall_ms(),
-                              &response->subject, diag);
+    return trap_run(read_lapsed, &(struct query){run, request, response, diag}, diag);
 }
 
 /* ---- dry runs ---- */
 
 /* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
- * records, and costs one decision, without a block, disk write or signature. The search for its
+ * records, and costs a trial and one more decision, without a block, disk write or signature. The search for its
  * effects has a time limit. */
 
 enum { EFFECTS_MS = 2000, REMARKS_MS = 1000 };
@@ -435,17 +507,23 @@ static bool expired(void *deadline_ms)
     return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
 }
 
-static enum tally_err dry_run(struct run *run, struct served_request *request,
-                              struct rpc_response *response, struct tally_diag *diag)
+static struct ledger_effects_options search_until(const struct run *run, void *deadline_ms)
 {
+    return (struct ledger_effects_options){.answer_reads = ledger_answer_reads(run->ledger),
+                                           .expired = expired,
+                                           .context = deadline_ms};
+}
+
+static enum tally_err find_decision(void *context)
+{
+    const struct query *query = context;
+    struct rpc_response *response = query->response;
     struct ledger_event_result result = {0};
     uint64_t deadline_ms = clock_monotonic_ms() + REMARKS_MS;
-    const struct ledger_effects_options options = {.answer_reads =
-                                                       ledger_answer_reads(run->ledger),
-                                                   .expired = expired,
-                                                   .context = &deadline_ms};
-    enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(), &options,
-                                    request->arena, &result, &response->ask.slip, diag);
+    const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
+    const enum tally_err err =
+        ledger_ask(query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
+                   query->request->arena, &result, &response->ask.slip, query->diag);
 
     if (err != TALLY_OK) return err;
     response->ask.outcome = (struct tally_outcome){
@@ -460,15 +538,56 @@ static enum tally_err dry_run(struct run *run, struct served_request *request,
     response->ask.why = result.why;
     response->ask.remarks = result.remarks;
     response->ask.remarks_count = result.remarks_count;
-    if (response->kind != RPC_EFFECTS) return TALLY_OK;
-    struct tally_effects *effects = allocated(arena_alloc(request->arena, sizeof *effects));
+    return TALLY_OK;
+}
 
-    deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
-    err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(), &options,
-                         request->arena, effects, diag);
-    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
-    if (err == TALLY_OK) response->ask.effects = effects;
+static enum tally_err find_effects(void *context)
+{
+    const struct query *query = context;
+    struct arena *arena = query->request->arena;
+    struct tally_effects *effects = allocated(arena_alloc(arena, sizeof *effects));
+    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
+    const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
+    const enum tally_err err =
+        ledger_effects(query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
+                       arena, effects, query->diag);
+
+    if (err == TALLY_OK) query->response->ask.effects = effects;
+    return err;
+}
+
+static enum tally_err dry_run(struct run *run, struct served_request *request,
+                              struct rpc_response *response, struct tally_diag *diag)
+{
+    struct query query = {run, request, response, diag};
+    enum tally_err err =
+        trial_ask(run->trials, request->rpc.event, clock_wall_ms(), request->arena, diag);
+
+    if (err == TALLY_OK) err = trap_run(find_decision, &query, diag);
+    if (err != TALLY_OK || response->kind != RPC_EFFECTS) return err;
+    report_error(run, trap_run(find_effects, &query, diag), diag);
     return TALLY_OK; /* the decision is useful even if the search has failed */
+}
+
+/* ---- lists ---- */
+
+static enum tally_err read_list(void *context)
+{
+    const struct query *query = context;
+    const struct rpc_request *rpc = &query->request->rpc;
+    struct store *store = query->run->store;
+    struct arena *arena = query->request->arena;
+    struct rpc_response *to = query->response;
+    struct tally_diag *diag = query->diag;
+    const uint64_t now_ms = clock_wall_ms();
+
+    if (rpc->kind == RPC_SERVING)
+        return ledger_serving(store, arena, &rpc->serving, now_ms, &to->serving, diag);
+    if (rpc->kind == RPC_LIVE)
+        return ledger_live(store, arena, &rpc->live, now_ms, &to->live, diag);
+    if (rpc->kind == RPC_VALIDITY)
+        return ledger_validity(store, arena, &rpc->validity, now_ms, &to->validity, diag);
+    return ledger_approvals(store, arena, &rpc->approvals, now_ms, &to->approvals, diag);
 }
 
 /* ---- arrival ---- */
@@ -542,17 +661,10 @@ static void dispatch(struct run *run, struct served_request *request)
         err = dry_run(run, request, &response, &diag);
         break;
     case RPC_SERVING:
-        err = ledger_serving(store, arena, &rpc->serving, now_ms, &response.serving, &diag);
-        break;
     case RPC_LIVE:
-        err = ledger_live(store, arena, &rpc->live, now_ms, &response.live, &diag);
-        break;
     case RPC_VALIDITY:
-        err = ledger_validity(store, arena, &rpc->validity, now_ms, &response.validity, &diag);
-        break;
     case RPC_APPROVALS:
-        err =
-            ledger_approvals(store, arena, &rpc->approvals, now_ms, &response.approvals, &diag);
+        err = trap_run(read_list, &(struct query){run, request, &response, &diag}, &diag);
         break;
     }
     if (!serve_if_error(run, request, err, &diag)) serve_answer(request, &response);

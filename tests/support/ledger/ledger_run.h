@@ -32,6 +32,8 @@ void ledger_run_block_keep(struct ledger_run *run, struct bytes block);
 /* One block with these encoded batches. */
 void ledger_run_batches(struct ledger_run *run, const struct bytes *batches, size_t count,
                         bool boundary);
+/* Flush, and assert that a new, encoded batch passes the trial of a leader. */
+void ledger_run_try(struct ledger_run *run, struct bytes batch);
 /* One event in a batch of its own, signed by spec->who, in a block of its own. Returns its
  * result, valid until the next call; *ret_hash (NULL is accepted) gets its hash. */
 const struct ledger_event_result *ledger_run_event(struct ledger_run *run,

@@ -90,9 +90,14 @@ static enum tally_err ingress_of(struct ledger_run *run, const struct rate_limit
     ck_assert_ptr_nonnull(batch);
     if (forged) batch->data[batch->size - 10] ^= 1;
     ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
-    const enum tally_err err =
-        job_ingress(run->store, &run->fixture.ledger_id, limits, batch,
-                    ledger_batch_cache(run->ledger), run->fixture.arena, &ingress, diag);
+    const struct job_ingress_setup node = {.store = run->store,
+                                           .ledger_id = &run->fixture.ledger_id,
+                                           .limits = limits,
+                                           .batch_cache = ledger_batch_cache(run->ledger),
+                                           .trials = trials_open(run->store)};
+    const enum tally_err err = job_ingress(&node, batch, run->fixture.arena, &ingress, diag);
+
+    trials_close(node.trials);
     buffer_release(batch);
     *ret_admission = ingress.admission;
     return err;
