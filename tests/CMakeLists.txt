@@ -192,11 +192,11 @@ set(further
   supervisor tool_runs witness_members witness_resume)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault everything gateway_checks halt hostile http http_client
-  library recorder root serve stop story workflow)
+  library recorder root serve stop story trial workflow)
 # These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
-set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop)
+set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage everything exec gate_files hostile log_key_change lost
   notify officer_week path python readers review review_history routine_operations story watchers)
 set(arguments_routine_operations lost-node recovery) # all steps take minutes

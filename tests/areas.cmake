@@ -57,7 +57,7 @@ tally_area(consensus
 tally_area(storage
   TESTS unit/ledger/ "store/.*" fuzz/files "process/test_(check|recover)")
 tally_area(disks
-  TESTS "process/test_(damage|damage_running|disk_fault|power_cut)"
+  TESTS "process/test_(damage|damage_running|disk_fault|power_cut|trial)"
   PROGRAMS steady tallyd_faults)
 tally_area(node
   TESTS unit/run/ unit/config/ unit/fastpath/ "fuzz/(config|edwards)"

@@ -61,7 +61,7 @@ set(threaded test_audit_files test_client test_client_connect test_dialer test_d
   test_state_tree test_state_tree_keeper test_store_threads test_tile_folder test_watch)
 # These replace functions or start themselves again, so each is a program of its own.
 set(separate test_client_connect test_gate test_memory_budget test_no_memory test_state_tree_keeper test_store_kill
-  test_store_sync test_tile_folder)
+  test_store_sync test_tile_folder test_trial)
 
 # tally_suites(program sources library...) links several test_NAME.c into one program. Each gets the target test_NAME, and
 # the symbolic link bin/test_NAME that runs it.
@@ -129,6 +129,7 @@ target_link_options(test_no_memory PRIVATE
   -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=arena_alloc,--wrap=arena_zalloc,--wrap=arena_copy,--wrap=arena_grow)
 target_link_options(test_client_connect PRIVATE
   -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
+target_link_options(test_trial PRIVATE -Wl,--wrap=govern_gather,--wrap=govern_change)
 target_link_options(test_gate PRIVATE -Wl,--wrap=remote_log_status)
 set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb then calls its fdatasync, too
 

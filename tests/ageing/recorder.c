@@ -347,6 +347,8 @@ static void report_denial(const struct draft *draft, uint16_t rule)
                    text("%s: %s", draft->subject, result.why == NULL ? "" : result.why));
 }
 
+enum { TRIAL_EVERY_DAYS = 11 }; /* a prime, so that it meets every periodic task */
+
 static struct recorded record_draft(const struct draft *draft)
 {
     ASSERT(draft->type != NULL);
@@ -354,6 +356,7 @@ static struct recorded record_draft(const struct draft *draft)
     run.chain.time_ms += EVENT_MS;
     const struct bytes batch = batch_of(draft);
 
+    if (day % TRIAL_EVERY_DAYS == 0) ledger_run_try(&run, batch);
     apply(fixture_block_events(&run.fixture, &run.chain, false, &batch, 1));
     const struct ledger_event_result *result = run.result.events;
     struct recorded recorded = {.allowed = result->allowed};

@@ -93,7 +93,10 @@ static enum tally_err append(struct tally_client *client, const uint8_t *bytes, 
     if (err == TALLY_OK)
         err = ledger_ingress(run->store, &batch, arena, &known, &known_result, diag);
     if (err != TALLY_OK) return err;
-    if (!known) ledger_run_batches(run, &copy, 1, false);
+    if (!known) {
+        ledger_run_try(run, copy);
+        ledger_run_batches(run, &copy, 1, false);
+    }
     *ret_result = result_of(known ? &known_result : &run->result.events[0], known, ack);
     ASSERT(ledger_flush(run->ledger, diag) == TALLY_OK);
     if (!ledger_cluster.lose_answer) return TALLY_OK;

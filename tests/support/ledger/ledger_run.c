@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "ledger/apply/trial.h"
 #include "ledger/replay/replay.h"
 #include "support/store_mem.h"
 
@@ -77,6 +78,22 @@ void ledger_run_batches(struct ledger_run *run, const struct bytes *batches, siz
     must(ledger_flush(run->ledger, &diag), &diag);
     ledger_run_block_keep(
         run, fixture_block_events(&run->fixture, &run->chain, boundary, batches, count));
+}
+
+void ledger_run_try(struct ledger_run *run, struct bytes batch)
+{
+    struct trials *trials = trials_open(run->store);
+    struct batch decoded;
+    const struct trial_request request = {.batch = &decoded, .time_ms = run->chain.time_ms};
+    struct tally_diag diag = {{0}};
+    struct trial_result result;
+
+    ASSERT(trials != NULL);
+    must(ledger_flush(run->ledger, &diag), &diag);
+    must(batch_decode(batch, &run->fixture.ledger_id, run->fixture.arena, &decoded, &diag),
+         &diag);
+    must(trial_run(trials, &request, &result, &diag), &diag);
+    trials_close(trials);
 }
 
 const struct ledger_event_result *ledger_run_event(struct ledger_run *run,
