@@ -121,6 +121,19 @@ groups:
         annotations:
           summary: "{{ $labels.job }} grew by {{ $value | humanize }} records in an hour, over 10 times the rate of the day before"
           do: "Find the principal that sends the events with 'tally log', and stop its program if the growth is unexpected."
+      # A refused batch leaves no record, and it may have held a revocation.
+      - alert: TallyBatchRefused
+        expr: sum by (job) (increase(tally_server_rule_faults_total{request="append"}[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} refused a batch, because the rules failed on it or exceeded their work budget"
+          do: "Find batch_refused in the nodes' logs. If the event was a stop, make sure that another one took its place. See 'When the rules fail on a request' in docs/operations/troubleshooting.md."
+      - alert: TallyQueryFailed
+        expr: increase(tally_server_rule_faults_total{request="query"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The rules failed on a dry run, a check or another query at {{ $labels.instance }}"
+          do: "Find query_failed in the node's log. See 'When the rules fail on a request' in docs/operations/troubleshooting.md."
       # Only the leader counts, because a node that catches up applies old denials.
       - alert: TallyManyDenials
         expr: >

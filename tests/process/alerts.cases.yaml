@@ -16,6 +16,21 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallyNoLeader", alertstate="firing", job="tally-b", severity="critical"}', value: 1}
 
+  - name: the rules fail once on a batch and once on a query
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x70"}
+      - {series: 'tally_server_rule_faults_total{job="tally", instance="n1", request="append"}', values: "0x3 1x66"}
+      - {series: 'tally_server_rule_faults_total{job="tally", instance="n1", request="query"}', values: "0x3 1x66"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyBatchRefused", alertstate="firing", job="tally", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TallyQueryFailed", alertstate="firing", job="tally", instance="n1", request="query", severity="warning"}', value: 1}
+      - {expr: 'ALERTS{alertname=~"TallyBatchRefused|TallyQueryFailed"}', eval_time: 69m}
+
   - name: nothing is watched
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
