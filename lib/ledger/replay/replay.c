@@ -355,6 +355,22 @@ enum tally_err replay_end(struct ledger_replay *replay, struct tally_diag *diag)
     return end_void_run(replay, NULL, diag);
 }
 
+enum tally_err replay_next_state_root(struct ledger_replay *replay, struct arena *arena,
+                                      struct bytes *ret_leaf, struct tally_diag *diag)
+{
+    struct ledger *ledger = replay->ledger;
+    struct record record = {.kind = RECORD_STATE,
+                            .index = ledger->applied.size,
+                            .time_ms = ledger->applied.time_ms,
+                            .state.covers = ledger->applied.size};
+    const enum tally_err err = ledger_state_tree_follow(ledger, diag);
+
+    if (err != TALLY_OK) return err;
+    state_tree_root(ledger->state_tree, &record.state.map_root);
+    *ret_leaf = record_encode(&record, arena);
+    return ret_leaf->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 /* ---- proofs about the state ------------------------------------------------------------ */
 
 /* Make the store current for a proof. TALLY_E_LEVEL: there is no state tree. */

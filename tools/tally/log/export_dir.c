@@ -129,7 +129,8 @@ static bool part_of_export(const char *name)
 {
     static const char *const parts[] = {
         ".",         "..",     "tile",       "chain",    "checkpoint",    "checkpoint.new",
-        "documents", "latest", "restricted", "evidence", "snapshot.json", "server-state"};
+        "documents", "latest", "restricted", "evidence", "snapshot.json", "server-state",
+        "tail"};
 
     return text_among(name, parts, COUNT(parts)) || file_belongs_to_volume(name) ||
            file_is_temporary(name);

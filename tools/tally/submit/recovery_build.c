@@ -107,13 +107,21 @@ enum tally_err recovery_build_audit(struct recovery_build *build, struct output 
                                     struct source *source, uint32_t threads, const char *path)
 {
     const struct audit_sink sink = {.context = build, .record = see_record};
-    const struct audit_options options = {
-        .output = output, .source = source, .threads = threads, .sink = &sink};
+    const struct audit_options options = {.output = output,
+                                          .source = source,
+                                          .threads = threads,
+                                          .sink = &sink,
+                                          .tail = build->tail.records};
     struct audit_result result;
 
     build->source = source;
     build->path = path;
     enum tally_err err = audit_run(&options, &result);
+    if (err != TALLY_OK && result.has_index &&
+        result.index >= source->checkpoint.checkpoint.size)
+        output_note(output,
+                    "the snapshot's file `tail` fails verification; delete it, and save the "
+                    "snapshot again or accept the loss of its records");
     if (err != TALLY_OK && result.has_index)
         return output_failf(output, err, "record %llu of the snapshot: %s",
                             (unsigned long long)result.index, result.diag.text);

@@ -7,6 +7,7 @@
 
 #include "formats/record/recovered_genesis.h"
 #include "log/audit/new_trust.h"
+#include "log/snapshot_tail.h"
 #include "log/source/source.h"
 #include "output/output.h"
 #include "submit/pending.h"
@@ -21,6 +22,8 @@ struct recovery_build {
     void *see_context;
     /* Optional. Restricts reading, as in struct event_recovery. */
     struct bytes reader_authorities, revoked_readers;
+    /* Optional. The records that follow the snapshot's checkpoint. */
+    struct snapshot_tail tail;
 
     /* The snapshot. */
     struct past_configs past;

@@ -318,6 +318,33 @@ static enum tally_err take_longest(struct recover *recover)
     return err;
 }
 
+/* Takes the tail that reaches furthest beyond the taken copy. It may be that of another copy. */
+static enum tally_err take_tail(struct recover *recover)
+{
+    struct snapshot_tail *longest = &recover->build.tail;
+    const char *owner = "";
+
+    for (size_t i = 0; i < recover->copies_count; i++) {
+        const struct copy *copy = &recover->copies[i];
+        struct tally_diag diag = {""};
+        struct snapshot_tail tail;
+        const enum tally_err err = snapshot_tail_read(
+            copy->directory, &copy->source.checkpoint.checkpoint, recover->taken->size,
+            recover->taken->source.arena, &tail, &diag);
+
+        if (err != TALLY_OK) return cli_fail(recover->cli, err, &diag);
+        if (bytes_begin_with(longest->records, tail.records)) continue;
+        if (!bytes_begin_with(tail.records, longest->records))
+            return cli_failf(recover->cli, TALLY_E_SPLIT_VIEW,
+                             "'%s/tail' and '%s/tail' have different records; keep both as "
+                             "evidence, and leave out the copy that you do not trust",
+                             owner, copy->directory);
+        *longest = tail;
+        owner = copy->directory;
+    }
+    return TALLY_OK;
+}
+
 /* ---- the event ------------------------------------------------------------------------- */
 
 /* A repeated command continues with the event of the first run, which it must reproduce. */
@@ -394,6 +421,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
 
     out_put(object, "sites", sites);
     out_put(object, "copies", copies);
+    out_put(object, "tail", out_json_number(build->tail.count));
     if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }
@@ -417,6 +445,9 @@ static enum tally_err print(struct recover *recover, bool complete)
         cli_line(cli, copy == recover->taken ? "taken" : "copy", "%s: %llu records%s",
                  copy->directory, copy->size, copy->err == TALLY_OK ? "" : ", not verified");
     }
+    if (recover->build.tail.count > 0)
+        cli_line(cli, "tail", "records after the checkpoint, audited but not cosigned: %llu",
+                 (unsigned long long)recover->build.tail.count);
     recovery_print(cli->output, &recover->pending.event, recover->taken->source.arena);
     cli_line(cli, "lost", "all records after %s", OUT_TIME_MS(recover->build.newest_ms));
     publication_print(cli->output, &margin);
@@ -507,6 +538,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = take_signers(recover, "key");
     if (err == TALLY_OK) err = take_signers(recover, "with");
     if (err == TALLY_OK) err = take_longest(recover);
+    if (err == TALLY_OK) err = take_tail(recover);
     if (err == TALLY_OK) err = take_authorities(recover);
     if (err == TALLY_OK) err = take_paths(recover);
     if (err == TALLY_OK)

@@ -139,7 +139,13 @@ static enum tally_err recover(struct drill *drill)
     step(drill, "auditing the snapshot, and writing the genesis of its recovery");
     drill->build.see = see;
     drill->build.see_context = drill;
-    enum tally_err err = recovery_build_audit(
+    const struct checkpoint *checkpoint = &drill->source.checkpoint.checkpoint;
+    enum tally_err err =
+        snapshot_tail_read(drill->source.directory, checkpoint, checkpoint->size,
+                           drill->source.arena, &drill->build.tail, &diag);
+
+    if (err != TALLY_OK) return cli_fail(drill->cli, err, &diag);
+    err = recovery_build_audit(
         &drill->build, drill->cli->output, &drill->source, options_threads(drill->cli),
         sandbox_path(&drill->node, SANDBOX_GENESIS, drill->genesis_path));
 

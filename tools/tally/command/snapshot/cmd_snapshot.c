@@ -11,10 +11,12 @@
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
 #include "client/documents/documents_client.h"
+#include "cluster/cluster_view.h"
 #include "command/audit/export_steps.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/reconcile.h"
+#include "log/snapshot_tail.h"
 #include "server/serve/config.h"
 #include "submit/submit_receipt.h"
 
@@ -25,6 +27,7 @@ struct save {
     bool strict;
     int lock;
     const struct server_settings *server; /* or NULL */
+    struct cluster_options nodes;
     struct snapshot_manifest manifest;
     struct inventory inventory;
     bool has_documents;
@@ -72,6 +75,7 @@ static enum tally_err open_source(struct save *save)
         if (options.ca_file == NULL) options.ca_file = nodes->ca_file;
         if (!cli_flag(save->cli, "cert")) options.certificate = nodes->certificate;
     }
+    save->nodes = source_cluster(&options);
     const enum tally_err err =
         source_open_url(save->cli->output, &options, &save->export.source);
 
@@ -170,6 +174,69 @@ static enum tally_err save_documents(struct save *save)
     return TALLY_OK;
 }
 
+/* ---- the tail ------------------------------------------------------------------------ */
+
+enum { STATUS_MS = 2000 };
+
+/* Returns the node with the most records, or NULL unless some node is stuck. */
+static const struct node *furthest_if_stuck(const struct nodes *nodes)
+{
+    const struct node *furthest = NULL;
+    bool stuck = false;
+
+    for (size_t i = 0; i < nodes->count + nodes->others; i++) {
+        const struct node *node = &nodes->list[i];
+
+        if (node->status == NULL) continue;
+        stuck |= node->status->trouble_kind == TALLY_TROUBLE_APPLY_FAILED;
+        if (furthest == NULL || node->status->records > furthest->status->records)
+            furthest = node;
+    }
+    return stuck ? furthest : NULL;
+}
+
+/* A tail that an earlier run has saved is replaced only by a longer one. */
+static enum tally_err fetch_tail(struct save *save, const struct node *node,
+                                 struct tally_diag *diag)
+{
+    const struct source *source = &save->export.source;
+    const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
+    const uint64_t size = node->status->records;
+    struct tally_client *client = NULL;
+    struct snapshot_tail saved;
+    enum tally_err err = snapshot_tail_read(save->directory, checkpoint, checkpoint->size,
+                                            source->arena, &saved, diag);
+
+    if (err != TALLY_OK || size <= checkpoint->size + saved.count) return err;
+    err = cluster_open_one(&save->nodes, node->url, node->url_size, save->nodes.timeout_ms,
+                           &client, diag);
+    if (err == TALLY_OK)
+        err = snapshot_tail_save(save->directory, checkpoint, client, size, diag);
+    tally_client_close(client);
+    if (err == TALLY_OK)
+        cli_note(save->cli,
+                 "a node is stuck, so the records after the checkpoint (%llu) were saved too; "
+                 "'tally cluster recover' keeps them",
+                 (unsigned long long)(size - checkpoint->size));
+    return err;
+}
+
+static enum tally_err save_tail(struct save *save)
+{
+    struct tally_diag diag = {""};
+
+    if (save->manifest.confirmed)
+        return cli_status(save->cli, snapshot_tail_remove(save->directory, &diag), &diag);
+    if (save->export.source.client == NULL) return TALLY_OK;
+    struct nodes nodes = nodes_named(&save->nodes, STATUS_MS);
+    enum tally_err err = nodes_ask(&nodes);
+    const struct node *furthest = furthest_if_stuck(&nodes);
+
+    if (furthest != NULL) err = fetch_tail(save, furthest, &diag);
+    nodes_free(&nodes);
+    return cli_status(save->cli, err, &diag);
+}
+
 /* ---- finishing ----------------------------------------------------------------------- */
 
 static enum tally_err commit(struct save *save)
@@ -230,6 +297,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = export_steps_extend(&save.export);
     if (err == TALLY_OK) err = save_documents(&save);
     if (err == TALLY_OK) err = commit(&save);
+    if (err == TALLY_OK) err = save_tail(&save);
     if (err == TALLY_OK && metrics != NULL)
         err = receipt_file_protect(cli->output, metrics, true);
     if (err == TALLY_OK && metrics != NULL) err = write_metrics(&save, metrics);

@@ -18,6 +18,7 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
+#include "formats/record/recovered_genesis.h"
 #include "ledger/replay/saved.h"
 #include "log/tiles.h"
 #include "output/output.h"
@@ -276,6 +277,7 @@ struct audit {
     bool stepped;      /* that StateRoot was replayed */
     bool verified;     /* the last audit_continue() succeeded */
     bool damaged;      /* the saved state is to be deleted */
+    bool in_tail;      /* the records are beyond the checkpoint, and have no tiles */
 };
 
 static _Thread_local struct {
@@ -337,7 +339,7 @@ static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index
     char path[TILES_PATH_SIZE];
     enum tally_err err;
 
-    if (directory == NULL || level == 0) return TALLY_OK;
+    if (directory == NULL || level == 0 || audit->in_tail) return TALLY_OK;
     err = export_tile_read(directory, level, index, width, there, diag);
     for (uint32_t i = 0; err == TALLY_OK && i < width; i++) {
         if (hash_equal(&there[i], &hashes[i])) continue;
@@ -583,6 +585,61 @@ static enum tally_err run_windows(struct audit *audit)
     return err;
 }
 
+/* ---- the tail -------------------------------------------------------------------------- */
+
+enum { TAIL_FUTURE_MS = 5 * 60 * 1000 };
+
+static enum tally_err replay_leaf(struct audit *audit, struct bytes leaf)
+{
+    struct replay_item *item = allocated(arena_alloc(audit->now->arena, sizeof *item));
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        replay_decode(leaf, audit->builder.size, audit->now->arena, item, &diag);
+
+    /* No quorum vouches for this time, and a ledger's time never goes back. */
+    if (err == TALLY_OK && item->record.time_ms > clock_wall_ms() + TAIL_FUTURE_MS)
+        err =
+            fail(&diag, TALLY_E_MISMATCH, "the record's time is ahead of this machine's clock");
+    if (err != TALLY_OK) return fault_at(audit, err, audit->builder.size, &diag);
+    return replay_item(audit, item);
+}
+
+/* Adds a StateRoot unless the last record is one. */
+static enum tally_err end_tail(struct audit *audit)
+{
+    struct tally_diag diag = {""};
+    struct bytes leaf;
+
+    if (replay_waits(audit->replay)) {
+        tally_diag_set(&diag, "the record starts a batch that is incomplete");
+        return fault_at(audit, TALLY_E_MISMATCH, replay_size(audit->replay), &diag);
+    }
+    if (replay_end(audit->replay, NULL) == TALLY_OK) return TALLY_OK;
+    const enum tally_err err =
+        replay_next_state_root(audit->replay, audit->now->arena, &leaf, &diag);
+
+    return err == TALLY_OK ? replay_leaf(audit, leaf) : replay_failure(audit, err, &diag);
+}
+
+static enum tally_err run_tail(struct audit *audit)
+{
+    struct bytes_reader tail =
+        bytes_reader(audit->options->tail.data, audit->options->tail.size);
+    struct audit_window *window = audit->now = &audit->windows[0];
+    enum tally_err err = TALLY_OK;
+
+    audit->in_tail = true;
+    audit_window_clear(window);
+    while (err == TALLY_OK && tail.at < tail.size)
+        err = replay_leaf(audit, history_next(&tail));
+    if (err == TALLY_OK) err = end_tail(audit);
+    if (err != TALLY_OK) return err;
+    tiles_root(&audit->builder, &audit->result->root);
+    for (struct audit_check *each = window->checks; each != NULL; each = each->next)
+        pool_submit(audit->pool, &window->verify, check, each);
+    return end_verify(audit, window);
+}
+
 /* ---- the audit ------------------------------------------------------------------------- */
 
 enum tally_err audit_continue(struct audit *audit)
@@ -688,6 +745,7 @@ enum tally_err audit_run(const struct audit_options *options, struct audit_resul
     enum tally_err err = audit_open(options, ret_result, &audit);
 
     if (err == TALLY_OK) err = audit_continue(audit);
+    if (err == TALLY_OK && options->tail.size > 0) err = run_tail(audit);
     if (err == TALLY_OK) err = tell_state(audit, true);
     audit_close(audit);
     return err;
