@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: TallyNoLeader
         expr: >
-          tally_server_has_leader == 0
+          (tally_server_has_leader == 0 unless on (job, instance) tally_node_trouble{reason="apply_failed"} == 1)
           or max by (job) (up{job=~"tally.*"}) == 0
           or absent(up{job=~"tally.*"})
         for: 1m
@@ -13,6 +13,12 @@ groups:
         annotations:
           summary: "{{ with $labels.instance }}{{ . }} has no leader{{ else }}No node{{ with $labels.job }} of {{ . }}{{ end }} is responding{{ end }}"
           do: "Run 'tally cluster status' and start the nodes that are down. A majority must be running and able to reach each other."
+      - alert: TallyNodeStuck
+        expr: tally_node_trouble{reason="apply_failed"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot apply a committed block, and answers no check with yes"
+          do: "Run 'tally cluster status', which names the event. Keep the node running, and install a corrected tallyd or recover the ledger. See 'When a node cannot apply a block' in docs/operations/troubleshooting.md."
       - alert: TallyMemberAway
         expr: avg by (job, member) (tally_network_member_reachable) <= 0.5
         for: 5m
@@ -27,13 +33,14 @@ groups:
            or tally_server_blocks_applied_total
               < on (job) group_left max by (job) (tally_server_blocks_committed_total offset 5m))
           unless on (job, instance) tally_server_has_leader == 0
+          unless on (job, instance) tally_node_trouble{reason="apply_failed"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not keep up with the leader, or its event loop has stopped"
           do: "Read the reason at the node's /readyz. Correct its clock or free disk space, and restart it if /livez fails too. A new member is not ready until it has copied the log."
       - alert: TallyNodeInTrouble
-        expr: tally_node_trouble == 1
+        expr: tally_node_trouble{reason!="apply_failed"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -61,7 +61,7 @@ tally_area(disks
   PROGRAMS steady tallyd_faults)
 tally_area(node
   TESTS unit/run/ unit/config/ unit/fastpath/ "fuzz/(config|edwards)"
-    "process/test_(alerts|bad_input|denial_limit|halt|hostile|keys|readers|renewal|stop|watch)"
+    "process/test_(alerts|bad_input|denial_limit|halt|hostile|keys|readers|renewal|stop|stuck|watch)"
   PROGRAMS impostor record_event tallyd_faults)
 tally_area(cluster
   TESTS "unit/test_(cli_members|cli_recover|cli_setup|health)"

@@ -234,7 +234,7 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
         ledger->applied.time_ms = apply.header.time_ms;
     }
     err = apply_body(&apply);
-    batch_cache_sweep(ledger->batch_cache);
+    if (err == TALLY_OK) batch_cache_sweep(ledger->batch_cache); /* it owns a failed event */
     if (err == TALLY_OK && apply.header.boundary) err = apply_boundary(&apply);
     if (err != TALLY_OK) return err;
     ledger->applied.block = apply.header.index;
@@ -294,6 +294,11 @@ enum tally_err ledger_write_now(struct ledger *ledger, struct tally_diag *diag)
 }
 
 /* ---- queries --------------------------------------------------------------------------- */
+
+const struct event *ledger_failed_event(const struct ledger *ledger)
+{
+    return ledger->applying;
+}
 
 uint64_t ledger_applied(const struct ledger *ledger)
 {

@@ -482,6 +482,7 @@ static void on_raft_message(struct node *node, uint32_t from,
     }
     event.message = message->raft;
     node_prefer_message(node, &message->raft);
+    if (message->raft.type == RAFT_PREVOTE) node_fit_prevote(node, &message->raft);
     if (message->raft.type == RAFT_APPEND_REPLY) {
         node_fit_clock(node, from, message->raft.wall_ms);
     }

@@ -66,6 +66,10 @@ struct node_setup {
     /* The store cannot be written. The node serves reads from its current data, sends nothing
      * to other members and requests no jobs. */
     bool read_only;
+    /* The next block cannot be applied. The node requests no APPLY job, but still votes and
+     * stores blocks, so that the other members can continue. The caller must refuse appends and
+     * linearizable reads. */
+    bool stuck;
 };
 
 /* A Config (cluster configuration) block that is not applied yet. */

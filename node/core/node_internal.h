@@ -188,6 +188,9 @@ struct node {
     } clocks[LIMIT_MEMBERS]; /* the voters' clocks against ours */
     int64_t clock_off_ms;
     uint64_t future_at_ms; /* when blocks were rejected for a future timestamp */
+    /* On a stuck node without a leader: the first and the latest pre-vote of a candidate with
+     * an older log; 0: none. */
+    uint64_t blocking_since_ms, blocking_at_ms;
     struct preference prefer;
 
     /* leading */
@@ -287,6 +290,7 @@ bool node_no_space(const struct node *node); /* appends are refused */
 bool node_unfit(const struct node *node);    /* it must not lead */
 enum tally_trouble node_trouble(const struct node *node);
 void node_fit_tick(struct node *node);
+void node_fit_prevote(struct node *node, const struct raft_message *prevote);
 void node_fit_space(struct node *node, enum space_state space);
 void node_fit_written(struct node *node, uint64_t took_ms); /* a write is durable */
 void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);

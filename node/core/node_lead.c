@@ -223,6 +223,7 @@ void node_lead(struct node *node)
         node->announced = node->term_block; /* earlier leaders may have announced the rest */
         propose(node, BLOCK_TERM_START, true, (struct bytes){0});
     }
+    if (node->config.stuck) return;
     if (node_members_due(node)) propose(node, BLOCK_CONFIG, true, buffer_bytes(node->pending));
     if (node_log_key_due(node)) {
         /* An unapplied block may contain a membership change, which takes priority. */
@@ -265,6 +266,7 @@ enum {
     UNPUBLISHED_MS = 5000,  /* how long a boundary may stay unpublished */
     CLOCK_FRESH_MS = 5000,  /* how long a member's clock reading is valid */
     HAND_OVER_AGAIN = 10,   /* election timeouts between transfer attempts */
+    BLOCKING_ELECTIONS = 6, /* election timeouts before a stuck node campaigns */
     FUTURE_FRESH_MS = 5000, /* how long a future-dated block is reported as trouble */
 };
 
@@ -288,13 +290,36 @@ bool node_no_space(const struct node *node)
     return node->config.read_only || node->space != SPACE_GOOD;
 }
 
+void node_fit_prevote(struct node *node, const struct raft_message *prevote)
+{
+    const uint64_t last = raft_last_index(node->raft);
+    const uint64_t term = raft_entry(node->raft, last)->term;
+    const bool older =
+        prevote->last_term != term ? prevote->last_term < term : prevote->last_index < last;
+
+    if (!node->config.stuck || !older) return;
+    if (node->blocking_since_ms == 0) node->blocking_since_ms = node->now_ms;
+    node->blocking_at_ms = node->now_ms;
+}
+
+/* Return true if a candidate keeps asking for a vote that our newer log denies. A stuck node then
+ * campaigns after all, but only to pass on its blocks and transfer the leadership. */
+static bool blocks_election(const struct node *node)
+{
+    const uint64_t patience_ms = (uint64_t)node->config.election_ms * BLOCKING_ELECTIONS;
+
+    return node->blocking_at_ms >= node->blocking_since_ms + patience_ms;
+}
+
 bool node_unfit(const struct node *node)
 {
+    if (node->config.stuck && !blocks_election(node)) return true;
     return node->reading || node_no_space(node) || node->clock_wrong || ahead_of_clock(node);
 }
 
 enum tally_trouble node_trouble(const struct node *node)
 {
+    if (node->config.stuck) return TALLY_TROUBLE_APPLY_FAILED;
     if (node->config.read_only) return TALLY_TROUBLE_READ_ONLY;
     if (node->space == SPACE_FULL) return TALLY_TROUBLE_DISK_FULL;
     if (raft_lost(node->raft).index > 0) return TALLY_TROUBLE_LOG_LOST;
@@ -452,6 +477,8 @@ static void look_at_clock(struct node *node)
 
 void node_fit_tick(struct node *node)
 {
+    if (raft_leader(node->raft) != RAFT_NOBODY)
+        node->blocking_since_ms = node->blocking_at_ms = 0;
     look_at_clock(node);
     if (node->write.in_flight &&
         node->now_ms - node->write.began_ms > node->config.election_ms / 2) {

@@ -339,7 +339,7 @@ void node_apply_begin(struct node *node)
     struct node_action *action;
     bool verified;
 
-    if (node->halted || node->apply_to != node->applied) return;
+    if (node->halted || node->config.stuck || node->apply_to != node->applied) return;
     if (to > node->checked) to = node->checked;
     if (to > node->applied + APPLY_BLOCKS_MAX) to = node->applied + APPLY_BLOCKS_MAX;
     if (to <= node->applied || gather_to_apply(node, to)) return;

@@ -72,7 +72,8 @@ void node_sign_begin(struct node *node)
     action = node_action_add(node->out, NODE_SIGN);
     action->sign.size = node->boundary.size;
     action->sign.root = node->boundary.root;
-    action->sign.time_ms = node->wall_ms;
+    /* A cosignature states that the tree was the newest at its time. */
+    action->sign.time_ms = node->config.stuck ? node->boundary.time_ms : node->wall_ms;
     node->sign_asked = node->boundary.size;
 }
 

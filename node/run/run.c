@@ -108,13 +108,15 @@ static void apply_blocks(struct run *run, const struct node_action *action)
 {
     struct inbox *inbox = run_inbox_new(NODE_APPLIED);
     struct tally_diag diag = {{0}};
+    bool suspect = false;
 
     run_space_before_write(run);
     access_applying(run->access);
     enum tally_err err =
-        job_apply(run->store, run->ledger, action->apply.from, action->apply.to,
-                  action->apply.verified, &inbox->applied, &diag);
+        stuck_try_apply(run, action->apply.from, action->apply.to, action->apply.verified,
+                        &inbox->applied, &suspect, &diag);
 
+    if (suspect) stuck_restart(run, action->apply.to, err, &diag);
     if (err == TALLY_OK) err = access_applied(run->access, &diag);
     if (err != TALLY_OK) run_fatal(run, "apply_failed", err, &diag);
     if (ledger_start_is_slow(run->ledger, &diag))
@@ -456,6 +458,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         .cache_size = budget_get().recent_blocks,
         .backlog_size = NODE_BACKLOG_SIZE,
         .read_only = run->read_only,
+        .stuck = run->stuck.block != 0,
     };
     const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     struct node_start start;

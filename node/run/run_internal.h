@@ -1,6 +1,7 @@
 /* run_internal - The state of a running node, and the work items that its threads exchange.
  *   run.c                 the threads and their queues, startup and shutdown
  *   run_loop.c            the event loop, and the dispatch of its actions
+ *   stuck.c               a block that the program cannot apply
  *   data/init.c           creating a data directory
  *   data/files.c          opening a data directory, unless the node has halted
  *   data/scrub.c          the periodic check and repair of stored data
@@ -45,6 +46,7 @@
 #include "run/schedule.h"
 #include "run/serve/holder.h"
 #include "run/serve/serve.h"
+#include "run/stuck.h"
 #include "store/safety_file.h"
 
 enum {
@@ -154,6 +156,7 @@ struct run {
         /* The thread has tried to obtain the proofs of all Configs up to this version. */
         _Atomic uint64_t searched;
     } follow; /* peers/follow.c */
+    struct stuck stuck;
     struct run_chain chain;
     struct trials *trials;
     struct {

@@ -282,6 +282,7 @@ static void tick(struct run *run, uint64_t now_ms)
     run_log_key(run, now_ms);
     run_step(run, &event);
     if (node_in_contact(run->node)) atomic_store(&run->contact_ms, now_ms);
+    atomic_store(&run->stuck.leader, raft_leader(node_raft(run->node)));
     access_look(run->access);
     run_monitor_look(run, now_ms);
 }

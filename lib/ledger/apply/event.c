@@ -277,6 +277,7 @@ static enum tally_err record_batch(struct apply *apply, const struct batch *batc
         struct ledger_event_result *result = next_result(apply);
         struct decide_verdict verdict;
 
+        ledger->applying = event;
         if (apply->leaves != NULL) {
             ledger->expected = apply->leaves[result - apply->events];
             ledger->expected_hash = &apply->hashes[result - apply->events];
@@ -306,6 +307,7 @@ static enum tally_err apply_batch(struct apply *apply, const struct body_part *p
 
     if (part->fault != BATCH_FAULT_NONE) return void_batch(apply, part, (uint8_t)part->fault);
     arena_reset(apply->ledger->scratch, 0);
+    apply->ledger->applying = &batch->events[0];
     enum tally_err err = ingress_authentic(entries, batch);
     if (err == TALLY_E_MALFORMED) return void_batch(apply, part, BATCH_FAULT_MALFORMED);
     if (err == TALLY_E_SIGNATURE) return void_batch(apply, part, BATCH_FAULT_SIGNATURE);
@@ -346,8 +348,10 @@ enum tally_err apply_events(struct apply *apply)
     facts = arena_alloc(apply->ledger->block, sizeof *facts);
     if (facts == NULL) return TALLY_E_NO_MEMORY;
     err = predict_leaves(apply, &body);
-    for (uint32_t i = 0; i < body.parts_count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; i < body.parts_count && err == TALLY_OK; i++) {
         err = apply_batch(apply, &body.parts[i], i, facts);
+        if (err == TALLY_OK) apply->ledger->applying = NULL;
+    }
     apply->result->events = apply->events;
     return err;
 }

@@ -25,6 +25,7 @@ static void close_database(struct run *run)
     store_close(run->store);
     run->ledger = NULL;
     run->store = NULL;
+    run->stuck.block = 0;
 }
 
 /* Exit if a stop signal is pending, because no thread waits for signals yet. The process can
@@ -40,22 +41,28 @@ static void end_if_asked(const struct run *run)
     _exit(0);
 }
 
-/* Apply all committed blocks before serving. Otherwise the node would report committed events
- * as not recorded. After a clean stop there are none left. */
-static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
+/* Apply the blocks up to `to`, in groups of `step`. *ret_suspect is the first block of a group
+ * whose failure is suspect (see stuck_try_apply()), or 0. */
+static enum tally_err apply_up_to(struct run *run, uint64_t to, uint64_t step,
+                                  uint64_t *ret_suspect, struct tally_diag *diag)
 {
-    const uint64_t to = min_u64(store_hard_state(run->store).commit, store_last(run->store));
     uint64_t logged_ms = clock_monotonic_ms();
     enum tally_err err = TALLY_OK;
 
+    *ret_suspect = 0;
     while (err == TALLY_OK && ledger_applied(run->ledger) < to) {
         const uint64_t from = ledger_applied(run->ledger) + 1;
-        const uint64_t end = to - from < APPLY_BLOCKS ? to : from + APPLY_BLOCKS - 1;
+        const uint64_t end = min_u64(to, from + step - 1);
         struct job_applied applied = {0};
+        bool suspect = false;
 
         run_space_before_write(run);
-        err = job_apply(run->store, run->ledger, from, end, false, &applied, diag);
+        err = stuck_try_apply(run, from, end, false, &applied, &suspect, diag);
         arena_close(applied.arena);
+        if (suspect) {
+            *ret_suspect = from;
+            break;
+        }
         if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* restarts */
         end_if_asked(run);
         if (clock_monotonic_ms() - logged_ms < LOG_EVERY_MS) continue;
@@ -64,6 +71,35 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
                 (unsigned long long)to);
     }
     return err;
+}
+
+/* Return to the state of the last flush. */
+static enum tally_err reopen_ledger(struct run *run, struct tally_diag *diag)
+{
+    ledger_close(run->ledger);
+    run->ledger = NULL;
+    *diag = (struct tally_diag){""};
+    return ledger_open(run->store, &run->ledger, diag);
+}
+
+/* Apply all committed blocks before serving. Otherwise the node would report committed events
+ * as not recorded. After a clean stop there are none left. */
+static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
+{
+    const uint64_t commit = max_u64(store_hard_state(run->store).commit, stuck_recorded(run));
+    const uint64_t to = min_u64(commit, store_last(run->store));
+    uint64_t suspect = 0;
+    enum tally_err err = apply_up_to(run, to, APPLY_BLOCKS, &suspect, diag);
+
+    if (suspect != 0) {
+        /* Keep each block before the failing one, because its events may be acknowledged. */
+        err = reopen_ledger(run, diag);
+        if (err != TALLY_OK) return err;
+        err = apply_up_to(run, to, 1, &suspect, diag);
+    }
+    if (suspect == 0) return err == TALLY_OK ? stuck_end(run, diag) : err;
+    err = stuck_begin(run, suspect, err, diag);
+    return err == TALLY_OK ? reopen_ledger(run, diag) : err;
 }
 
 bool run_open_if_torn(const char *path, const struct safety_file_log *recorded,
@@ -126,6 +162,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                 (unsigned long long)store_last(run->store));
     if (err == TALLY_OK) err = ledger_open(run->store, &run->ledger, diag);
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
+    if (err == TALLY_OK && run->read_only) stuck_resume(run);
     if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
     if (err == TALLY_OK) {
         err = job_start(run->store, run->ledger, &safety_file, arena, &start, diag);

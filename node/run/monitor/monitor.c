@@ -47,7 +47,11 @@ bool monitor_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
     const struct node_status *status = &watch->status;
 
     if (now_ms >= watch->looked_ms + MONITOR_DEAD_MS) return monitor_lives(watch, now_ms, to);
-    if (status->leader == RAFT_NOBODY) {
+    if (status->trouble == TALLY_TROUBLE_APPLY_FAILED) {
+        text_put(to,
+                 "the node cannot apply block %llu; 'tally cluster status' names the event\n",
+                 (unsigned long long)status->applied + 1);
+    } else if (status->leader == RAFT_NOBODY) {
         text_put(to, "the node has no leader\n");
     } else if (status->trouble == TALLY_TROUBLE_READS) {
         text_put(to, "the node is still loading the ledger's state\n");
@@ -276,7 +280,8 @@ static void put_health(struct text *to, const struct watch *watch,
                                            [TALLY_TROUBLE_CLOCK_WRONG] = "clock_differs",
                                            [TALLY_TROUBLE_BLOCK_EARLY] = "block_in_future",
                                            [TALLY_TROUBLE_READS] = "loading",
-                                           [TALLY_TROUBLE_ASKS] = "confirming_log"};
+                                           [TALLY_TROUBLE_ASKS] = "confirming_log",
+                                           [TALLY_TROUBLE_APPLY_FAILED] = "apply_failed"};
     static const char trouble[] = "tally_node_trouble";
     char reason[256];
     struct text unused = text_begin(reason, sizeof reason);

@@ -267,6 +267,11 @@ enum tally_err access_open(struct run *run, struct access **ret_access, struct t
     }
     /* A read-only node applies nothing more. */
     access->goal_block = run->read_only ? 0 : raft_commit(node_raft(run->node));
+    if (run->stuck.block != 0) {
+        /* Nor does a stuck one. After a rebuild it may lack a restriction that it once had. */
+        access->goal_block = 0;
+        access->goal_size = safety_file_data(run->safety_file).signed_size;
+    }
     atomic_store(&access->behind, true);
     access_look(access);
     if (run->config->readers.count > 0) timer_set(access->reloading, RELOAD_MS);

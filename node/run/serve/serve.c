@@ -646,6 +646,11 @@ static void dispatch(struct run *run, struct served_request *request)
             return;
         }
         err = ledger_check(store, arena, &rpc->question, now_ms, &response.answer, NULL, &diag);
+        if (run->stuck.block != 0 &&
+            (err != TALLY_OK || response.answer.check.answer == TALLY_OK)) {
+            stuck_refuse(run, request);
+            return;
+        }
         break;
     case RPC_GET:
         err = read_record(run, request, &response, &diag);
@@ -688,7 +693,9 @@ void serve_request(struct run *run, struct client_request *client)
         err = access_check_caught_up(run->access, kind, &diag);
     if (access_check(run->access, client, kind, &diag) != TALLY_OK) err = TALLY_E_ACCESS;
     if (serve_if_error(run, request, err, &diag)) return;
-    if (request->reading)
+    if (stuck_refuses(run, request))
+        stuck_refuse(run, request);
+    else if (request->reading)
         serve_wait(run, request, (struct node_wait){.kind = NODE_WAIT_READ}, READ_MS);
     else
         dispatch(run, request);

@@ -130,7 +130,8 @@ void serve_status(struct run *run, struct served_request *request)
     to->disk_written = disk_written();
     to->uptime_ms = clock_monotonic_ms() - run->started_ms;
     to->version = build_id();
-    to->trouble = serve_trouble(status->trouble);
+    to->trouble =
+        run->stuck.block != 0 ? run->stuck.trouble.text : serve_trouble(status->trouble);
     to->trouble_kind = status->trouble;
     access_describe(run->access, to);
     to->scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);

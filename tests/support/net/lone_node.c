@@ -11,8 +11,10 @@
 
 enum { ELECTION_MS = 100, HEARTBEAT_MS = 20 };
 
+enum condition { HEALTHY, READ_ONLY, STUCK };
+
 static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64_t signed_size,
-                      uint64_t lost, bool read_only, bool newest)
+                      uint64_t lost, enum condition condition, bool newest)
 {
     struct lone_node *lone = ret_lone;
     const struct safety_file_data safety_file = {.signed_size = signed_size};
@@ -49,7 +51,8 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
                                      .heartbeat_ms = HEARTBEAT_MS,
                                      .future_ms = NODE_FUTURE_MS,
                                      .backlog_size = NODE_BACKLOG_SIZE,
-                                     .read_only = read_only};
+                                     .read_only = condition == READ_ONLY,
+                                     .stuck = condition == STUCK};
 
     err = node_open(&setup, &start, lone->now_ms, 1, &lone->node, NULL);
     ASSERT(err == TALLY_OK);
@@ -58,27 +61,32 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
 
 void lone_node_open(struct lone_node *ret_lone, uint64_t signed_size)
 {
-    lone_open(ret_lone, 3, signed_size, 0, false, false);
+    lone_open(ret_lone, 3, signed_size, 0, HEALTHY, false);
 }
 
 void lone_node_open_of(struct lone_node *ret_lone, uint32_t members_count)
 {
-    lone_open(ret_lone, members_count, 0, 0, false, false);
+    lone_open(ret_lone, members_count, 0, 0, HEALTHY, false);
 }
 
 void lone_node_open_read_only(struct lone_node *ret_lone)
 {
-    lone_open(ret_lone, 3, 0, 0, true, false);
+    lone_open(ret_lone, 3, 0, 0, READ_ONLY, false);
+}
+
+void lone_node_open_stuck(struct lone_node *ret_lone)
+{
+    lone_open(ret_lone, 3, 0, 0, STUCK, false);
 }
 
 void lone_node_open_lost(struct lone_node *ret_lone, uint64_t last)
 {
-    lone_open(ret_lone, 3, 0, last, false, false);
+    lone_open(ret_lone, 3, 0, last, HEALTHY, false);
 }
 
 void lone_node_open_newest(struct lone_node *ret_lone, uint64_t lost)
 {
-    lone_open(ret_lone, 3, 0, lost, false, true);
+    lone_open(ret_lone, 3, 0, lost, HEALTHY, true);
 }
 
 void lone_node_close(struct lone_node *lone)

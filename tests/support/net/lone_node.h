@@ -36,6 +36,8 @@ void lone_node_open(struct lone_node *ret_lone, uint64_t signed_size);
 void lone_node_open_of(struct lone_node *ret_lone, uint32_t members_count);
 /* The same, whose store cannot be written. */
 void lone_node_open_read_only(struct lone_node *ret_lone);
+/* The same, which cannot apply its next block. */
+void lone_node_open_stuck(struct lone_node *ret_lone);
 /* The same, whose log is gone; the witness says that block `last`, of term 3, was in it. */
 void lone_node_open_lost(struct lone_node *ret_lone, uint64_t last);
 /* The same at the newest feature level; `lost` may be 0. */

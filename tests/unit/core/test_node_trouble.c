@@ -113,6 +113,52 @@ START_TEST(ledger_that_is_read)
 }
 END_TEST
 
+/* For 700 ms, member 3 asks for pre-votes with a log that ends at `last_index`. */
+static void hear_prevotes(uint64_t last_index)
+{
+    for (int i = 0; i < 7; i++) {
+        lone_node_tick(&lone, 100);
+        lone_node_hear(
+            &lone, 3,
+            (struct raft_message){.type = RAFT_PREVOTE, .term = 1, .last_index = last_index},
+            NULL);
+    }
+}
+
+START_TEST(stuck_node_votes_but_does_not_campaign)
+{
+    struct node_status status;
+
+    lone_node_open_stuck(&lone);
+    lone_node_remembered(&lone);
+    hear_prevotes(1);
+    lone_node_tick(&lone, 1000);
+    ck_assert(!lone_node_sent(&lone, RAFT_PREVOTE, 0));
+    lone_node_ask_vote(&lone, 3, 1);
+    lone_node_settle(&lone);
+    ck_assert_uint_eq(raft_vote(node_raft(lone.node)), 3);
+    node_status(lone.node, lone.now_ms, &status);
+    ck_assert_int_eq(status.trouble, TALLY_TROUBLE_APPLY_FAILED);
+    lone_node_close(&lone);
+}
+END_TEST
+
+START_TEST(stuck_node_passes_on_a_log_that_blocks_the_election)
+{
+    lone_node_open_stuck(&lone);
+    lone_node_remembered(&lone);
+    hear_prevotes(0);
+    ck_assert(!lone_node_sent(&lone, RAFT_PREVOTE, 0));
+    lone_node_elect(&lone);
+    lone_node_acknowledge(&lone, 3, 2);
+    ck_assert_uint_eq(raft_commit(node_raft(lone.node)), 2);
+    lone_node_tick(&lone, 40);
+    ck_assert(!lone_node_asked(&lone, NODE_APPLY));
+    ck_assert(lone_node_sent(&lone, RAFT_TIMEOUT_NOW, 3));
+    lone_node_close(&lone);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("node trouble");
@@ -122,6 +168,8 @@ int main(void)
     tcase_add_test(tcase, clock_of_another);
     tcase_add_test(tcase, disk_of_a_follower);
     tcase_add_test(tcase, ledger_that_is_read);
+    tcase_add_test(tcase, stuck_node_votes_but_does_not_campaign);
+    tcase_add_test(tcase, stuck_node_passes_on_a_log_that_blocks_the_election);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
 }

@@ -222,7 +222,7 @@ enum { NAMES_SIZE = 256 };
 
 /* The reasons why a voter is unavailable. `advice` holds the text that is printed before and
  * after the names of the affected voters. */
-enum fault { DOWN, FULL, LATE, LOST, READS, OTHER, UNHEARD, FAULTS };
+enum fault { DOWN, FULL, LATE, LOST, READS, STUCK, OTHER, UNHEARD, FAULTS };
 
 static const char *const advice[FAULTS][2] = {
     [DOWN] = {"start ", ""},
@@ -230,6 +230,9 @@ static const char *const advice[FAULTS][2] = {
     [LATE] = {"check the clock on ", ""},
     [LOST] = {"wait for ", " to recover the lost part of the log"},
     [READS] = {"wait for the ledger to be loaded on ", ""},
+    [STUCK] =
+        {"install a corrected tallyd on ",
+         ", or see \"When a node cannot apply a block\" in docs/operations/troubleshooting.md"},
     [OTHER] = {"check the problem reported by ", ""},
     [UNHEARD] = {"the leader has no contact with ",
                  " (check the address and firewall, or wait if the node has just started)"},
@@ -275,6 +278,8 @@ static enum fault fault_of(const struct tally_status_result *status)
         return LATE;
     case TALLY_TROUBLE_READS:
         return READS;
+    case TALLY_TROUBLE_APPLY_FAILED:
+        return STUCK;
     case TALLY_TROUBLE_CLOCK_WRONG:
     case TALLY_TROUBLE_BLOCK_EARLY:
     case TALLY_TROUBLE_ASKS:
@@ -395,6 +400,10 @@ static void judge_health(const struct nodes *nodes, struct health *health, struc
         health->err = TALLY_E_BUSY;
         text_put(why, "not accepted: the leader %s has a problem: %s", leader->node_name,
                  leader->trouble);
+    } else if (voters.working < voters.needed && voters.faulty[STUCK][0] != '\0') {
+        /* Stuck voters store a healthy leader's blocks, but cosign none of them. */
+        text_put(why, "%s: %s cannot apply a committed block",
+                 leader == NULL ? "not accepted" : "no receipts", voters.faulty[STUCK]);
     } else if (voters.working < voters.needed) {
         text_put(why, "not accepted: %u of %u voters %s available, but a quorum needs %u",
                  (unsigned)voters.working, (unsigned)voters.count,
