@@ -188,6 +188,7 @@ static void request_append(struct machine *machine, struct buffer *batch, bool p
                            uint64_t handle)
 {
     struct node_event event = {.type = NODE_APPEND};
+    static const struct rate_limits no_limits;
     struct job_ingress ingress;
     struct tally_diag diag = {{0}};
     struct arena *arena = NULL;
@@ -199,7 +200,7 @@ static void request_append(struct machine *machine, struct buffer *batch, bool p
     ASSERT(machine->trials != NULL);
     const struct job_ingress_setup setup = {.store = machine->store,
                                             .ledger_id = &machine->publish.ledger_id,
-                                            .limits = &(struct rate_limits){0},
+                                            .limits = &no_limits,
                                             .batch_cache = ledger_batch_cache(machine->ledger),
                                             .trials = machine->trials};
 

@@ -329,9 +329,9 @@ START_TEST(scans)
     struct seen some = {.stop_after = 0}; /* not b, where they end */
     (void)!store_scan_back(store, STORE_INDEX, bytes_of("a", 1), see, &some, NULL);
     ck_assert_str_eq(some.keys, "ab aa a ");
-    static const char path[] = "Omodel/a-long-name/version/";
+    static const char prefix[] = "Omodel/a-long-name/version/";
     ck_assert_int_eq(
-        store_scan_back(store, STORE_INDEX, bytes_of(path, strlen(path)), see, &some, NULL),
+        store_scan_back(store, STORE_INDEX, bytes_of(prefix, strlen(prefix)), see, &some, NULL),
         TALLY_OK);
     ck_assert_str_eq(some.keys, "ab aa a ");
     struct seen nested = {.stop_after = 0};
