@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+#include "base/trap.h"
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keys/keyfile.h"
@@ -385,9 +385,7 @@ int main(int argc, char **argv)
         return wrong_usage("an argument contains the text of a secret key", REDACT_REMEDY);
     for (int i = 1; i < argc; i++) text_cut_end(argv[i]);
     restart_arguments = argv;
-    const char *assertions = getenv("TALLY_ASSERTIONS");
-
-    trap_assertions(assertions == NULL || strcmp(assertions, "abort") != 0);
+    trap_setup_server();
     run_memory_guard();
     poptContext context = poptGetContext(NULL, argc, (const char **)argv, table, 0);
     got = poptGetNextOpt(context);

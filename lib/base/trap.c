@@ -1,6 +1,8 @@
 #include "base/trap.h"
 
 #include <setjmp.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/arena.h"
 
@@ -42,4 +44,11 @@ enum tally_err trap_run(trap_body *body, void *context, struct tally_diag *diag)
     trap_resume(outer);
     arena_scope_end(&scope, frame.was_left);
     return err;
+}
+
+void trap_setup_server(void)
+{
+    const char *assertions = getenv("TALLY_ASSERTIONS");
+
+    trap_assertions(assertions == NULL || strcmp(assertions, "abort") != 0);
 }

@@ -19,4 +19,8 @@ typedef enum tally_err trap_body(void *context);
 TALLY_NODISCARD enum tally_err trap_run(trap_body *body, void *context,
                                         struct tally_diag *diag);
 
+/* Make the traps of a server catch failed assertions, unless its environment has
+ * TALLY_ASSERTIONS=abort. Call it before the first thread starts. */
+void trap_setup_server(void);
+
 #endif

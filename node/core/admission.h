@@ -16,7 +16,8 @@ enum admission_limit { ADMISSION_DENIALS, ADMISSION_RATE, ADMISSION_LIMITS };
 struct admission {
     struct ledger_barred barred;
     struct rate_charge charge;
-    /* The same for every retry of the batch, and the records that were applied before its trial. */
+    /* The same for every retry of the batch, and the records that were applied before its
+     * trial. */
     struct admission_trial {
         uint64_t batch_id, size;
     } trial;

@@ -294,6 +294,28 @@ static enum tally_err warn_of_mismatch(struct store *store, const struct entries
 
 /* ---- without a proof ---- */
 
+struct trapped_check {
+    const struct entries *entries;
+    const struct eligibility_question *question;
+    struct eligibility *eligibility;
+};
+
+static enum tally_err find_eligibility(void *context)
+{
+    const struct trapped_check *check = context;
+
+    return eligibility_answer(check->entries, check->question, check->eligibility);
+}
+
+enum tally_err check_trapped(const struct entries *entries,
+                             const struct eligibility_question *question,
+                             struct eligibility *ret_eligibility)
+{
+    struct trapped_check check = {entries, question, ret_eligibility};
+
+    return trap_run(find_eligibility, &check, entries->diag);
+}
+
 struct asking {
     struct store *store;
     const struct tally_question *asked; /* NULL: `question` is complete */

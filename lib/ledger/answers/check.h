@@ -37,6 +37,11 @@ TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *a
                                             struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
 
+/* Like eligibility_answer(), but in a trap (base/trap.h). */
+TALLY_NODISCARD enum tally_err check_trapped(const struct entries *entries,
+                                             const struct eligibility_question *question,
+                                             struct eligibility *ret_eligibility);
+
 /* Note, in the entries' arena, what a proof of these subjects' records must contain. */
 TALLY_NODISCARD enum tally_err check_note_subjects(const struct entries *stored,
                                                    const char *const *subjects, uint32_t count,

@@ -1,5 +1,6 @@
-/* Each running trial has a workspace: a ledger without trees, which is reset to the stored state
- * before a batch. Only its memory and its decoded policy pass from one trial to the next. */
+/* Each running trial has a workspace: a ledger without trees, which is reset to the stored
+ * state before a batch. Only its memory and its decoded policy pass from one trial to the
+ * next. */
 #include "ledger/apply/trial.h"
 
 #include <stdlib.h>

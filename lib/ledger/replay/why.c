@@ -8,6 +8,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
 #include "governance/state/in_use.h"
+#include "ledger/answers/check.h"
 #include "ledger/replay/replay_internal.h"
 #include "ledger/views/recipes.h"
 
@@ -158,7 +159,7 @@ enum tally_err replay_eligibility(struct ledger_replay *replay,
     struct eligibility_question now = *question;
 
     if (now.time_ms < newest_ms) now.time_ms = newest_ms;
-    return eligibility_answer(replay_entries(replay, diag), &now, ret_eligibility);
+    return check_trapped(replay_entries(replay, diag), &now, ret_eligibility);
 }
 
 enum tally_err replay_failed(struct ledger_replay *replay, const char *version,

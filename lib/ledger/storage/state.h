@@ -7,8 +7,8 @@
  * Results never depend on what is cached or how writes are grouped. The hash seed is random so
  * that an attacker cannot choose colliding event ids, but it affects no result.
  *
- * One thread at a time uses it: the apply thread, or that of a trial, which discards its writes.
- * codec.h defines the keys and values. */
+ * One thread at a time uses it: the apply thread, or that of a trial, which discards its
+ * writes. codec.h defines the keys and values. */
 #ifndef STORAGE_STATE_H
 #define STORAGE_STATE_H
 

@@ -497,8 +497,8 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
 /* ---- dry runs ---- */
 
 /* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
- * records, and costs a trial and one more decision, without a block, disk write or signature. The search for its
- * effects has a time limit. */
+ * records, and costs a trial and one more decision, without a block, disk write or signature.
+ * The search for its effects has a time limit. */
 
 enum { EFFECTS_MS = 2000, REMARKS_MS = 1000 };
 

@@ -1,6 +1,6 @@
-/* Goal: a trial decides as apply does and leaves nothing behind. It refuses what fails or is too
- * costly, but never an allowed stop for its cost, and never because of the store or a flush.
- * Method: the test runs a function of its own after either step of the rules. */
+/* Goal: a trial decides as apply does and leaves nothing behind. It refuses what fails or is
+ * too costly, but never an allowed stop for its cost, and never because of the store or a
+ * flush. Method: the test runs a function of its own after either step of the rules. */
 #include <check.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -11,6 +11,7 @@
 #include "base/work.h"
 #include "formats/event/level.h"
 #include "governance/rules/govern.h"
+#include "ledger/answers/check.h"
 #include "ledger/apply/trial.h"
 #include "store/store_internal.h"
 #include "support/check_main.h"
@@ -333,6 +334,29 @@ START_TEST(assertions_of_the_store_and_of_tests_abort)
 }
 END_TEST
 
+static enum tally_err get_and_assert(void *context, const struct entry_key *key,
+                                     struct arena *arena, struct bytes *ret_value,
+                                     struct tally_diag *why)
+{
+    (void)key;
+    (void)arena;
+    (void)ret_value;
+    (void)why;
+    return asserts(context);
+}
+
+START_TEST(an_assertion_fails_only_its_answer)
+{
+    const struct entries entries = {
+        .get = get_and_assert, .arena = run.fixture.arena, .diag = &diag};
+    const struct eligibility_question question = {.environment = text_bytes("production")};
+    struct eligibility found;
+
+    ck_assert_int_eq(check_trapped(&entries, &question, &found), TALLY_E_FAULT);
+    ck_assert_ptr_nonnull(strstr(diag.text, "assertion failed: planted"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("trial");
@@ -348,6 +372,7 @@ int main(void)
     tcase_add_loop_test(tc, a_fault_during_a_flush_refuses_nothing, 0, 2);
     tcase_add_test(tc, damage_is_not_a_fault_of_the_rules);
     tcase_add_loop_test(tc, assertions_of_the_store_and_of_tests_abort, 0, 2);
+    tcase_add_test(tc, an_assertion_fails_only_its_answer);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -1,6 +1,7 @@
 /* `tally serve`: serves the console, the API, documents, tiles and notifications. */
 #include <jansson.h>
 
+#include "base/trap.h"
 #include "cli/cli.h"
 #include "server/notify/notifier.h"
 #include "server/serve/config.h"
@@ -43,6 +44,7 @@ static enum tally_err run(struct cli *cli)
         if (err == TALLY_OK) err = server_check(cli->output, settings);
         if (err == TALLY_OK) err = print_parts(cli, settings);
     } else {
+        trap_setup_server();
         if (err == TALLY_OK) err = server_config_make_folders(cli->output, config);
         if (err == TALLY_OK) err = server_run(cli->output, settings);
     }

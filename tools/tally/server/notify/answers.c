@@ -21,6 +21,7 @@
 #include "governance/state/entry.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
+#include "ledger/answers/check.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
 #include "report/report.h"
@@ -212,7 +213,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
                                     .context = answers,
                                     .arena = answers->stored.arena,
                                     .diag = answers->stored.diag};
-    enum tally_err err = eligibility_answer(&entries, &question, &found);
+    enum tally_err err = check_trapped(&entries, &question, &found);
 
     if (err != TALLY_OK) return err;
     if (record != NULL) followed->basis = replay_size(answers->replay);

@@ -16,6 +16,7 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
+#include "ledger/answers/check.h"
 #include "output/out.h"
 #include "server/api/api_mirror.h"
 #include "status/answer.h"
@@ -74,7 +75,7 @@ enum tally_err view_answer(struct view *view, struct eligibility_question questi
     struct eligibility found;
 
     question.time_ms = view->checker.govern.time_ms;
-    const enum tally_err err = eligibility_answer(&view->entries, &question, &found);
+    const enum tally_err err = check_trapped(&view->entries, &question, &found);
 
     if (err == TALLY_OK) *ret_answer = found.answer;
     return err;
