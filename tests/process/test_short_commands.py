@@ -13,7 +13,7 @@ from pathlib import Path
 
 from support import check, good, run
 
-INVALID, NOT_FOUND, CONFLICT, NOT_APPROVED, REVOKED, SIGNERS, USAGE = 1, 7, 13, 20, 21, 25, 64
+INVALID, NOT_FOUND, CONFLICT, DENIED, NOT_APPROVED, REVOKED, SIGNERS, USAGE = 1, 7, 13, 16, 20, 21, 25, 64
 HERE = "--environment=production"
 
 
@@ -154,14 +154,12 @@ def a_resumed_stop_succeeds_only_if_it_holds():
         expect(0, f"check live-adapter {HERE}")
         expect(INVALID, named, "already exists")
         shutil.copy("kept", f"{out}.pending")
-        expect(CONFLICT, named, "may have been undone")
+        expect(INVALID, named, "may have been undone", "already exists")
         Path(out).unlink()
-        expect(CONFLICT, named, "may have been undone")
         expect(CONFLICT, f"append kept --out={out}", "may have been undone")
-        expect(0, "append kept --ack=committed", "may have been undone")
-    Path(f"{out}.pending").unlink()
-    expect(0, named)
-    check(run("tally", "check", "live-adapter", HERE).status != 0, "the remedy stops nothing")
+        expect(CONFLICT, "append kept --ack=committed", "may have been undone")
+    expect(0, named, f"{out}.2.pending")
+    check(run("tally", "check", "live-adapter", HERE).status != 0, "the new stop is not recorded")
 
 
 def a_resumed_finding_succeeds_only_if_it_holds():
@@ -191,7 +189,7 @@ def a_resumed_finding_succeeds_only_if_it_holds():
         Path(out).unlink()
         shutil.copy("kept", f"{out}.pending")
         expect(0, f"{undo} --key=carol")
-        expect(CONFLICT, line, "may have been undone")
+        expect(DENIED if out == "incident" else SIGNERS, line, "may have been undone")
     # Metrics may be a pass, and a second record of it would clear a later failure.
     line = interrupt(f"{test}=c --metrics=auc=0.9", "measured")
     expect(0, f"{test}=c --metrics=auc=0.1 --key=carol")

@@ -27,7 +27,7 @@ from runner.mock_node import CODE, EFFECTS, Silence, forward, mock_node
 from runner.serving_story import record, serve_version
 from support import check, good, run
 
-IO, CONFLICT, DENIED, REVOKED, SIGNERS, ACCESS, USAGE = 11, 13, 16, 21, 25, 32, 64
+IO, DENIED, REVOKED, SIGNERS, ACCESS, USAGE = 11, 16, 21, 25, 32, 64
 ADMINS, APPROVERS = "--key=alice --with=bob", "--key=bob --with=carol"
 RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d,
   bases: [tiny-llama], code: [c#], data: [d#],
@@ -241,7 +241,8 @@ def a_pending_stop_is_resumed(refusing):
     line = "revoke --key=bob --with=carol.pub --version=scorer/5 --cause=safety --out=five --comment="
     tally(line + "five", SIGNERS, TALLY_DOCUMENTS=refusing)
     tally("sign --key=carol five.pending")
-    tally(line + "another", CONFLICT, TALLY_DOCUMENTS=refusing)
+    tally(line + "another", SIGNERS, TALLY_DOCUMENTS=refusing)
+    Path("five.2.pending").replace("five.pending")
     check("documents upload" in tally(line + "five", TALLY_DOCUMENTS=refusing).err, "no reminder to upload")
     check(answer(5) == REVOKED and len(holding(b"five")) == 1, "the resumed revocation")
 

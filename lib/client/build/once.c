@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/defaults.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "formats/event/json/event_describe.h"
@@ -94,17 +95,16 @@ static enum tally_err check_approval(struct workflow_run *run)
  * run tells whether metrics are a failure. */
 static enum tally_err check_retracted(struct workflow_run *run)
 {
-    struct event stated = run->repeated->event;
+    const struct event *same = &run->repeated->event;
     const struct tally_ask_result *result = NULL;
     struct bytes event = {0};
 
-    if (!event_is_stop(&stated)) return TALLY_OK;
-    stated.metrics.count = 0;
-    if (event_is_stop(&stated)) {
+    if (!event_is_stop(same)) return TALLY_OK;
+    if (stop_is_stated(same)) {
         run->repeated = NULL;
         return TALLY_OK;
     }
-    enum tally_err err = workflow_encode(run, 1, &stated.ledger_id, &event, &run->diag);
+    enum tally_err err = workflow_encode(run, 1, &same->ledger_id, &event, &run->diag);
 
     if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
     if (err == TALLY_OK)

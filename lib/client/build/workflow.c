@@ -37,6 +37,7 @@
 #include "client/build/result_file.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
+#include "client/stops.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
@@ -724,19 +725,59 @@ static enum tally_err find_root_and_head(struct workflow_run *run)
                         out_json_hex(found.head.bytes, TALLY_HASH_BYTES));
 }
 
-static enum tally_err find_all(struct workflow_run *run)
+static enum tally_err find_in_ledger(struct workflow_run *run)
 {
     const struct workflow *row = run->row;
-    bool differs = true;
-    enum tally_err err = run->earlier == NULL ? TALLY_OK : find_may_differ(run, &differs);
+    enum tally_err err = TALLY_OK;
 
-    if (err != TALLY_OK) return err;
-    if (!differs) return find_again(run);
     if (row->answers_field != NULL && !workflow_has(run, row->answers_field))
         err = find_answered(run);
     if (err == TALLY_OK && row->find != NULL) err = row->find(run);
     if (err == TALLY_OK) err = find_emergency(run);
     return err == TALLY_OK ? find_root_and_head(run) : err;
+}
+
+static void say_unless_absent(void *context, enum tally_err err, const char *text)
+{
+    const struct command_context *outer = context;
+
+    if (err != TALLY_E_NOT_FOUND && outer->say != NULL) outer->say(outer->context, err, text);
+}
+
+/* Looks up what a retried stop ends now. The earlier attempt's values are used only if that
+ * attempt is recorded and has left nothing to stop, so that the command gets its receipt. */
+static enum tally_err find_stop_again(struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
+    struct command_context quiet = *context;
+    enum tally_err err = find_completes(run);
+
+    if (err != TALLY_OK) return err;
+    /* These name no other target than their subject, whose head their own record has moved. */
+    if (run->completes &&
+        (run->row->type == EVENT_VERSION_REVOKED || run->row->type == EVENT_VERSION_RETIRED))
+        return find_again(run);
+    quiet.say = say_unless_absent;
+    quiet.progress = NULL;
+    quiet.context = (void *)context;
+    run->context = &quiet;
+    err = find_in_ledger(run);
+    run->context = context;
+    if (err != TALLY_E_NOT_FOUND) return err;
+    run->outdated = !run->completes;
+    return run->completes ? find_again(run) : err;
+}
+
+static enum tally_err find_all(struct workflow_run *run)
+{
+    bool differs = true;
+
+    if (run->earlier == NULL) return find_in_ledger(run);
+    if (stop_is_rebuilt(run->before)) return find_stop_again(run);
+    const enum tally_err err = find_may_differ(run, &differs);
+
+    if (err != TALLY_OK) return err;
+    return differs ? find_in_ledger(run) : find_again(run);
 }
 
 /* ---- one event --------------------------------------------------------------------------- */

@@ -7,7 +7,8 @@
  * the same rows. The lookups are only a convenience: the ledger validates every event.
  *
  * A retry passes the event of the earlier attempt. Its looked-up fields are reused, so the same
- * options produce the same event.
+ * options produce the same event. A stop (stop_is_rebuilt()) keeps only that attempt's time and
+ * salts, and looks up what there is to stop now.
  *
  * Read the table in rows.c first, then workflow_make(). One thread. */
 #ifndef BUILD_WORKFLOW_H
@@ -59,7 +60,7 @@ struct workflow {
     const struct workflow_option *more; /* other options; the last has no name */
     /* Sets fields from the options in `more`, on every attempt; or NULL. */
     enum tally_err (*take)(struct workflow_run *run);
-    /* Looks up the fields named above, on the first attempt only; or NULL. */
+    /* Looks up the fields named above, unless a retry reuses them; or NULL. */
     enum tally_err (*find)(struct workflow_run *run);
     const char *next;    /* the suggested next step; {subject} and {OPTION} are replaced */
     const char *summary; /* one line, without a full stop */
@@ -98,12 +99,14 @@ struct workflow_run {
     char next[1024];                      /* the suggested next step; "": use the row's */
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
+    bool outdated;                        /* see workflow_make() */
 
     struct tally_diag diag;             /* of a failed call, until it is reported */
     const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */
     struct json_t *earlier;             /* `before`, when it is of this type and subject */
+    bool completes;                     /* `earlier` is an allowed stop that fits the options */
     const struct tally_approvals_result *approvals; /* a cached query result, or NULL */
     const struct tally_serving_result *serving;     /* a cached query result, or NULL */
     struct remote_copy *copies;                     /* see remote.h */
@@ -113,7 +116,8 @@ struct workflow_run {
  * Errors, reported: TALLY_E_INVALID, and those of remote_admit(). */
 TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
 /* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,
- * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. */
+ * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. If run->outdated
+ * is set, the error is not reported: run->before is of no use, so start again without it. */
 TALLY_NODISCARD enum tally_err workflow_make(struct workflow_run *run);
 /* Encode a copy of run->event into the arena, with run->signer and the signers after it. A NULL
  * `ledger_id` stands for any ledger. Errors, not reported: those of draft_encode(). */

@@ -446,8 +446,9 @@ START_TEST(a_retry_does_not_contradict_its_options)
             cli_run("%s %s --key=%s --with=rob.pub --cluster=u --out=r --record-denial",
                     retries[_i].command, attempt == 1 ? retries[_i].other : retries[_i].first,
                     retries[_i].who);
+        const bool renamed = cli_run_exists("r.2.pending"); /* only a stop does so */
 
-        ck_assert_msg(status == (attempt == 1 ? TALLY_E_CONFLICT : TALLY_E_SIGNERS),
+        ck_assert_msg(status == (attempt == 1 && !renamed ? TALLY_E_CONFLICT : TALLY_E_SIGNERS),
                       "attempt %d: status %d: %s", attempt, status, cli_run_err);
     }
 }
@@ -480,7 +481,7 @@ static enum tally_err no_subject(struct tally_client *client, const char *subjec
     return TALLY_E_TIMEOUT;
 }
 
-START_TEST(a_stop_is_resumed_although_reads_fail)
+START_TEST(a_stop_is_confirmed_only_once_reads_work)
 {
     static const char *const stops[] = {
         "evaluate retract m/2 --cause=mistake --suite=a --key=eve",
@@ -497,8 +498,9 @@ START_TEST(a_stop_is_resumed_although_reads_fail)
     calls.event = no_event;
     calls.subject = no_subject;
     cluster_calls = &calls;
-    resumes(stops[_i], "");
+    ck_assert_int_eq(cli_run("%s --cluster=u", stops[_i]), TALLY_E_TIMEOUT);
     cluster_calls = real;
+    resumes(stops[_i], "");
 }
 END_TEST
 
@@ -575,7 +577,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, many_inputs_hide_no_tier, 0, 2);
     tcase_add_loop_test(all, a_retry_does_not_contradict_its_options, 0,
                         sizeof retries / sizeof retries[0]);
-    tcase_add_loop_test(all, a_stop_is_resumed_although_reads_fail, 0, 5);
+    tcase_add_loop_test(all, a_stop_is_confirmed_only_once_reads_work, 0, 5);
     tcase_add_loop_test(all, a_policy_is_resumed_without_its_file, 0, 2);
     tcase_add_loop_test(all, a_retry_does_not_roll_back_again, 0, 3);
     suite_add_tcase(suite, all);

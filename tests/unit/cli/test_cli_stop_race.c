@@ -260,13 +260,15 @@ START_TEST(a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated)
 }
 END_TEST
 
-START_TEST(a_stop_with_a_named_receipt_reports_an_unreadable_history)
+START_TEST(a_signed_stop_reports_an_unreadable_history)
 {
+    static const char line[] = "append r.pending --out=r --cluster=u";
+
     forget(REVOKE " --out=r");
     calls.effects = dry_run_and_no_log;
-    ck_assert_int_eq(cli_run(REVOKE " --out=r"), TALLY_E_TIMEOUT);
+    ck_assert_int_eq(cli_run("%s", line), TALLY_E_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(cli_run_err, "cannot be read"));
-    ck_assert_msg(cli_run(REVOKE " --out=r") == 0, "%s", cli_run_err);
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
 }
 END_TEST
 
@@ -292,7 +294,8 @@ START_TEST(the_search_for_an_undoing_ends_at_the_first_match)
     cli_run_write_text("why", "It is safe.");
     team_do("rob+ria", "release m/1 --report=why");
     calls.log = one_page;
-    ck_assert_msg(cli_run("%s", line) == TALLY_E_CONFLICT, "%s", cli_run_err);
+    ck_assert_msg(cli_run("append r.pending --out=r --cluster=u") == TALLY_E_CONFLICT, "%s",
+                  cli_run_err);
     ck_assert_ptr_nonnull(strstr(cli_run_err, "nothing was stopped now"));
     ck_assert(calls.log == no_log);
 }
@@ -316,7 +319,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, a_forgotten_withdrawal_does_not_replace_that_of_a_new_request, 0,
                         3);
     tcase_add_test(cases, a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated);
-    tcase_add_test(cases, a_stop_with_a_named_receipt_reports_an_unreadable_history);
+    tcase_add_test(cases, a_signed_stop_reports_an_unreadable_history);
     tcase_add_test(cases, the_search_for_an_undoing_ends_at_the_first_match);
     suite_add_tcase(suite, cases);
     return suite;

@@ -172,9 +172,9 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
     cli_default(cli, "out", to);
 }
 
-enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
+static struct submit_options submit_options_of(struct cli *cli)
 {
-    const struct submit_options options = {
+    return (struct submit_options){
         .cluster = options_cluster(cli),
         .key_file = cli_text(cli, "key"),
         .with = cli_text_if_any(cli, "with"),
@@ -183,13 +183,28 @@ enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
         .ack = cli_text(cli, "ack"),
         .documents = cli_text_if_any(cli, "documents"),
         .receipt_file = cli_text(cli, "out"),
+        .names_out = cli_text(cli, "out") != cli->receipt,
         .record_denial = cli_any(cli, "record-denial"),
         .dry_run = cli_any(cli, "dry-run"),
         .no_wait = cli_any(cli, "no-wait"),
         .change_timeout_ms = options_timeout_ms(cli, MEMBERS_PATIENCE_S),
         .workflow = &cli->context,
     };
+}
 
+enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
+{
+    const struct submit_options options = submit_options_of(cli);
+
+    return submit_open(cli->output, &options, ret_submit);
+}
+
+enum tally_err options_open_attempt(struct cli *cli, uint32_t skip, struct submit *ret_submit)
+{
+    struct submit_options options = submit_options_of(cli);
+
+    options.restarts = true;
+    options.ignores_pending = options.names_out && skip > 0;
     return submit_open(cli->output, &options, ret_submit);
 }
 
@@ -197,7 +212,8 @@ enum tally_err options_open_quiet(struct cli *cli, const char *subject, enum eve
                                   uint32_t skip, struct submit *ret_submit)
 {
     options_name_receipt(cli, subject, type, skip);
-    const enum tally_err err = options_open_submit(cli, ret_submit);
+    const enum tally_err err = may_stop(type) ? options_open_attempt(cli, skip, ret_submit)
+                                              : options_open_submit(cli, ret_submit);
 
     ret_submit->quiet = true;
     return err == TALLY_OK ? submit_ledger(ret_submit) : err;

@@ -54,6 +54,10 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
                           uint32_t skip);
 /* Calls submit_open() with the command's options. */
 TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit);
+/* The same for a command that starts again while submit->passed_over is set, and has done so
+ * `skip` times. */
+TALLY_NODISCARD enum tally_err options_open_attempt(struct cli *cli, uint32_t skip,
+                                                    struct submit *ret_submit);
 /* Both steps and submit_ledger(), for a command that prints its own success. */
 TALLY_NODISCARD enum tally_err options_open_quiet(struct cli *cli, const char *subject,
                                                   enum event_type type, uint32_t skip,

@@ -20,6 +20,7 @@
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"
+#include "submit/leftover.h"
 #include "submit/recipe_file.h"
 
 /* ---- building and submitting an event -------------------------------------------------- */
@@ -57,18 +58,23 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
     options_name_receipt(cli, run->subject, row->type, skip);
-    err = options_open_submit(cli, submit);
+    err = options_open_attempt(cli, skip, submit);
     if (err != TALLY_OK) return err;
-    submit->may_pass_over = submit->out == cli->receipt;
     run->cluster = cluster_of(submit->client);
     run->arena = submit->arena;
     run->signer = &submit->actor;
     run->before = submit->has_pending ? &submit->pending.event : NULL;
+    if (cli->command->is_stop && cli_any(cli, "draft"))
+        run->before = NULL; /* it gets a new id */
     run->policy = compile_policy;
     run->recipe = recipe_file_read;
     run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
     submit->run = run;
     err = workflow_make(run);
+    if (run->outdated)
+        return leftover_pass_over(
+            submit, "a stop of something else",
+            "complete that event with the command that created it, or delete the file");
     if (err != TALLY_OK || run->manifest.files_count == 0) return err;
     submit->files = file_list_of(&run->manifest, submit->arena);
     if (submit->files.size == 0)
@@ -401,8 +407,8 @@ static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
     {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
     SUBMIT_TIMED_OUT,
-    {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event, or a stop that "
-                       "may have been undone"},
+    {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event, or a rollback "
+                       "that may have been undone"},
     SUBMIT_NOT_COSIGNED,
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},

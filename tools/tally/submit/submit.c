@@ -11,14 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
-#include "client/read/history.h"
-#include "client/read/search.h"
 #include "crypto/hash.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
@@ -29,6 +26,7 @@
 #include "review/concerns.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "submit/leftover.h"
 #include "submit/submit_receipt.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
@@ -181,162 +179,9 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
-/* Is it a stop whatever the ledger makes of its metrics? */
-static bool is_stated_stop(struct event event)
-{
-    event.metrics.count = 0;
-    return event_is_stop(&event);
-}
-
-/* Only a result of the same suite, or a report of the same kind, ends an earlier one. A
- * rollback undoes another only if it restores what that one replaced. */
-static bool may_undo(const struct event *later, const struct event *stop)
-{
-    if (later->type == EVENT_DEPLOYMENT_ROLLED_BACK && stop->type == later->type)
-        return hash_equal(&later->deployment.to_root, &stop->deployment.manifest_root);
-    if (later->type == EVENT_MONITORING_REPORTED)
-        return later->monitoring.kind == stop->monitoring.kind;
-    if (later->type == EVENT_ATTESTATION_ATTACHED)
-        return later->judged.kind == stop->judged.kind;
-    return later->type != EVENT_EVALUATION_RECORDED ||
-           (later->judged.kind == stop->judged.kind &&
-            strcmp(later->judged.suite, stop->judged.suite) == 0);
-}
-
-/* Ends the scan with TALLY_E_CONFLICT, which a read of the log does not return. */
-static enum tally_err note_undoing(void *stop, const struct history_event *later)
-{
-    return may_undo(&later->event, stop) ? TALLY_E_CONFLICT : TALLY_OK;
-}
-
-/* Can a later event have undone the pending one, which is the stop with this index? If the
- * history cannot be read, it can, and the error is returned. */
-static enum tally_err find_undoing(struct submit *submit, uint64_t index, bool *ret_undone,
-                                   struct tally_diag *diag)
-{
-    static const enum event_type undoers[][5] = {
-        {EVENT_APPROVAL_REJECTED, EVENT_APPROVAL_REQUESTED, EVENT_CORRECTION_RECORDED},
-        {EVENT_APPROVAL_WITHDRAWN, EVENT_APPROVAL_REQUESTED, EVENT_STAGE_TRANSITIONED},
-        {EVENT_ATTESTATION_ATTACHED, EVENT_ATTESTATION_ATTACHED, EVENT_ATTESTATION_RETRACTED,
-         EVENT_CORRECTION_RECORDED},
-        {EVENT_BASE_MODEL_STATUS, EVENT_BASE_MODEL_STATUS, EVENT_CORRECTION_RECORDED},
-        {EVENT_DATASET_CONSENT_WITHDRAWN, EVENT_CORRECTION_RECORDED},
-        {EVENT_DATASET_QUARANTINED, EVENT_DATASET_RELEASED, EVENT_CORRECTION_RECORDED},
-        {EVENT_DELEGATION_REVOKED, EVENT_DELEGATION_GRANTED},
-        {EVENT_DEPLOYMENT_FAILED, EVENT_DEPLOYMENT_STARTED},
-        {EVENT_DEPLOYMENT_RETIRED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK},
-        {EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_ACTIVATED,
-         EVENT_DEPLOYMENT_ROLLED_BACK},
-        {EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED,
-         EVENT_CORRECTION_RECORDED},
-        {EVENT_HOLD_PLACED, EVENT_HOLD_RELEASED},
-        {EVENT_INCIDENT_OPENED, EVENT_INCIDENT_CLOSED},
-        {EVENT_MONITORING_REPORTED, EVENT_MONITORING_REPORTED},
-        {EVENT_PRINCIPAL_SUSPENDED, EVENT_PRINCIPAL_REINSTATED},
-        {EVENT_ROLE_REVOKED, EVENT_ROLE_GRANTED},
-        {EVENT_VERSION_DEPRECATED, EVENT_CORRECTION_RECORDED},
-        {EVENT_VERSION_QUARANTINED, EVENT_VERSION_RELEASED, EVENT_CORRECTION_RECORDED},
-        {EVENT_VERSION_RETIRED, EVENT_CORRECTION_RECORDED},
-        {EVENT_VERSION_REVOKED, EVENT_CORRECTION_RECORDED},
-    };
-    struct event *stop = &submit->pending.event;
-    const enum event_type *types = (const enum event_type[]){0};
-    enum tally_err err = TALLY_OK;
-
-    for (size_t i = 0; i < COUNT(undoers); i++)
-        if (undoers[i][0] == stop->type && event_is_stop(stop)) types = &undoers[i][1];
-    for (; *types != 0 && err == TALLY_OK; types++) {
-        /* A pass of a copy, under any name, can clear a failure. */
-        const bool anywhere =
-            (*types == EVENT_EVALUATION_RECORDED || *types == EVENT_ATTESTATION_ATTACHED) &&
-            is_stated_stop(*stop);
-        const struct tally_log_query later = {
-            .from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = *types};
-
-        err = history_scan_query(cluster_of(submit->client), &later, note_undoing, stop, diag);
-    }
-    *ret_undone = err != TALLY_OK;
-    return err == TALLY_E_CONFLICT ? TALLY_OK : err;
-}
-
-/* A new rollback replaces whatever is live. That must be a new deployment, and neither the
- * pending rollback's target nor the result of another rollback, such as an earlier retry. */
-static bool may_stop_again(struct submit *submit)
-{
-    const struct event *stop = &submit->pending.event;
-    const struct history_search changes = {
-        stop->subject,
-        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK)};
-    const struct history_event *item = NULL;
-
-    if (stop->type != EVENT_DEPLOYMENT_ROLLED_BACK) return true;
-    if (search_first(cluster_of(submit->client), &changes, submit->arena, &item, NULL) !=
-            TALLY_OK ||
-        item == NULL)
-        return false;
-    const struct event *last = &item->event;
-
-    return last->type == EVENT_DEPLOYMENT_ACTIVATED &&
-           !hash_equal(&last->deployment.manifest_root, &stop->deployment.to_root);
-}
-
-/* Makes the command start again with another OUT. */
-static enum tally_err pass_over(struct submit *submit, const char *holds, const char *remedy)
-{
-    output_note(submit->output, "warning: '%s' holds %s, so this one gets another receipt; %s",
-                submit->pending_path, holds, remedy);
-    submit->passed_over = true;
-    return TALLY_E_CONFLICT;
-}
-
-/* Accepts the record with this index as the command's result, unless it is a forgotten stop:
- * that would report success and stop nothing. In doubt a stop is recorded again, except for a
- * rollback, because a second one would change what serves. A command that cannot choose another
- * OUT fails. An event that the user supplied is idempotent, and only gets a warning. So do
- * metrics, which may be a pass: a second record of it would clear a later failure. */
-static enum tally_err check_repeat(struct submit *submit, uint64_t index)
-{
-    struct tally_diag diag = {""};
-    const bool renews = submit->resumed && is_stated_stop(submit->pending.event);
-    bool undone = false;
-
-    if (submit->expects_repeat || (!submit->resumed && submit->unasked)) return TALLY_OK;
-    const enum tally_err err = find_undoing(submit, index, &undone, &diag);
-
-    if (undone && !renews)
-        output_note(submit->output,
-                    "warning: this event was recorded earlier and may have been "
-                    "undone; to repeat it, create a new event");
-    if (!undone || !renews) return TALLY_OK;
-    if (err != TALLY_OK &&
-        (!submit->may_pass_over || submit->pending.event.type == EVENT_DEPLOYMENT_ROLLED_BACK))
-        return output_failf(
-            submit->output, err,
-            "'%s' holds a stop that was recorded earlier, and the later events cannot "
-            "be read: %s; run the command again, or delete the file to record it once more",
-            submit->pending_path, diag.text);
-    if (submit->may_pass_over && may_stop_again(submit))
-        return pass_over(submit, "a stop that may have been undone", "delete the file");
-    return output_failf(
-        submit->output, TALLY_E_CONFLICT,
-        "nothing was stopped now, because '%s' holds a stop that is already record %llu and "
-        "may have been undone; check 'tally status', and to stop again, %s",
-        submit->pending_path, (unsigned long long)index,
-        submit->may_pass_over ? "delete that file and repeat the command"
-                              : "record a new event with another --out");
-}
-
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
-    if (submit->may_pass_over && !submit->options.record_denial &&
-        event_is_stop(&submit->pending.event) &&
-        resumed_fails(submit, &result->outcome, RULE_REQUEST_OVER))
-        return pass_over(submit, "a stop for a request that has ended", "delete the file");
-    const enum tally_err err =
-        result->outcome.repeated ? check_repeat(submit, result->outcome.index) : TALLY_OK;
-
-    if (err != TALLY_OK) return err;
     submit->expects_repeat = result->outcome.repeated;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {
@@ -368,8 +213,17 @@ static enum tally_err run_dry(struct submit *submit)
         submit->options.dry_run
             ? cluster_calls->effects(submit->client, event.data, event.size, &result, &diag)
             : cluster_foresee(cluster_of(submit->client), event, true, &result, &diag);
-    enum tally_err err = TALLY_OK;
+    enum tally_err err =
+        asked == TALLY_OK ? leftover_check(submit, &result->outcome) : TALLY_OK;
 
+    if (err != TALLY_OK) {
+        cluster_calls->free_result(result);
+        return err;
+    }
+    if (asked == TALLY_E_WRONG_LEDGER && submit->resumed && !submit->has_trust &&
+        leftover_yields_to(submit, &submit->pending.event))
+        return leftover_pass_over(submit, "an event for another ledger",
+                                  "keep the file for that ledger");
     /* An append would probably time out too, but a stop must be tried. */
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
@@ -439,11 +293,20 @@ static enum tally_err refuse_existing(struct submit *submit)
                         submit->out);
 }
 
+static enum tally_err refuse_unreadable(struct submit *submit)
+{
+    if (submit->unreadable == TALLY_E_IO)
+        return output_failf(submit->output, TALLY_E_IO, "%s", submit->why.text);
+    return output_failf(submit->output, submit->unreadable,
+                        "cannot resume the event in '%s': %s; delete that file, or choose "
+                        "another --out",
+                        submit->pending_path, submit->why.text);
+}
+
 /* Validates --out against --ack, and loads OUT.pending if it exists. */
 static enum tally_err open_output(struct submit *submit)
 {
     struct output *output = submit->output;
-    struct tally_diag diag = {""};
 
     if (submit->out == NULL && (submit->ack == TALLY_ACK_COMMITTED || submit->options.dry_run))
         return TALLY_OK;
@@ -458,18 +321,20 @@ static enum tally_err open_output(struct submit *submit)
         snprintf(submit->pending_path, sizeof submit->pending_path, "%s.pending", submit->out);
     if (size < 0 || (size_t)size + 8 > sizeof submit->pending_path)
         return output_failf(output, TALLY_E_INVALID, "the path given with --out is too long");
+    if (submit->options.ignores_pending)
+        return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
     const enum tally_err err =
         disk_exists(submit->pending_path)
-            ? pending_read(submit->pending_path, submit->arena, &submit->pending, &diag)
+            ? pending_read(submit->pending_path, submit->arena, &submit->pending, &submit->why)
             : TALLY_E_NOT_FOUND;
     if (err == TALLY_E_NOT_FOUND)
         return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
-    if (err == TALLY_E_IO) return output_failf(output, err, "%s", diag.text);
-    if (err != TALLY_OK)
-        return output_failf(output, err,
-                            "cannot resume the event in '%s': %s; delete that file, or choose "
-                            "another --out",
-                            submit->pending_path, diag.text);
+    if (err != TALLY_OK) {
+        submit->unreadable = err;
+        return submit->options.restarts && !disk_exists(submit->out)
+                   ? TALLY_OK
+                   : refuse_unreadable(submit);
+    }
     submit->has_pending = submit->resumed = true;
     return TALLY_OK;
 }
@@ -549,9 +414,12 @@ enum tally_err submit_ledger(struct submit *submit)
 /* The command's event must be identical to the one in OUT.pending. */
 static enum tally_err require_same_event(struct submit *submit, struct bytes event)
 {
+    struct event wanted;
+
     if (bytes_equal(event, submit->pending.event.bytes)) return TALLY_OK;
-    if (submit->may_pass_over && tally_event_is_stop(event.data, event.size))
-        return pass_over(
+    if (event_decode(event, submit->arena, &wanted, NULL) == TALLY_OK &&
+        leftover_yields_to(submit, &wanted))
+        return leftover_pass_over(
             submit, "a different event",
             "complete that event with the command that created it, or delete the file");
     return output_failf(
@@ -566,6 +434,8 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
 static enum tally_err reserve_output(struct submit *submit)
 {
     struct tally_diag diag = {"another command has taken its name"};
+    const bool displaces = submit->options.ignores_pending || submit->unreadable != TALLY_OK;
+    const bool obstructed = displaces && !leftover_rename(submit);
     enum tally_err err =
         disk_exists(submit->out)
             ? TALLY_E_CONFLICT
@@ -579,7 +449,7 @@ static enum tally_err reserve_output(struct submit *submit)
     submit->has_pending = err == TALLY_OK;
     if (err == TALLY_OK) return TALLY_OK;
     if (event_is_stop(&submit->pending.event) &&
-        (err != TALLY_E_CONFLICT || submit->may_pass_over)) {
+        (err != TALLY_E_CONFLICT || !submit->options.names_out || obstructed)) {
         output_note(
             submit->output,
             "warning: the command goes on without a receipt, which cannot be saved: %s; "
@@ -638,6 +508,8 @@ static enum tally_err store_documents(struct submit *submit)
  * a denial is expected. An event with several signers may be sent later, and may then pass. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
 {
+    if (submit->unreadable != TALLY_OK && !leftover_yields_to(submit, &submit->pending.event))
+        return refuse_unreadable(submit);
     enum tally_err err = run_dry(submit);
 
     if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
@@ -664,6 +536,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     };
     enum tally_err err = TALLY_OK;
 
+    submit->has_own_id = json_object_get(draft, "event_id") != NULL;
     if (submit->has_pending && !submit->has_ledger_id) {
         submit->ledger_id = submit->pending.event.ledger_id;
         submit->has_ledger_id = true;
@@ -703,6 +576,7 @@ enum tally_err submit_file(struct submit *submit, struct bytes file)
                             "the event was created for a different ledger than the one in the "
                             "trust file (--trust)");
     submit->pending = pending;
+    submit->has_own_id = true;
     return ask_and_sign(submit, true);
 }
 
@@ -801,7 +675,11 @@ enum tally_err submit_send(struct submit *submit)
         struct record record;
 
         if (submit->resumed && !submit->unheard && submit_find_record(submit, &record)) {
-            const enum tally_err err = check_repeat(submit, record.index);
+            const struct tally_outcome outcome = {.index = record.index,
+                                                  .allowed = record.event.decision.allowed,
+                                                  .repeated = true};
+            const enum tally_err err =
+                submit->expects_repeat ? TALLY_OK : leftover_check(submit, &outcome);
 
             if (err != TALLY_OK) return err;
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
@@ -814,9 +692,9 @@ enum tally_err submit_send(struct submit *submit)
     enum tally_err err = cluster_calls->append(submit->client, batch.data, batch.size,
                                                submit->ack, &result, &diag);
     if (err != TALLY_OK) return send_failed(submit, err, &diag);
-    /* After a successful dry run, a repeat is the client's own retry, or was checked there. */
-    if (submit->unasked && result->outcomes_count == 1 && result->outcomes[0].repeated)
-        err = check_repeat(submit, result->outcomes[0].index);
+    /* A repeat or a denial that the dry run predicted was checked there. */
+    if (!submit->expects_repeat && result->outcomes_count == 1 && !submit->expects_denial)
+        err = leftover_check(submit, &result->outcomes[0]);
     if (err == TALLY_OK) err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
     return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);

@@ -9,7 +9,7 @@
  * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other
  * denial is recorded. The effects that the dry run reports are printed before the event is
  * sent. A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending
- * fail.
+ * fail, and it uses OUT.pending only as leftover.h allows.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H
@@ -44,6 +44,9 @@ struct submit_options {
     const char *ack;            /* "proof", which is the default, or "committed" */
     const char *documents;      /* the location of the document store */
     const char *receipt_file;   /* OUT */
+    bool names_out;             /* the user chose OUT */
+    bool restarts;              /* the command starts again if submit->passed_over is set */
+    bool ignores_pending;       /* it has done so with the same OUT */
     bool record_denial;         /* also if only a precondition fails */
     bool dry_run;               /* only print the dry run, and write nothing */
     bool no_wait;               /* for a membership change to take effect (members.h) */
@@ -66,6 +69,8 @@ struct submit {
     struct tally_client *client;
     bool has_key, has_trust, has_pending;
     bool resumed;                /* OUT.pending existed before this command */
+    bool has_own_id;             /* the user supplied the event's id */
+    enum tally_err unreadable;   /* the error of reading OUT.pending, if a stop may go on */
     struct user_key key;         /* secret; wiped by submit_close() */
     struct tally_signer actor;   /* only its name and public key, for building events */
     struct bytes trust;          /* contents of the trust file */
@@ -76,12 +81,11 @@ struct submit {
     bool quiet;           /* set after submit_open() by a command that prints its own success */
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
-    bool may_pass_over;   /* set by a command that can start again with another OUT */
     bool may_race;        /* set by a command that can build a stop again for a new head */
-    bool passed_over;     /* it must start again for one of these two reasons */
+    bool passed_over;     /* it must start again for a new head, or without OUT.pending */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
-    struct tally_diag why;   /* the dry run's error */
+    struct tally_diag why;   /* the dry run's error, and before it that of `unreadable` */
     const char *causes;      /* the facts behind the dry run's denial, in the arena; or NULL */
     struct json_t *notes;    /* the remarks of the dry run, for --json; NULL: it had none */
     struct json_t *warnings; /* of submit_warn(), for --json; owned */

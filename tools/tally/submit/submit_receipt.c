@@ -265,10 +265,11 @@ enum tally_err submit_status(const struct submit *submit, enum tally_err err)
  * the signatures of absent people, and the receipt of a denial takes the name of --out. */
 bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome)
 {
-    submit->passed_over =
-        submit->may_race && !submit->resumed &&
-        (!submit->has_pending || submit->may_pass_over) && outcome->failed_rules_count == 1 &&
-        outcome->failed_rules[0] == RULE_HEAD_MISMATCH && event_is_stop(&submit->pending.event);
+    submit->passed_over = submit->may_race && !submit->resumed &&
+                          (!submit->has_pending || !submit->options.names_out) &&
+                          outcome->failed_rules_count == 1 &&
+                          outcome->failed_rules[0] == RULE_HEAD_MISMATCH &&
+                          event_is_stop(&submit->pending.event);
     if (submit->passed_over)
         output_note(submit->output, "another event changed %s first; trying again",
                     submit->pending.event.subject);

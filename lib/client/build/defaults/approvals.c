@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -22,6 +23,7 @@
 #include "client/documents/inventory.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
 #include "formats/event/level.h"
 
 /* ---- recipes ----------------------------------------------------------------------------- */
@@ -383,9 +385,10 @@ static enum tally_err add_candidate(struct workflow_run *run, const struct tally
 
 /* A request that cannot be completed can still be rejected or withdrawn (`ends`) until it
  * expires. */
-static bool is_open(const struct workflow_run *run, const struct tally_approval *row, bool ends)
+static bool is_open(const struct tally_approval *row, bool ends)
 {
-    return ends ? row->expires_ms == 0 || run->now_ms < row->expires_ms : row->stuck[0] == '\0';
+    return ends ? row->expires_ms == 0 || clock_wall_ms() < row->expires_ms
+                : row->stuck[0] == '\0';
 }
 
 /* List the open requests that match the options. *ret_row is the last of them. */
@@ -398,7 +401,7 @@ static enum tally_err list_open(struct workflow_run *run, bool ends, struct find
         if (is_none(row->request) ||
             (!workflow_allows(run, "request", row->request) && !is_repetition(run, row)))
             continue;
-        if (!is_open(run, row, ends)) {
+        if (!is_open(row, ends)) {
             context_note(run->context, "the request for %s cannot be completed: %s",
                          row->environment, row->stuck);
             continue;
@@ -496,6 +499,42 @@ static enum tally_err find_approval(struct workflow_run *run)
     return workflow_set_hash(run, "withdrawn", without_request(run)->transition);
 }
 
+static bool is_own_vote_on_open_request(void *context, const struct history_event *item)
+{
+    const struct workflow_run *run = context;
+
+    for (size_t i = 0; i < run->approvals->approvals_count; i++) {
+        const struct tally_approval *row = &run->approvals->approvals[i];
+
+        if (!is_none(row->request) && item->time_ms >= row->time_ms &&
+            strcmp(item->event.environment, row->environment) == 0)
+            return find_is_signer(run, item->event.actor);
+    }
+    return false;
+}
+
+/* A retry whose first attempt withdrew the signer's last vote must not go on to close the
+ * request. TALLY_E_NOT_FOUND, which is not reported, says that nothing is left to withdraw. */
+static enum tally_err spare_request(struct workflow_run *run, const struct find_choice *given)
+{
+    const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
+    const struct history_search votes = {.subject = run->subject,
+                                         .types = SEARCH_TYPES(EVENT_APPROVAL_GRANTED),
+                                         .accept = is_own_vote_on_open_request,
+                                         .context = run};
+    const struct history_event *last = NULL;
+
+    for (uint32_t i = 0; i < given->count && i < FIND_CHOICES_MAX; i++)
+        if (given->items[i]->event.type == EVENT_APPROVAL_GRANTED) return TALLY_OK;
+    const enum tally_err err = find_first(run, &votes, &last);
+
+    if (err != TALLY_OK || last == NULL ||
+        !out_is(earlier, "withdrawn", OUT_HEX(last->event.hash.bytes)))
+        return err;
+    context_note(run->context, "an earlier attempt withdrew your vote, and not the request");
+    return TALLY_E_NOT_FOUND;
+}
+
 enum tally_err find_withdrawn(struct workflow_run *run)
 {
     const struct tally_approval *closed = NULL;
@@ -506,8 +545,9 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
     enum tally_err err = read_approvals(run, run->subject, workflow_environment(run->context));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
-        if (is_open(run, &run->approvals->approvals[i], true))
+        if (is_open(&run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
+    if (err == TALLY_OK && run->completes) err = spare_request(run, &choice);
     /* From feature level 6 on, somebody with nothing to take back closes the open request. */
     if (err == TALLY_OK && choice.count == 0 &&
         cluster_level(run->cluster, &level, NULL) == TALLY_OK && level >= LEVEL_APPLICATIONS)

@@ -226,13 +226,15 @@ enum tally_err find_add_hash(struct workflow_run *run, const char *field,
 /* Set the payload's policy, also on a retry, which skips find_policy(). Errors are reported. */
 TALLY_NODISCARD enum tally_err find_compiled(struct workflow_run *run,
                                              struct tally_hash *ret_digest);
-/* Does the option name a version that is live, but not as the deployment of run->before?
- * `field` is the payload's field for its root. Errors, not reported: those of the client. */
-TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, const char *field,
-                                               const char *option, bool *ret_other);
+/* Does --from name another live version than the one that run->before rolls back? Errors, not
+ * reported: those of the client. */
+TALLY_NODISCARD enum tally_err find_other_live(struct workflow_run *run, bool *ret_other);
+/* Set run->completes for a retried stop that looks up its target or its subject's head. Errors,
+ * reported: TALLY_E_TIMEOUT. */
+TALLY_NODISCARD enum tally_err find_completes(struct workflow_run *run);
 /* Can the options contradict what run->earlier looked up? An omitted option that selects an
  * event contradicts nothing. Options that cannot be compared only cause a warning, except in an
- * override. Errors are reported. */
+ * override, and in a rollback after a timeout. Errors are reported. */
 TALLY_NODISCARD enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs);
 
 #endif

@@ -545,10 +545,9 @@ static bool starts_earlier(void *context, const struct history_event *item)
            workflow_allows(run, "from_root", item->event.deployment.manifest_root.bytes);
 }
 
-enum tally_err find_other_live(struct workflow_run *run, const char *field, const char *option,
-                               bool *ret_other)
+enum tally_err find_other_live(struct workflow_run *run, bool *ret_other)
 {
-    const char *named = context_text(run->context, option);
+    const char *named = context_text(run->context, "from");
     const json_t *earlier = json_object_get(run->earlier, event_payload_name(run->row->type));
     const struct tally_serving *item = NULL;
     const struct history_search starts = {.subject = run->subject,
@@ -563,10 +562,11 @@ enum tally_err find_other_live(struct workflow_run *run, const char *field, cons
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < run->serving->items_count && item == NULL; i++)
-        if (fits(run, field, named, &run->serving->items[i])) item = &run->serving->items[i];
+        if (fits(run, "from_root", named, &run->serving->items[i]))
+            item = &run->serving->items[i];
     *ret_other = item != NULL && !out_is(earlier, "deployment", item->name);
     /* The same version can be live again under a new name, which must not repeat a rollback. */
-    if (!*ret_other || run->row->type != EVENT_DEPLOYMENT_ROLLED_BACK) return TALLY_OK;
+    if (!*ret_other) return TALLY_OK;
     err = search_first(run->cluster, &starts, run->arena, &started, &run->diag);
     *ret_other =
         started != NULL && strcmp(started->event.deployment.version, item->version) != 0;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -174,7 +175,7 @@ enum tally_err find_delegation(struct workflow_run *run)
     enum tally_err err;
 
     if (workflow_has(run, "delegation")) return TALLY_OK;
-    err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, run->now_ms,
+    err = validity_read(run->cluster, EVENT_DELEGATION_GRANTED, run->subject, clock_wall_ms(),
                         run->arena, &list, &run->diag);
     if (err != TALLY_OK) return find_checked(run, err);
     for (uint32_t i = 0; i < list.count; i++)

@@ -1,7 +1,8 @@
 /* Compares the options of a repeated command with the event that its earlier attempt left.
  *
- * A retry reuses what that attempt looked up, unless its options describe something else. In
- * this file, an error means that the options could not be compared, and it is not reported. */
+ * A retry reuses what that attempt looked up, unless its options describe something else. Most
+ * stops do so only to get a receipt (find_completes()). An error of a static function means
+ * that the options could not be compared, and it is not reported. */
 #include "client/build/defaults/defaults.h"
 
 #include <jansson.h>
@@ -13,8 +14,6 @@
 #include "base/text/text.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/note/export_checkpoint.h"
-
-enum { STOP_QUERY_MS = 1000 }; /* the longest that one query delays a pending stop */
 
 /* Does the option's value describe the event that an earlier attempt refers to? */
 static bool selects(const char *option, const char *text, const struct history_event *item)
@@ -146,7 +145,7 @@ static enum tally_err inputs_differ(struct workflow_run *run, bool *differs)
 static enum tally_err rollback_differs(struct workflow_run *run, bool *ret_differs)
 {
     struct history_event item;
-    enum tally_err err = find_other_live(run, "from_root", "from", ret_differs);
+    enum tally_err err = find_other_live(run, ret_differs);
 
     if (err == TALLY_OK && *ret_differs) return TALLY_OK;
     if (err == TALLY_OK) err = refs_differ(run, ret_differs);
@@ -209,9 +208,6 @@ static enum tally_err compare_options(struct workflow_run *run, bool *differs)
         return approval_differs(run, "request", differs);
     case EVENT_APPROVAL_WITHDRAWN:
         return approval_differs(run, "withdrawn", differs);
-    case EVENT_DEPLOYMENT_RETIRED:
-        err = find_other_live(run, "manifest_root", "version", differs);
-        break;
     case EVENT_DEPLOYMENT_ROLLED_BACK:
         return rollback_differs(run, differs);
     default:
@@ -220,19 +216,31 @@ static enum tally_err compare_options(struct workflow_run *run, bool *differs)
     return err != TALLY_OK || *differs ? err : refs_differ(run, differs);
 }
 
+enum tally_err find_completes(struct workflow_run *run)
+{
+    struct history_event record;
+    bool differs = false;
+
+    if (run->row->find == NULL && event_type_info(run->row->type)->head != HEAD_CLAIMED)
+        return TALLY_OK;
+    enum tally_err err =
+        history_event(run->cluster, &run->before->hash, run->arena, &record, &run->diag);
+
+    if (err == TALLY_OK) err = compare_options(run, &differs);
+    run->completes = err == TALLY_OK && !differs;
+    return find_checked(run, err == TALLY_E_TIMEOUT ? err : TALLY_OK);
+}
+
 enum tally_err find_may_differ(struct workflow_run *run, bool *ret_differs)
 {
-    const struct client_terms terms = cluster_terms(run->cluster);
-
     *ret_differs = false;
     if (run->row->find == find_policy && may_reread_file(run))
         return find_compiled(run, &(struct tally_hash){{0}});
-    if (terms.timeout_ms > STOP_QUERY_MS && event_is_stop(run->before))
-        cluster_set_terms(run->cluster, (struct client_terms){STOP_QUERY_MS, terms.fresh});
     const enum tally_err err = compare_options(run, ret_differs);
 
-    cluster_set_terms(run->cluster, terms);
-    if (err == TALLY_OK || run->row->find == find_objection) return find_checked(run, err);
+    if (err == TALLY_OK || run->row->find == find_objection ||
+        (err == TALLY_E_TIMEOUT && run->row->type == EVENT_DEPLOYMENT_ROLLED_BACK))
+        return find_checked(run, err);
     *ret_differs = false;
     context_note(
         run->context, "warning: %s; check that it is the event that you mean",

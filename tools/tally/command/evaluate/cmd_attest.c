@@ -450,8 +450,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
 
     *made = (struct submit_workflow){.run = {.context = &cli->context, .arena = cli->arena}};
     options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, skip);
-    enum tally_err err = options_open_submit(cli, &made->submit);
-    made->submit.may_pass_over = made->submit.out == cli->receipt;
+    enum tally_err err = options_open_attempt(cli, skip, &made->submit);
     made->submit.run = &made->run;
     if (err == TALLY_OK) err = read_document(cli, &made->run, &found);
     if (err == TALLY_OK) err = verify_signature(cli, &found);

@@ -34,7 +34,6 @@ static enum tally_err load_event(struct cli *cli, struct submit *submit, struct 
 static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
-    struct submit submit;
     struct bytes file = {0};
     char key[PATH_MAX];
     const enum tally_err loaded =
@@ -43,13 +42,16 @@ static enum tally_err run(struct cli *cli)
     /* An event that lists its signers needs no --key, and gets no signature unasked. */
     if (loaded == TALLY_OK && !pending_is(file) && !bytes_contain(file, "\"required_signers\""))
         cli_default(cli, "key", text_variable("TALLY_KEY", key, PATH_MAX));
-    enum tally_err err = options_open_submit(cli, &submit);
+    for (uint32_t skip = 0;; skip++) {
+        struct submit submit;
+        enum tally_err err = options_open_attempt(cli, skip, &submit);
 
-    if (err == TALLY_OK && loaded != TALLY_OK) err = cli_fail(cli, loaded, &diag);
-    if (err == TALLY_OK) err = load_event(cli, &submit, file);
-    if (err == TALLY_OK) err = submit_send(&submit);
-    submit_close(&submit);
-    return err;
+        if (err == TALLY_OK && loaded != TALLY_OK) err = cli_fail(cli, loaded, &diag);
+        if (err == TALLY_OK) err = load_event(cli, &submit, file);
+        if (err == TALLY_OK) err = submit_send(&submit);
+        submit_close(&submit);
+        if (!submit.passed_over) return err;
+    }
 }
 
 static const struct cli_option options[] = {
@@ -73,8 +75,9 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SIGNATURE, "the event was refused because a signature is invalid, or a signature "
                         "in the receipt does not verify"},
     SUBMIT_TIMED_OUT,
-    {TALLY_E_CONFLICT, "a different event already has this event id, or FILE.pending contains "
-                       "a different event or a stop that may have been undone"},
+    {TALLY_E_CONFLICT,
+     "a different event already has this event id, FILE.pending contains a "
+     "different event, or the stop was recorded earlier and may have been undone"},
     SUBMIT_NOT_COSIGNED,
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},

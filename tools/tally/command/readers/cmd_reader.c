@@ -418,7 +418,6 @@ static enum tally_err record_selected(struct cli *cli, const struct reader_folde
         enum tally_err err =
             begin_recording(cli, cli->arguments[0], EVENT_READER_REVOKED, skip, &recording);
 
-        recording.submit.may_pass_over = recording.submit.out == cli->receipt;
         if (err == TALLY_OK &&
             (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0) {
             err = append_event(&recording, EVENT_READER_REVOKED,

@@ -1,0 +1,17 @@
+/* stops - Classifies the events that take a permission away (event_is_stop()), for the clients
+ * that must retry them. Thread-safe. */
+#ifndef CLIENT_STOPS_H
+#define CLIENT_STOPS_H
+
+#include <stdbool.h>
+
+#include "formats/event/event.h"
+
+/* Is it a stop whatever the ledger makes of its metrics? */
+bool stop_is_stated(const struct event *event);
+/* Is it a stop that a retry builds from the ledger again? The other stops must not be recorded
+ * twice: a second rollback replaces what the first one restored, and metrics may be a pass,
+ * whose second record would clear a later failure. */
+bool stop_is_rebuilt(const struct event *event);
+
+#endif

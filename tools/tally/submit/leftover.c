@@ -1,0 +1,214 @@
+#include "submit/leftover.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "client/read/history.h"
+#include "client/read/search.h"
+#include "client/stops.h"
+#include "crypto/hash.h"
+#include "governance/rule_table/rules.h"
+
+/* ---- whether a recorded stop still holds ---- */
+
+/* Returns the type, other than a correction, that can give the permission back although the
+ * stop's lookups find nothing new to stop; or 0. */
+static uint32_t opposite_of(enum event_type stop)
+{
+    switch (stop) {
+    case EVENT_APPROVAL_REJECTED:
+    case EVENT_APPROVAL_WITHDRAWN:
+        return EVENT_STAGE_TRANSITIONED;
+    case EVENT_ATTESTATION_ATTACHED:
+        return EVENT_ATTESTATION_RETRACTED;
+    case EVENT_DATASET_QUARANTINED:
+        return EVENT_DATASET_RELEASED;
+    case EVENT_DEPLOYMENT_FAILED:
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        return EVENT_DEPLOYMENT_ACTIVATED;
+    case EVENT_EVALUATION_RECORDED:
+        return EVENT_EVALUATION_RETRACTED;
+    case EVENT_HOLD_PLACED:
+        return EVENT_HOLD_RELEASED;
+    case EVENT_INCIDENT_OPENED:
+        return EVENT_INCIDENT_CLOSED;
+    case EVENT_PRINCIPAL_SUSPENDED:
+        return EVENT_PRINCIPAL_REINSTATED;
+    case EVENT_READER_REVOKED:
+        return EVENT_READING_CHANGED;
+    case EVENT_ROLE_REVOKED:
+        return EVENT_ROLE_GRANTED;
+    case EVENT_VERSION_QUARANTINED:
+        return EVENT_VERSION_RELEASED;
+    default:
+        return 0;
+    }
+}
+
+/* Can a later event of the stop's own type replace it? A rollback undoes another only if it
+ * restores what that one replaced. */
+static bool may_replace(const struct event *later, const struct event *stop)
+{
+    switch (stop->type) {
+    case EVENT_ATTESTATION_ATTACHED:
+        return later->judged.kind == stop->judged.kind;
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        return hash_equal(&later->deployment.to_root, &stop->deployment.manifest_root);
+    case EVENT_EVALUATION_RECORDED:
+        return later->judged.kind == stop->judged.kind &&
+               strcmp(later->judged.suite, stop->judged.suite) == 0;
+    case EVENT_MONITORING_REPORTED:
+        return later->monitoring.kind == stop->monitoring.kind;
+    default:
+        return stop->type == EVENT_BASE_MODEL_STATUS;
+    }
+}
+
+/* Ends the scan with TALLY_E_CONFLICT, which a read of the log does not return. */
+static enum tally_err note_undoing(void *context, const struct history_event *later)
+{
+    const struct event *stop = context;
+
+    return later->event.type != stop->type || may_replace(&later->event, stop)
+               ? TALLY_E_CONFLICT
+               : TALLY_OK;
+}
+
+/* Returns TALLY_E_CONFLICT if a later event can have undone the pending stop, which has this
+ * index. Errors, not reported: those of the client. */
+static enum tally_err find_undoing(struct submit *submit, uint64_t index,
+                                   struct tally_diag *diag)
+{
+    struct event *stop = &submit->pending.event;
+    /* A pass of a copy, under any name, can clear a failure. */
+    const bool anywhere =
+        (stop->type == EVENT_EVALUATION_RECORDED || stop->type == EVENT_ATTESTATION_ATTACHED) &&
+        stop_is_stated(stop);
+    const struct tally_log_query later[] = {
+        {.from = index + 1, .subject = stop->subject, .type = opposite_of(stop->type)},
+        {.from = index + 1, .subject = stop->subject, .type = EVENT_CORRECTION_RECORDED},
+        {.from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = stop->type},
+    };
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < COUNT(later) && err == TALLY_OK; i++)
+        if (later[i].type != 0)
+            err = history_scan_query(cluster_of(submit->client), &later[i], note_undoing, stop,
+                                     diag);
+    return err;
+}
+
+/* ---- passing over the file ---- */
+
+bool leftover_yields_to(const struct submit *submit, const struct event *event)
+{
+    return submit->options.restarts &&
+           (submit->options.names_out ? stop_is_rebuilt(event) : event_is_stop(event));
+}
+
+enum tally_err leftover_pass_over(struct submit *submit, const char *holds, const char *remedy)
+{
+    if (submit->options.names_out)
+        output_note(submit->output, "warning: '%s' holds %s, so it is not used",
+                    submit->pending_path, holds);
+    else
+        output_note(submit->output,
+                    "warning: '%s' holds %s, so this one gets another receipt; %s",
+                    submit->pending_path, holds, remedy);
+    submit->passed_over = true;
+    return TALLY_E_CONFLICT;
+}
+
+bool leftover_rename(struct submit *submit)
+{
+    char path[DISK_PATH_MAX + 32];
+    uint32_t n = 1;
+
+    do {
+        (void)snprintf(path, sizeof path, "%s.%u.pending", submit->out, ++n);
+    } while (disk_exists(path));
+    if (rename(submit->pending_path, path) != 0) return false;
+    output_note(submit->output, "the earlier '%s' is kept as '%s'", submit->pending_path, path);
+    return true;
+}
+
+/* A new rollback replaces whatever is live. That must be a new deployment, and neither the
+ * pending rollback's target nor the result of another rollback, such as an earlier retry. */
+static bool may_stop_again(struct submit *submit)
+{
+    const struct event *stop = &submit->pending.event;
+    const struct history_search changes = {
+        stop->subject,
+        .types = SEARCH_TYPES(EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK)};
+    const struct history_event *item = NULL;
+
+    if (stop->type != EVENT_DEPLOYMENT_ROLLED_BACK) return true;
+    if (search_first(cluster_of(submit->client), &changes, submit->arena, &item, NULL) !=
+            TALLY_OK ||
+        item == NULL)
+        return false;
+    const struct event *last = &item->event;
+
+    return last->type == EVENT_DEPLOYMENT_ACTIVATED &&
+           !hash_equal(&last->deployment.manifest_root, &stop->deployment.to_root);
+}
+
+static bool may_renew(const struct submit *submit)
+{
+    return submit->resumed && !submit->has_own_id &&
+           leftover_yields_to(submit, &submit->pending.event);
+}
+
+/* In doubt a stop is recorded again, unless stop_is_rebuilt() explains why it must not be. */
+static enum tally_err check_recorded(struct submit *submit, uint64_t index)
+{
+    const struct event *stop = &submit->pending.event;
+    struct tally_diag diag = {""};
+    const enum tally_err err = find_undoing(submit, index, &diag);
+
+    if (err == TALLY_OK) return TALLY_OK;
+    if (may_renew(submit) && stop_is_stated(stop) &&
+        (stop_is_rebuilt(stop) || (err == TALLY_E_CONFLICT && may_stop_again(submit))))
+        return leftover_pass_over(submit, "a stop that may have been undone",
+                                  "delete the file");
+    if (!stop_is_stated(stop) || submit->options.dry_run) {
+        output_note(submit->output,
+                    "warning: this event was recorded earlier and may have been "
+                    "undone; to repeat it, create a new event");
+        return TALLY_OK;
+    }
+    if (submit->resumed)
+        output_note(submit->output, "to record a new event, first delete '%s'",
+                    submit->pending_path);
+    if (err != TALLY_E_CONFLICT)
+        return output_failf(submit->output, err,
+                            "the stop was recorded earlier, and the later events cannot be "
+                            "read: %s; run the command again",
+                            diag.text);
+    return output_failf(
+        submit->output, err,
+        "nothing was stopped now, because this stop is already record %llu and may have been "
+        "undone; check 'tally status', and to stop again, record a new event",
+        (unsigned long long)index);
+}
+
+/* An event can never be allowed once it was denied, or its subject's head has moved. */
+static bool is_spent(const struct tally_outcome *denial)
+{
+    for (size_t i = 0; i < denial->failed_rules_count; i++)
+        if (denial->failed_rules[i] == RULE_HEAD_MISMATCH) return true;
+    return denial->repeated;
+}
+
+enum tally_err leftover_check(struct submit *submit, const struct tally_outcome *outcome)
+{
+    /* A new event can be a repeat only through the client's own retry. */
+    if (!event_is_stop(&submit->pending.event) || (!submit->resumed && !submit->has_own_id))
+        return TALLY_OK;
+    if (outcome->allowed)
+        return outcome->repeated ? check_recorded(submit, outcome->index) : TALLY_OK;
+    if (!may_renew(submit) || !is_spent(outcome) || !may_stop_again(submit)) return TALLY_OK;
+    return leftover_pass_over(submit, "a stop that was denied or is out of date",
+                              "delete the file");
+}
