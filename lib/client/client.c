@@ -300,6 +300,14 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         if (call->request->kind != RPC_APPEND || !unknown_before) break;
         reach_next(reach); /* a refusal does not settle the outcome of the earlier attempt */
         return false;
+    case TALLY_E_FAULT:
+        if (call->request->kind != RPC_APPEND || !unknown_before) break;
+        /* The leader cannot know of an attempt that is still on its way, and may accept it. */
+        *ret_err = fail(diag, TALLY_E_TIMEOUT,
+                        "the outcome is unknown, because an earlier attempt may still be "
+                        "recorded; of its retry, %s",
+                        response->message);
+        return true;
     default:
         break;
     }

@@ -14,4 +14,8 @@ bool stop_is_stated(const struct event *event);
  * whose second record would clear a later failure. */
 bool stop_is_rebuilt(const struct event *event);
 
+/* Returns a static text for a stop of this type that failed with TALLY_E_FAULT. It says that
+ * nothing was stopped, and names a way that needs no event of that type. */
+const char *stop_fault_remedy(enum event_type type);
+
 #endif

@@ -194,19 +194,21 @@ void outgoing_add(struct outgoing_batch *outgoing, struct queued_event *queued)
     outgoing->size += queued->event_size;
 }
 
-/* Creates a queued event, with a copy of the encoded event if `loose` is set. Returns NULL if
+/* Creates a queued event, with a copy of the encoded event if `own` is set. Returns NULL if
  * an allocation fails. */
-static struct queued_event *queued_event_new(const struct event *event, bool loose,
+static struct queued_event *queued_event_new(const struct event *event, bool own,
                                              tally_done *done, void *context)
 {
-    const size_t size = loose ? event->bytes.size : 0;
+    const size_t size = own ? event->bytes.size : 0;
     struct queued_event *queued = calloc(1, sizeof *queued + size);
 
     if (queued == NULL) return NULL;
     queued->hash = event->hash;
     queued->done = done;
     queued->context = context;
-    if (!loose) return queued;
+    queued->type = event->type;
+    queued->is_stop = event_is_stop(event);
+    if (!own) return queued;
     queued->event_size = size;
     memcpy(queued->event, event->bytes.data, size);
     for (uint32_t i = 0; i < event->signers_count; i++)
@@ -229,12 +231,13 @@ static enum tally_err outgoing_from_batch(const struct tally_service *service,
     if (err == TALLY_OK) err = batch_check(bytes, &service->ledger_id, arena, &batch, diag);
     if (err == TALLY_OK && (outgoing->batch = buffer_copy(bytes)) == NULL)
         err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK)
-        outgoing->loose = loose && sign_batch_fits(&batch.events[0], service->signers,
-                                                   service->signers_count, NULL) == TALLY_OK;
+    const bool own =
+        err == TALLY_OK && sign_batch_fits(&batch.events[0], service->signers,
+                                           service->signers_count, NULL) == TALLY_OK;
+
+    if (own) outgoing->loose = loose;
     for (uint32_t i = 0; err == TALLY_OK && i < batch.events_count; i++) {
-        struct queued_event *queued =
-            queued_event_new(&batch.events[i], outgoing->loose, done, context);
+        struct queued_event *queued = queued_event_new(&batch.events[i], own, done, context);
 
         if (queued == NULL)
             err = TALLY_E_NO_MEMORY;

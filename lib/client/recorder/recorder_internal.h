@@ -52,10 +52,12 @@ struct queued_event {
     tally_done *done;               /* or NULL */
     void *context;
     struct tally_hash hash;
-    enum tally_err err;                    /* why it will not be recorded */
-    char *why;                             /* or NULL */
-    uint64_t index;                        /* of its record, unless err */
-    size_t event_size;                     /* 0 unless its batch is loose */
+    enum tally_err err; /* why it will not be recorded */
+    char *why;          /* or NULL */
+    uint64_t index;     /* of its record, unless err */
+    size_t event_size;  /* 0 unless the service has its signers */
+    enum event_type type;
+    bool is_stop;
     uint8_t meanings[LIMIT_EVENT_SIGNERS]; /* the meanings of its signatures */
     uint8_t event[];
 };

@@ -6,6 +6,7 @@
  *
  * A frame leaves the outbox only after each of its events has a receipt or was saved as
  * refused, so a crash can send an event again, but cannot lose it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "client/perform.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 
 /* ---- witness --------------------------------------------------------------------------- */
@@ -332,7 +334,7 @@ static bool is_verdict(const struct tally_service *service, enum tally_err err)
 {
     return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE || err == TALLY_E_CONFLICT ||
            err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS || err == TALLY_E_SIGNATURE ||
-           (err == TALLY_E_WRONG_LEDGER && service->outbox == NULL);
+           err == TALLY_E_FAULT || (err == TALLY_E_WRONG_LEDGER && service->outbox == NULL);
 }
 
 static enum tally_err append_part(struct tally_service *service, const struct part *part,
@@ -375,20 +377,81 @@ static enum tally_err deliver(struct tally_service *service, struct part *part,
 }
 
 /* Saves a refused part next to the outbox. Returns false if the service stops first. */
-static bool keep_refused(struct tally_service *service, const struct part *part, bool loose)
+static bool keep_refused(struct tally_service *service, struct part *part, bool loose)
 {
-    const struct outbox_batch batch = {
-        .bytes = buffer_bytes(part->batch), .time_ms = clock_wall_ms(), .loose = loose};
     struct tally_diag diag = {""};
 
     for (;;) {
-        pthread_mutex_lock(&service->outbox_lock);
-        const enum tally_err err = outbox_refuse(service->outbox, &batch, &diag);
-        pthread_mutex_unlock(&service->outbox_lock);
+        enum tally_err err =
+            sign_events(service, part->first, part->count, &part->batch, &diag);
+
+        if (err == TALLY_OK) {
+            const struct outbox_batch batch = {
+                .bytes = buffer_bytes(part->batch), .time_ms = clock_wall_ms(), .loose = loose};
+
+            pthread_mutex_lock(&service->outbox_lock);
+            err = outbox_refuse(service->outbox, &batch, &diag);
+            pthread_mutex_unlock(&service->outbox_lock);
+        }
         if (err == TALLY_OK) return true;
         recorder_trouble(service, &diag);
         if (pause_or_stop(service, PAUSE_MS)) return false;
     }
+}
+
+/* Marks the events of a refused part as failed. Returns false if the service stops before they
+ * are saved. */
+static bool refuse_part(struct tally_service *service, const struct outgoing_batch *outgoing,
+                        struct part *part, enum tally_err err, const struct tally_diag *diag)
+{
+    struct queued_event *queued = part->first;
+    char why[2 * sizeof diag->text];
+
+    for (uint32_t i = 0; i < part->count; i++, queued = queued->next) {
+        if (err == TALLY_E_FAULT && queued->is_stop) {
+            (void)snprintf(why, sizeof why, "%s; %s", diag->text,
+                           part->count == 1
+                               ? stop_fault_remedy(queued->type)
+                               : "nothing was stopped; sign and send each stop alone");
+            queued->why = strdup(why);
+        }
+        queued_event_fail(queued, err, diag);
+    }
+    return outgoing->kept == 0 || keep_refused(service, part, outgoing->loose);
+}
+
+/* Must the stops of a caller's own batch be sent alone after this refusal? If the process ends
+ * meanwhile, the batch in the outbox mixes new and recorded events, which is a conflict. */
+static bool has_stops_to_resend(const struct outgoing_batch *outgoing, enum tally_err err)
+{
+    if (outgoing->loose || outgoing->count == 1 ||
+        (err != TALLY_E_FAULT && (err != TALLY_E_CONFLICT || outgoing->kept == 0)))
+        return false;
+    for (const struct queued_event *queued = outgoing->first; queued != NULL;
+         queued = queued->next)
+        if (queued->is_stop && queued->event_size > 0) return true;
+    return false;
+}
+
+/* Sends each stop of a refused batch alone. The other events may depend on each other, so they
+ * keep the refusal in `diag`. Returns false if it gave up, with the reason in `diag`. */
+static bool resend_stops(struct tally_service *service, struct outgoing_batch *outgoing,
+                         enum tally_err refusal, struct tally_diag *diag)
+{
+    const struct tally_diag cause = *diag;
+    bool over = true;
+
+    for (struct queued_event *queued = outgoing->first; queued != NULL && over;
+         queued = queued->next) {
+        struct part part = {.first = queued, .count = 1};
+        const enum tally_err err = queued->is_stop ? deliver(service, &part, diag) : refusal;
+
+        over = err == TALLY_OK ||
+               (err != TALLY_E_TIMEOUT &&
+                refuse_part(service, outgoing, &part, err, queued->is_stop ? diag : &cause));
+        buffer_release(part.batch);
+    }
+    return over;
 }
 
 /* Sends a batch. To isolate an event that the ledger refuses, it sends parts, halving their
@@ -415,12 +478,13 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
         } else if (err != TALLY_OK && err != TALLY_E_UNKNOWN_KEY && outgoing->loose &&
                    part.count > 1) {
             part.count /= 2;
+        } else if (has_stops_to_resend(outgoing, err)) {
+            over = resend_stops(service, outgoing, err, &diag);
+            left = 0;
         } else {
-            if (err != TALLY_OK && outgoing->kept > 0)
-                over = keep_refused(service, &part, outgoing->loose);
+            if (err != TALLY_OK) over = refuse_part(service, outgoing, &part, err, &diag);
             left -= part.count;
-            for (uint32_t i = 0; i < part.count; i++, part.first = part.first->next)
-                if (err != TALLY_OK) queued_event_fail(part.first, err, &diag);
+            for (uint32_t i = 0; i < part.count; i++) part.first = part.first->next;
             part.count = 2 * part.count < left ? 2 * part.count : left;
         }
         buffer_release(part.batch);

@@ -8,6 +8,7 @@
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
@@ -91,7 +92,8 @@ static const struct {
     {"dataset quarantine --dataset=d --cause=quality --key=ria",
      .permit = {"dataset release --dataset=d --report=paper --key=rob --with=ria"},
      .given = true},
-    {REVOKE, .permit = {"override --subject=model/m/version/1 --file=paper" ADMINS},
+    {REVOKE,
+     .permit = {"override --subject=model/m/version/1 --file=paper --key=rob --with=ria"},
      .given = true},
 };
 
@@ -142,7 +144,7 @@ START_TEST(a_stop_for_one_environment_does_not_stand_for_another)
 {
     records("request m/1 --environment=staging --key=ann");
     records(APPROVE);
-    records("promote m/1 --environment=staging --key=ops");
+    records("promote m/1 --environment=staging --key=ann");
     team_approve("m/1");
     interrupt((enum loss)_i, WITHDRAW "staging");
     records(WITHDRAW "production");
@@ -192,6 +194,17 @@ START_TEST(an_unsent_rollback_yields_only_to_that_of_a_new_deployment)
 }
 END_TEST
 
+START_TEST(a_stop_that_faults_names_another_way)
+{
+    ledger_cluster.refuse = TALLY_E_FAULT;
+    expect(TALLY_E_FAULT, REVOKE " --out=r");
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "nothing was stopped; instead, run 'tally quarantine'"));
+    ck_assert(cli_run_exists("r.pending"));
+    records(QUARANTINE " --out=r");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli_stop_leftovers");
@@ -205,6 +218,7 @@ int main(void)
     tcase_add_test(cases, an_earlier_denial_does_not_refuse_a_stop);
     tcase_add_loop_test(cases, a_named_receipt_keeps_the_file_that_was_in_its_way, 0, 2);
     tcase_add_test(cases, an_unsent_rollback_yields_only_to_that_of_a_new_deployment);
+    tcase_add_test(cases, a_stop_that_faults_names_another_way);
     suite_add_tcase(suite, cases);
     return check_main(suite);
 }

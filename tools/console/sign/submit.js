@@ -13,6 +13,7 @@ import { checkFresh, lacksCosignatures, receiptOf, schemaNow } from '../receipts
  */
 
 const TIMEOUT_MS = 30000;
+const FAULT = 33; // the error code of an event that the leader could not apply in its trial
 export const ATTACHED_MAX = 1 << 20; // bytes of a report that fit into a request with its event
 
 /**
@@ -113,6 +114,7 @@ export async function submit(pending) {
   const outcome = body.outcomes?.[0];
   if (!outcome) {
     if (status === 404) return { state: 'refused', why: 'this console is read-only' };
+    if (body.code === FAULT) return { state: 'refused', why: body.detail };
     const refused = status >= 400 && status < 500 && status !== 408;
     return { state: refused ? 'refused' : 'unknown', why: body.detail ?? 'the response has no receipt' };
   }

@@ -410,7 +410,9 @@ static enum tally_err examine(struct list *list, struct row *row)
     if (err != TALLY_OK) settle(row, FAILED, diag.text);
     if (row->state == READY) err = make_event(list, row);
     if (err != TALLY_OK) row->state = FAILED;
-    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND || err == TALLY_E_INVALID) return TALLY_OK;
+    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND || err == TALLY_E_INVALID ||
+        err == TALLY_E_FAULT)
+        return TALLY_OK;
     return cli_failf(list->cli, err, "nothing was recorded; %s: %s", row->version,
                      out_text_in(row->facts, "why"));
 }
@@ -632,7 +634,10 @@ static enum tally_err record(struct list *list)
                                     TALLY_ACK_COMMITTED, &result, &diag);
     if (err != TALLY_OK) {
         (void)cluster_fail(cli->output, err, &diag);
-        cli_note(cli, "it is safe to run the command again, which skips what was recorded");
+        cli_note(cli, "%s",
+                 err == TALLY_E_FAULT
+                     ? "no row was recorded; remove the row of that event, or split the list"
+                     : "it is safe to run the command again, which skips what was recorded");
         return err;
     }
     if (result->outcomes_count != count)

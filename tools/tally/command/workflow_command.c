@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "client/build/register/register.h"
+#include "client/stops.h"
 #include "command/old_observations.h"
 #include "command/options.h"
 #include "command/version_list.h"
@@ -71,6 +72,8 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
     submit->run = run;
     err = workflow_make(run);
+    if (err == TALLY_E_FAULT && cli->command->is_stop)
+        cli_note(cli, "%s", stop_fault_remedy(row->type));
     if (run->outdated)
         return leftover_pass_over(
             submit, "a stop of something else",

@@ -16,6 +16,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/build/workflow_documents.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
@@ -611,6 +612,8 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     struct output *output = submit->output;
 
     (void)cluster_fail(output, err, diag);
+    if (err == TALLY_E_FAULT && event_is_stop(&submit->pending.event))
+        output_note(output, "%s", stop_fault_remedy(submit->pending.event.type));
     /* The limit on denials has the same code, and its message already gives the remedy. */
     if (err == TALLY_E_SIGNERS && submit->has_key &&
         strstr(diag->text, "recorded denials") == NULL)

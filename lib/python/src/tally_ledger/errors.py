@@ -280,6 +280,13 @@ class AccessError(TallyError):
     remedy = "pass connect(cert=FILE) or set TALLY_CERT; the ledger's operator issues certificates"
 
 
+class FaultError(TallyError):
+    """The ledger's rules failed on an event or a query, so the node refused it."""
+
+    code = 33
+    remedy = "report the fault to the ledger's operator"
+
+
 class TooLargeError(TallyError, ValueError):
     """An event or a request exceeds a size limit."""
 

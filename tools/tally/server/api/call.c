@@ -91,6 +91,7 @@ unsigned problem_status(enum tally_err err)
     case TALLY_E_IO:
     case TALLY_E_NO_MEMORY:
     case TALLY_E_CORRUPT:
+    case TALLY_E_FAULT:
         return 500;
     case TALLY_E_BUSY:
     case TALLY_E_NOT_LEADER:
@@ -378,8 +379,11 @@ enum tally_err call_problem(struct call *call, unsigned status, enum tally_err e
     if (status == 500 || status == 502)
         output_note(call->api->output, "a request of %s failed with %s: %s", call->caller.name,
                     tally_err_name(err), call->diag.text);
-    const bool hidden = status == 500 && (call->route == NULL || !call->route->of_console);
+    const bool hidden = status == 500 && err != TALLY_E_FAULT &&
+                        (call->route == NULL || !call->route->of_console);
     const char *detail = hidden ? "the server failed; its log has the cause" : call->diag.text;
 
+    if (!hidden && json_is_string(json_object_get(members, "detail"))) /* too long for a diag */
+        detail = json_string_value(json_object_get(members, "detail"));
     return set_response(call, problem_response(status, err, detail, members));
 }

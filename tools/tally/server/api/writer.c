@@ -262,6 +262,7 @@ static void add_outcome(struct sending *sending, uint32_t n)
 static void *conclude(void *context)
 {
     struct sending *sending = context;
+    json_t *unstopped = NULL; /* the problem of a refused stop, whose remedy exceeds a diag */
 
     for (uint32_t i = 0; i < sending->count; i++) {
         const struct tally_recorded *recorded = sending->recorded[i];
@@ -276,6 +277,9 @@ static void *conclude(void *context)
                               ? "the outcome is unknown, so send the same request again: "
                               : "",
                           recorded->why);
+        if (recorded->err == TALLY_E_FAULT && event_is_stop(&sending->events[i]) &&
+            unstopped == NULL)
+            unstopped = json_pack("{s:s}", "detail", recorded->why);
         tally_recorded_free(recorded);
     }
     (void)json_object_set(sending->members, "failed_rules", sending->denial);
@@ -283,6 +287,8 @@ static void *conclude(void *context)
         sending->err = sending->denial != NULL
                            ? writer_deny(sending->call, true, sending->members)
                            : call_json(sending->call, json_incref(sending->members));
+    else if (unstopped != NULL)
+        sending->err = call_problem(sending->call, 0, sending->err, unstopped);
     call_answer(sending->call, sending->err);
     return NULL;
 }
