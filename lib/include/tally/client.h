@@ -124,8 +124,8 @@ TALLY_API void tally_client_result_free(const void *result);
  *   TALLY_E_SIGNERS       The signers are not the ones that the events require; or a key is
  *                         revoked or a principal suspended, and the ledger has recorded as many
  *                         of their denials as it allows.
- *   TALLY_E_BUSY          The actor was over its rate limit, or the nodes were overloaded,
- *                         until the deadline.
+ *   TALLY_E_BUSY          The actor's rate limit or an overload lasted until the deadline.
+ *   TALLY_E_FAULT         The rules failed on the named event. Sign and resend each stop alone.
  *   TALLY_E_SIGNATURE     A signature does not verify.
  *   TALLY_E_WRONG_LEDGER  The events are for a different ledger. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_client_append(

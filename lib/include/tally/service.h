@@ -156,7 +156,10 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_service_post(struct tally_service
                                                             struct tally_diag *diag);
 
 /* Works like tally_service_post() for a batch from tally_batch_sign(), which can have other
- * signers than the service. `done` is called for each event of the batch. */
+ * signers than the service. `done` is called for each event of the batch.
+ *
+ * If the leader refuses the batch with TALLY_E_FAULT and the service has its signers, the
+ * service resends each stop (tally_event_is_stop()) alone. Otherwise the caller must do so. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_post_batch(struct tally_service *service, const struct tally_batch *batch,
                          tally_done *done, void *context, struct tally_diag *diag);
