@@ -273,6 +273,18 @@ def a_follower_rejects_blocks(system: System) -> None:
     )
 
 
+def all_nodes_are_stuck(system: System) -> None:
+    """The advice of the alerts about leaders and readiness would be wrong."""
+    samples = dict(system.healthy)
+    for name, labels in samples:
+        if name in ("tally_server_has_leader", "tally_node_ready"):
+            samples[name, labels] = 0
+        elif 'reason="apply_failed"' in labels:
+            samples[name, labels] = 1
+    found = system.firing(samples)
+    check(found == {"TallyNodeStuck"}, f"with stuck nodes, these fire: {found}")
+
+
 def the_server_loses_the_nodes(system: System) -> None:
     system.kill(*NODES)
     lags = ("tally_mirror_lag_seconds", "tally_notify_ledger_lag_seconds", "tally_tiles_ledger_lag_seconds")
@@ -295,6 +307,7 @@ def main() -> None:
         the_servers_credentials_end(system)
         the_notifier_stops(system)
         a_follower_rejects_blocks(system)
+        all_nodes_are_stuck(system)
         the_server_loses_the_nodes(system)
     except BaseException:
         for log in sorted(Path().glob("*.log")):
