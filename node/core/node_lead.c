@@ -302,8 +302,8 @@ void node_fit_prevote(struct node *node, const struct raft_message *prevote)
     node->blocking_at_ms = node->now_ms;
 }
 
-/* Return true if a candidate keeps asking for a vote that our newer log denies. A stuck node then
- * campaigns after all, but only to pass on its blocks and transfer the leadership. */
+/* Return true if a candidate keeps asking for a vote that our newer log denies. A stuck node
+ * then campaigns after all, but only to pass on its blocks and transfer the leadership. */
 static bool blocks_election(const struct node *node)
 {
     const uint64_t patience_ms = (uint64_t)node->config.election_ms * BLOCKING_ELECTIONS;

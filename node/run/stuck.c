@@ -110,7 +110,7 @@ enum tally_err stuck_try_apply(struct run *run, uint64_t from, uint64_t to, bool
 {
     struct attempt attempt = {run, from, to, verified, ret_applied, diag};
     const uint64_t failures = store_failures();
-    /* A state that does not match its root is damaged, which the block must not be blamed for. */
+    /* A state that does not match its root is damaged, whatever the block contains. */
     enum tally_err err = ledger_wait(run->ledger, diag);
 
     *ret_suspect = false;

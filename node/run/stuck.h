@@ -1,7 +1,7 @@
 /* stuck - The handling of a committed block that the program cannot apply.
  *
- * A failed apply leaves the ledger's memory unusable, so a running node records the block in the
- * file `stuck` and restarts itself. If the block fails again during startup although the
+ * A failed apply leaves the ledger's memory unusable, so a running node records the block in
+ * the file `stuck` and restarts itself. If the block fails again during startup although the
  * database is intact, the node is stuck: it has applied exactly the blocks before that one, and
  * applies no more. That is decided before any request is served, and lasts until the process
  * ends. See "When a node cannot apply a block" in docs/operations/troubleshooting.md. */
@@ -25,8 +25,8 @@ struct stuck {
     _Atomic uint32_t leader;   /* as of the last tick */
 };
 
-/* Call job_apply(), and turn a failed assertion into TALLY_E_FAULT. *ret_suspect is true after a
- * failure that the program, and not the machine, may have caused. Only the ledger's owner may
+/* Call job_apply(), and turn a failed assertion into TALLY_E_FAULT. *ret_suspect is true after
+ * a failure that the program, and not the machine, may have caused. Only the ledger's owner may
  * call it. */
 TALLY_NODISCARD enum tally_err stuck_try_apply(struct run *run, uint64_t from, uint64_t to,
                                                bool verified, struct job_applied *ret_applied,

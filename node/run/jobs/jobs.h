@@ -111,7 +111,7 @@ struct job_applied {
     struct arena *arena; /* holds the results; the caller closes it */
     uint32_t level;      /* feature level of the next record */
 };
-/* APPLY blocks from..to of the store and flush. Errors: as ledger_apply; the node must stop. */
+/* APPLY blocks from..to of the store and flush. Errors: as ledger_apply; see run/stuck.h. */
 TALLY_NODISCARD enum tally_err job_apply(struct store *store, struct ledger *ledger,
                                          uint64_t from, uint64_t to, bool verified,
                                          struct job_applied *ret_applied,

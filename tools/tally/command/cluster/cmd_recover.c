@@ -318,7 +318,7 @@ static enum tally_err take_longest(struct recover *recover)
     return err;
 }
 
-/* Takes the tail that reaches furthest beyond the taken copy. It may be that of another copy. */
+/* Takes the tail that reaches furthest beyond the taken copy. It may be another copy's. */
 static enum tally_err take_tail(struct recover *recover)
 {
     struct snapshot_tail *longest = &recover->build.tail;
