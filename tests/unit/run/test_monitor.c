@@ -82,7 +82,7 @@ START_TEST(every_name_is_explained_before_its_values)
             ck_assert_msg(strncmp(line, name, strlen(name)) == 0, "%s", line);
         }
     }
-    ck_assert_uint_eq(names, 29);
+    ck_assert_uint_eq(names, 30);
 }
 END_TEST
 
