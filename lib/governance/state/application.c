@@ -53,8 +53,7 @@ enum tally_err hosted_base_get(const struct entries *entries, const struct tally
 enum tally_err hosted_base_put(const struct entries *entries, const struct tally_hash *key,
                                struct bytes place, const char *base)
 {
-    return entry_put(entries, hosted_key(BASES, key, place, NEW_KEY),
-                     bytes_of(base, strlen(base) + 1));
+    return value_put(entries, hosted_key(BASES, key, place, NEW_KEY), value_code_string, &base);
 }
 
 /* Feature level 6 marks an overflow by the length alone, so a long list without one says so. */

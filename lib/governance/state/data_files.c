@@ -35,7 +35,7 @@ enum tally_err data_file_first_get(const struct entries *entries, const struct t
 enum tally_err data_file_first_put(const struct entries *entries, const struct tally_hash *file,
                                    const char *path)
 {
-    return entry_put(entries, FILE_KEY(file), bytes_of(path, strlen(path) + 1));
+    return value_put(entries, FILE_KEY(file), value_code_string, &path);
 }
 
 enum tally_err data_sets_identified(const struct entries *entries,

@@ -252,7 +252,7 @@ enum tally_err registered_path_get(const struct entries *entries,
 enum tally_err registered_path_put(const struct entries *entries,
                                    const struct tally_hash *event, const char *path)
 {
-    return entry_put(entries, KEY_OF_HASH('B', event), bytes_of(path, strlen(path) + 1));
+    return value_put(entries, KEY_OF_HASH('B', event), value_code_string, &path);
 }
 
 /* ---- models and environments ----------------------------------------------------------- */
@@ -358,5 +358,5 @@ enum tally_err code_first_add(const struct entries *entries, const char *path,
         value_get(entries, key, "first name of code", value_code_string, &first);
 
     if (err != TALLY_OK || first != NULL) return err;
-    return entry_put(entries, key, bytes_of(path, strlen(path) + 1));
+    return value_put(entries, key, value_code_string, &path);
 }

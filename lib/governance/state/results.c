@@ -15,7 +15,9 @@
 static void code_decimal(struct codec *codec, struct decimal *number)
 {
     VALUE_NUMBER(codec, number->value, 8);
-    VALUE_NUMBER(codec, number->exponent, 4);
+    const uint64_t exponent = value_number(codec, (uint32_t)number->exponent, 4);
+
+    if (codec->reads) number->exponent = (int32_t)exponent;
 }
 
 void value_metrics(struct codec *codec, struct metrics *metrics)

@@ -165,7 +165,7 @@ static enum tally_err index_set(const struct entries *entries, const char *endpo
     if (err != TALLY_OK || strcmp(old, text) == 0) return err;
     if (!key_of_index(endpoint, root, &key))
         return entry_damaged(entries, "path of an endpoint");
-    return entry_put(entries, &key, bytes_of(text, strlen(text) + 1));
+    return value_put(entries, &key, value_code_string, &text);
 }
 
 struct summary {

@@ -65,8 +65,7 @@ enum tally_err watchers_add(const struct entries *entries, const struct tally_ha
     enum tally_err err = get_count(entries, key, &count);
 
     if (err == TALLY_OK)
-        err = entry_put(entries, watcher_key(key, count, NEW_KEY),
-                        bytes_of(path, strlen(path) + 1));
+        err = value_put(entries, watcher_key(key, count, NEW_KEY), value_code_string, &path);
     return err == TALLY_OK ? entry_put_number(entries, COUNT_KEY(key), count + 1) : err;
 }
 

@@ -1,5 +1,6 @@
 #include "governance/state/value.h"
 
+#include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
@@ -46,6 +47,10 @@ enum tally_err value_put(const struct entries *entries, const struct entry_key *
         struct codec codec = {.out = bytes_writer(buffer, size)};
 
         code(&codec, (void *)from);
+        /* A released log may have stored such a value and never read it, so apply accepts it. */
+        if (codec.unreadable && entries->checks_writes)
+            return fail(entries->diag, TALLY_E_CORRUPT,
+                        "a state entry of the kind '%c' could not be read back", key->data[0]);
         if (!codec.out.bad) return entry_put(entries, key, bytes_of(buffer, codec.out.at));
         size *= 4;
         buffer = arena_alloc(entries->arena, size);
@@ -58,6 +63,7 @@ enum tally_err value_put(const struct entries *entries, const struct entry_key *
 bool value_check(struct codec *codec, bool valid)
 {
     if (codec->reads && !valid) codec->in.bad = true;
+    if (!codec->reads && !valid) codec->unreadable = true;
     return !codec->in.bad;
 }
 
@@ -105,7 +111,8 @@ void value_sized(struct codec *codec, struct bytes *bytes, size_t number_size)
     if (codec->reads)
         *bytes = bytes_get_sized(&codec->in, number_size);
     else
-        bytes_put_sized(&codec->out, *bytes, number_size);
+        bytes_put(&codec->out, bytes->data,
+                  (size_t)value_number(codec, bytes->size, number_size));
 }
 
 bool value_optional(struct codec *codec, bool present)
