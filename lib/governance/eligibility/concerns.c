@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 
+#include "base/work.h"
 #include "formats/event/outcome.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/input_findings.h"
@@ -299,6 +300,7 @@ enum tally_err concerns_of_test_data(struct inquiry *inquiry, const char *data_s
 
 bool concerns_bind(const struct concerns *concerns, const struct finding *finding)
 {
+    work_compare(concerns->count);
     for (uint32_t i = 0; i < concerns->count; i++)
         if (concerns->items[i].binding && concerns->items[i].finding->index == finding->index)
             return true;

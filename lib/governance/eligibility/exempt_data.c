@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/text/text.h"
+#include "base/work.h"
 
 /* What is known about one item and one finding. */
 struct exempt_mark {
@@ -51,6 +52,7 @@ static enum tally_err find_added(const struct exempt_data *data, struct key_use 
     for (uint32_t i = 0; i < edition->sources_count; i++) {
         const struct provenance_item *source = &data->provenance->items[edition->sources[i]];
 
+        work_compare(source->registration.keys.count);
         for (uint32_t k = 0; k < source->registration.keys.count; k++) {
             uses[source->key_numbers[k]].has = item;
             if (k < source->contained_count) uses[source->key_numbers[k]].contains = item;
@@ -69,15 +71,18 @@ static enum tally_err find_added(const struct exempt_data *data, struct key_use 
 static enum tally_err find_first(const struct entries *entries, struct exempt_edition *edition)
 {
     const struct provenance_item *item = edition->item;
+    struct names read = {.count = 0};
 
     edition->first_index = item->registration.index;
     for (uint32_t i = 0; i < item->registration.own_count; i++) {
         const char *name = item->contents[i].first;
         struct registration first;
 
-        if (name[0] == '\0' || strcmp(name, item->subject) == 0) continue;
-        const enum tally_err err = registration_get(entries, name, &first);
+        if (name[0] == '\0' || strcmp(name, item->subject) == 0 || names_have(&read, name))
+            continue;
+        enum tally_err err = registration_get(entries, name, &first);
 
+        if (err == TALLY_OK) err = names_add(entries->arena, &read, name);
         if (err != TALLY_OK) return err;
         if (first.index < edition->first_index) edition->first_index = first.index;
     }

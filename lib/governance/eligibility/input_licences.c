@@ -1,5 +1,6 @@
 #include "governance/eligibility/input_licences.h"
 
+#include "base/work.h"
 #include "governance/eligibility/corrected.h"
 
 /* Add a licence of the item, unless the item has it already. */
@@ -7,8 +8,10 @@ static enum tally_err add_text(struct arena *arena, const struct provenance_item
                                const char *text, const char *stated_by,
                                struct input_licences *to)
 {
-    for (uint32_t i = to->count; i > 0 && to->items[i - 1].input == item->subject; i--)
+    for (uint32_t i = to->count; i > 0 && to->items[i - 1].input == item->subject; i--) {
+        work_compare(1);
         if (strcmp(to->items[i - 1].text, text) == 0) return TALLY_OK;
+    }
     return ARENA_APPEND(arena, to->items, to->count,
                         (struct policy_licence){.input = item->subject,
                                                 .is_data = item->what == ITEM_DATA,

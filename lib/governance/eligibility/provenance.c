@@ -3,10 +3,12 @@
 #include <stdio.h>
 
 #include "base/text/text.h"
+#include "base/work.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/state/application.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/subject.h"
 
 /* A content key that the walk has read. The editions of a data set have most of their keys in
@@ -63,6 +65,8 @@ static enum tally_err add_keys(struct walk *walk, struct provenance_item *item,
         const enum tally_err err = read_key(walk, &keys.items[i], &key);
 
         if (err != TALLY_OK) return err;
+        /* Every user of the provenance visits these lists once for each item. */
+        work_compare(1 + key->content.claims_count + key->content.findings.count);
         if (key->items_count > walk->provenance->count) continue;
         key->items_count = walk->provenance->count + 1;
         item->contents[to->count] = key->content;
@@ -104,6 +108,7 @@ static enum tally_err read_contents(struct walk *walk, const struct registration
     uint32_t count = registration->overlaps.count;
 
     for (size_t i = 0; i < COUNT(contained); i++) count += contained[i].count;
+    work_charge((uint64_t)count * sizeof *item->contents);
     item->registration.keys = (struct hashes){0, arena_zalloc(arena, count, sizeof root)};
     item->contents = arena_zalloc(arena, count, sizeof *item->contents);
     item->key_numbers = arena_zalloc(arena, count, sizeof *item->key_numbers);
@@ -269,14 +274,15 @@ static void mark_carriers(const struct walk *walk)
     struct provenance_item *items = provenance->items;
 
     for (uint32_t i = 1; i < walk->direct_count; i++) {
-        const struct hashes weights = registration_own(&items[i].registration);
+        struct hashes weights = registration_own(&items[i].registration);
+        struct hash_index index = hash_index_of(walk->entries->arena, &weights);
 
         if (i > 1 && (items[0].registration.hosted == NULL || items[i].what != ITEM_BASE))
             continue;
         for (uint32_t k = 1; k < provenance->count; k++)
             for (uint32_t key = 0; key < items[k].registration.own_count; key++)
                 items[k].carries_subject |=
-                    hashes_have(&weights, &items[k].registration.keys.items[key]);
+                    hash_index_has(&index, &items[k].registration.keys.items[key]);
     }
 }
 
@@ -330,6 +336,7 @@ const struct provenance_item *provenance_find(const struct provenance *provenanc
 {
     const uint32_t *position = MAP_GET(&provenance->positions, subject);
 
+    work_compare(1);
     return position == NULL ? NULL : &provenance->items[*position];
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/text/text.h"
+#include "base/work.h"
 
 /* ---- sets of records ---- */
 
@@ -76,6 +77,7 @@ bool authority_covers(const struct authority *authority, const char *subject)
     size_t longest = 0;
     bool covered = false;
 
+    work_compare(authority->count);
     for (uint32_t i = 0; i < authority->count; i++) {
         const struct authority_scope *scope = &authority->scopes[i];
         const size_t size = strlen(scope->prefix);
@@ -129,6 +131,7 @@ bool finding_is_summarised(const struct finding *finding)
 
 struct finding *findings_at(const struct findings *findings, uint64_t index)
 {
+    work_compare(findings->count);
     for (uint32_t i = 0; i < findings->count; i++)
         if (findings->items[i].index == index) return &findings->items[i];
     return NULL;

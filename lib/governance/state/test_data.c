@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/work.h"
 #include "crypto/hash.h"
 #include "governance/state/results.h"
 
@@ -13,6 +14,7 @@ enum {
     IS_REFERENCE = 0x80,
 };
 enum { MASK_BITS = 64 };
+enum { PREFIXES_PER_HASH = 4 }; /* so many count as one comparison */
 
 static uint64_t prefix_of(const struct tally_hash *hash)
 {
@@ -31,6 +33,7 @@ static int compare_prefixes(const void *a, const void *b)
 /* Returns NULL if the prefix is absent. */
 static struct test_prefix *find(const struct test_data *data, uint64_t prefix)
 {
+    work_compare(1 + (data->is_sorted ? 0 : data->count / PREFIXES_PER_HASH));
     if (data->is_sorted && data->count > 0)
         return bsearch(&(struct test_prefix){.prefix = prefix}, data->prefixes, data->count,
                        sizeof *data->prefixes, compare_prefixes);
@@ -63,7 +66,15 @@ static enum tally_err add(struct arena *arena, struct test_data *data, uint64_t 
         data->truncated = true;
         return TALLY_OK;
     }
-    return ARENA_APPEND(arena, data->prefixes, data->count, added);
+    uint32_t at = data->count;
+    const enum tally_err err = ARENA_APPEND(arena, data->prefixes, data->count, added);
+
+    if (err != TALLY_OK || !data->is_sorted) return err;
+    for (; at > 0 && data->prefixes[at - 1].prefix > prefix; at--)
+        data->prefixes[at] = data->prefixes[at - 1];
+    data->prefixes[at] = added;
+    work_compare((data->count - at) / PREFIXES_PER_HASH);
+    return TALLY_OK;
 }
 
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash)

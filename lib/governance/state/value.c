@@ -2,7 +2,9 @@
 
 #include "base/fail.h"
 #include "base/text/text.h"
+#include "base/work.h"
 #include "crypto/hash.h"
+#include "governance/state/hash_index.h"
 
 enum { LONG_COUNT = 255, SMALL_VALUE_SIZE = 2048 };
 
@@ -154,6 +156,7 @@ void value_list(struct codec *codec, void *items_address, size_t size, uint32_t 
 
 bool names_have(const struct names *names, const char *name)
 {
+    work_compare(names->count);
     return text_among(name, names->items, names->count);
 }
 
@@ -198,6 +201,7 @@ void value_code_names(struct codec *codec, void *value)
 
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
 {
+    work_compare(hashes->count);
     return hash_among(hash, hashes->items, hashes->count);
 }
 
@@ -210,11 +214,9 @@ enum tally_err hashes_add(struct arena *arena, struct hashes *hashes,
 
 enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes, struct hashes from)
 {
-    enum tally_err err = TALLY_OK;
+    struct hash_index index = hash_index_of(arena, hashes);
 
-    for (uint32_t i = 0; i < from.count && err == TALLY_OK; i++)
-        err = hashes_add(arena, hashes, &from.items[i]);
-    return err;
+    return hash_index_add_all(&index, from);
 }
 
 void value_hashes(struct codec *codec, struct hashes *hashes)

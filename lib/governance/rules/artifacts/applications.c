@@ -9,6 +9,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/test_links.h"
 #include "governance/state/application.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/in_use.h"
 
 /* Files are known by their manifest root, and by their contents without documentation if the
@@ -18,6 +19,7 @@ static enum tally_err add_pairs(struct arena *arena, struct hashes weights,
                                 struct hashes *keys)
 {
     const struct tally_hash *files[] = {&event->files_root, contents};
+    struct hash_index index = hash_index_of(arena, keys);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < weights.count; i++) {
@@ -25,7 +27,7 @@ static enum tally_err add_pairs(struct arena *arena, struct hashes weights,
             struct tally_hash key;
 
             application_key(&weights.items[i], files[k], &key);
-            err = hashes_add(arena, keys, &key);
+            err = hash_index_add(&index, &key);
         }
     }
     return err;

@@ -4,6 +4,7 @@
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/corrected.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/serving.h"
 
 /* The own keys of an artifact and, for an application, of the weights that it runs on. */
@@ -53,7 +54,8 @@ static enum tally_err serves(const struct entries *entries, const char *path,
                              bool *ret_serves)
 {
     struct endpoint endpoint = {.count = 0};
-    struct hashes breached, keys;
+    struct hashes breached = {.count = 0}, keys;
+    struct hash_index index = hash_index_of(entries->arena, &breached);
     enum tally_err err = breaches_keys(entries, breach, &breached);
 
     *ret_serves = false;
@@ -62,7 +64,7 @@ static enum tally_err serves(const struct entries *entries, const char *path,
         if (only != NULL && !hash_equal(only, &endpoint.items[i].manifest_root)) continue;
         err = running_keys(entries, &endpoint.items[i].manifest_root, &keys);
         for (uint32_t k = 0; k < keys.count; k++)
-            *ret_serves |= hashes_have(&breached, &keys.items[k]);
+            *ret_serves |= hash_index_has(&index, &keys.items[k]);
     }
     return err;
 }

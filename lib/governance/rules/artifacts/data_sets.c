@@ -2,9 +2,11 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/test_links.h"
 #include "governance/rules/artifacts/test_set_stops.h"
 #include "governance/state/data_files.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/licences.h"
 
 /* Below feature level 7, a data set does not learn of more later ones that name it. */
@@ -23,38 +25,51 @@ static void named_key(const char *subject, struct tally_hash *ret_key)
     hash_tagged("tally/named/v1", subject, strlen(subject), ret_key);
 }
 
-static bool needs_key(const struct registration *data, const struct tally_hash *file)
-{
-    const struct hashes own = registration_own(data);
+/* Indexes of the lists of a registration, which can hold the keys of hundreds of others. */
+struct indexed_data {
+    struct hashes own_keys;
+    struct hash_index own, shared, overlaps, named;
+};
 
-    return !hashes_have(&own, file) && !hashes_have(&data->shared, file);
+static void index_data(struct arena *arena, struct registration *data,
+                       struct indexed_data *ret_indexed)
+{
+    *ret_indexed = (struct indexed_data){.own_keys = registration_own(data),
+                                         .own = hash_index_of(arena, &ret_indexed->own_keys),
+                                         .shared = hash_index_of(arena, &data->shared),
+                                         .overlaps = hash_index_of(arena, &data->overlaps),
+                                         .named = hash_index_of(arena, &data->named)};
+}
+
+static bool needs_key(struct indexed_data *data, const struct tally_hash *file)
+{
+    return !hash_index_has(&data->own, file) && !hash_index_has(&data->shared, file);
 }
 
 /* ---- the new registration ---- */
 
 /* Another name for the same data must not lose what is known about them. */
-static enum tally_err add_from_first(const struct tally_hash *key, struct facts *facts)
+static enum tally_err add_from_first(const char *path, struct facts *facts,
+                                     struct indexed_data *data, struct hash_index *files)
 {
     const struct entries *entries = facts->entries;
-    struct registration first, *data = &facts->registration;
-    struct hashes files = {.count = 0};
-    struct content content;
-    enum tally_err err = content_get(entries, key, &content);
+    struct registration first;
+    struct hashes listed = {.count = 0};
+    enum tally_err err = registration_get(entries, path, &first);
 
-    if (err != TALLY_OK || event_subject_kind(content.first, NULL) != SUBJECT_DATASET)
-        return err;
-    err = registration_get(entries, content.first, &first);
-    if (err == TALLY_OK) err = names_add_all(entries->arena, &data->inputs, &first.inputs);
+    if (err == TALLY_OK)
+        err = names_add_all(entries->arena, &facts->registration.inputs, &first.inputs);
     for (uint32_t i = 0; i < first.shared.count && err == TALLY_OK; i++)
         if (needs_key(data, &first.shared.items[i]))
-            err = hashes_add(entries->arena, &data->shared, &first.shared.items[i]);
-    if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->overlaps, first.overlaps);
-    if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->named, first.named);
-    if (err == TALLY_OK) err = data_files_get(entries, content.first, &files);
-    return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->data_files, files) : err;
+            err = hash_index_add(&data->shared, &first.shared.items[i]);
+    if (err == TALLY_OK) err = hash_index_add_all(&data->overlaps, first.overlaps);
+    if (err == TALLY_OK) err = hash_index_add_all(&data->named, first.named);
+    if (err == TALLY_OK) err = data_files_get(entries, path, &listed);
+    return err == TALLY_OK ? hash_index_add_all(files, listed) : err;
 }
 
-static enum tally_err add_named(const struct event *event, struct facts *facts)
+static enum tally_err add_named(const struct event *event, struct facts *facts,
+                                struct indexed_data *indexed)
 {
     const struct entries *entries = facts->entries;
     struct registration other, *data = &facts->registration;
@@ -73,9 +88,9 @@ static enum tally_err add_named(const struct event *event, struct facts *facts)
         *unknown = *unknown || other.index == 0;
         named_key(event->shares_files_with.items[i], &key);
         if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)
-            err = hashes_add(entries->arena, &data->named, &key);
+            err = hash_index_add(&indexed->named, &key);
         if (err == TALLY_OK)
-            err = hashes_add_all(entries->arena, &data->overlaps, registration_own(&other));
+            err = hash_index_add_all(&indexed->overlaps, registration_own(&other));
     }
     if (err != TALLY_OK || event->shares_files_with.count == 0 ||
         facts->governance.level >= LEVEL_AGEING)
@@ -88,7 +103,7 @@ static enum tally_err add_named(const struct event *event, struct facts *facts)
  * also owns the older digest, which follows from that (docs/reference/formats.md). A data set
  * may have been its first owner, and the content does not list a base that followed. */
 static enum tally_err add_model(const struct entries *entries, const struct tally_hash *file,
-                                struct registration *data)
+                                struct indexed_data *data)
 {
     struct tally_hash digest, key;
     struct content content;
@@ -98,18 +113,22 @@ static enum tally_err add_model(const struct entries *entries, const struct tall
     const enum tally_err err = content_get(entries, &key, &content);
 
     if (err != TALLY_OK || !needs_key(data, &key) || content.first[0] == '\0') return err;
-    return hashes_add(entries->arena, &data->overlaps, &key);
+    return hash_index_add(&data->overlaps, &key);
 }
 
 enum tally_err data_sets_gather(const struct event *event, struct facts *facts)
 {
     const struct event_artifact *artifact = event_artifact(event, "data");
     struct registration *data = &facts->registration;
+    struct hash_index files = hash_index_of(facts->entries->arena, &facts->data_files);
+    struct names firsts = {.count = 0};
+    struct indexed_data indexed;
     struct provenance provenance;
     enum tally_err err = TALLY_OK;
 
     facts->data_files = (struct hashes){.count = 0};
     if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    index_data(facts->entries->arena, data, &indexed);
     for (uint32_t i = 0; i < artifact->files_count + artifact->primary_count; i++) {
         /* The primary digest of a data set with one file is the digest of that file. */
         const struct tally_hash *file = i < artifact->files_count
@@ -119,12 +138,14 @@ enum tally_err data_sets_gather(const struct event *event, struct facts *facts)
 
         content_key(file, &key);
         if (err == TALLY_OK && facts->governance.level >= LEVEL_APPLICATIONS)
-            err = add_model(facts->entries, file, data);
-        if (err == TALLY_OK) err = hashes_add(facts->entries->arena, &facts->data_files, &key);
+            err = add_model(facts->entries, file, &indexed);
+        if (err == TALLY_OK) err = hash_index_add(&files, &key);
     }
-    for (uint32_t i = 0; i < data->own_count && err == TALLY_OK; i++)
-        err = add_from_first(&data->keys.items[i], facts);
-    if (err == TALLY_OK) err = add_named(event, facts);
+    if (err == TALLY_OK) err = registrations_first_owners(facts->entries, data, &firsts);
+    for (uint32_t i = 0; i < firsts.count && err == TALLY_OK; i++)
+        if (event_subject_kind(firsts.items[i], NULL) == SUBJECT_DATASET)
+            err = add_from_first(firsts.items[i], facts, &indexed, &files);
+    if (err == TALLY_OK) err = add_named(event, facts, &indexed);
     if (err != TALLY_OK || data->inputs.count == 0) return err;
     err = provenance_read(facts->entries, facts->governance.level, event->subject, data, NULL,
                           &provenance);
@@ -169,41 +190,74 @@ static enum tally_err copy_findings(const struct entries *entries, const char *p
     return err == TALLY_OK ? content_put(entries, file, &to) : err;
 }
 
-/* The data sets that list the file after the first one have it as a shared key already. */
-static enum tally_err share_with_first(const struct entries *entries, const char *path,
-                                       const struct tally_hash *file)
-{
-    struct registration first;
-    enum tally_err err = registration_get(entries, path, &first);
+/* A data set that was the first to list some files. */
+struct first_set {
+    struct registration registration;
+    struct indexed_data indexed;
+    bool is_changed;
+};
 
-    if (err != TALLY_OK || !needs_key(&first, file)) return err;
-    if (first.keys.count == 0) return entry_damaged(entries, "first data set of a file");
-    err = hashes_add(entries->arena, &first.shared, file);
-    if (err == TALLY_OK) err = registration_put(entries, path, &first);
-    if (err == TALLY_OK) err = copy_findings(entries, path, &first, file);
+/* Those that an event has read. Each is read and stored once, however many files it shares. */
+struct first_sets {
+    MAP_OF(struct first_set) by_path;
+};
+
+/* The data sets that list the file after the first one have it as a shared key already. */
+static enum tally_err share_with_first(const struct entries *entries, struct first_sets *sets,
+                                       const char *path, const struct tally_hash *file)
+{
+    struct first_set *first = MAP_PUT(entries->arena, &sets->by_path, path);
+    enum tally_err err = TALLY_OK;
+
+    if (first == NULL) return TALLY_E_NO_MEMORY;
+    if (first->registration.index == 0) {
+        err = registration_get(entries, path, &first->registration);
+        index_data(entries->arena, &first->registration, &first->indexed);
+    }
+    if (err != TALLY_OK || !needs_key(&first->indexed, file)) return err;
+    if (first->registration.keys.count == 0)
+        return entry_damaged(entries, "first data set of a file");
+    first->is_changed = true;
+    err = hash_index_add(&first->indexed.shared, file);
+    if (err == TALLY_OK) err = copy_findings(entries, path, &first->registration, file);
     return err == TALLY_OK ? test_links_shared(entries, path, file) : err;
+}
+
+static enum tally_err put_first_sets(const struct entries *entries,
+                                     const struct first_sets *sets)
+{
+    enum tally_err err = TALLY_OK;
+
+    MAP_EACH (&sets->by_path, first)
+        if (err == TALLY_OK && first->is_changed)
+            err = registration_put(entries, map_key(first), &first->registration);
+    return err;
 }
 
 enum tally_err data_sets_share_file(const struct entries *entries,
                                     const struct tally_hash *digest)
 {
+    struct first_sets sets = {0};
     struct tally_hash file;
     const char *first;
 
     content_key(digest, &file);
-    const enum tally_err err = data_file_first_get(entries, &file, &first);
+    enum tally_err err = data_file_first_get(entries, &file, &first);
 
-    return err == TALLY_OK && first[0] != '\0' ? share_with_first(entries, first, &file) : err;
+    if (err == TALLY_OK && first[0] != '\0')
+        err = share_with_first(entries, &sets, first, &file);
+    return err == TALLY_OK ? put_first_sets(entries, &sets) : err;
 }
 
-static enum tally_err list_file(const struct entries *entries, const char *path,
-                                struct registration *data, const struct tally_hash *file)
+static enum tally_err list_file(const struct entries *entries, struct first_sets *sets,
+                                const char *path, struct indexed_data *data,
+                                const struct tally_hash *file)
 {
     const char *first;
     enum tally_err err = data_file_first_get(entries, file, &first);
 
     if (err == TALLY_OK && first[0] != '\0') {
-        err = share_with_first(entries, first, file);
+        err = share_with_first(entries, sets, first, file);
     } else if (err == TALLY_OK) {
         /* Below feature level 5, the file may have been registered as a data set by itself,
          * even if the first subject with this digest is of another kind. */
@@ -216,7 +270,7 @@ static enum tally_err list_file(const struct entries *entries, const char *path,
             entries, file, event_subject_kind(first, NULL) == SUBJECT_DATASET ? first : path);
     }
     return err == TALLY_OK && first[0] != '\0' && needs_key(data, file)
-               ? hashes_add(entries->arena, &data->shared, file)
+               ? hash_index_add(&data->shared, file)
                : err;
 }
 
@@ -286,13 +340,17 @@ enum tally_err data_sets_change(const struct event *event, const struct facts *f
     struct registration data = facts->registration;
     const struct stated_licence licence = {
         .index = data.index, .subject = event->subject, .text = event->licence};
+    struct first_sets sets = {0};
+    struct indexed_data indexed;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++)
         err = add_overlap(facts, event->shares_files_with.items[i], event->subject);
     if (err != TALLY_OK || files->count == 0) return err;
+    index_data(facts->entries->arena, &data, &indexed);
     for (uint32_t i = 0; i < files->count && err == TALLY_OK; i++)
-        err = list_file(facts->entries, event->subject, &data, &files->items[i]);
+        err = list_file(facts->entries, &sets, event->subject, &indexed, &files->items[i]);
+    if (err == TALLY_OK) err = put_first_sets(facts->entries, &sets);
     if (err == TALLY_OK) err = data_files_put(facts->entries, event->subject, files);
     if (err == TALLY_OK) err = licence_put_first(facts->entries, &licence, *files);
     if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING)

@@ -22,6 +22,7 @@
 #include "governance/state/content.h"
 #include "governance/state/finding.h"
 #include "governance/state/finding_summary.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
 
@@ -223,7 +224,7 @@ static enum tally_err put_changed(struct facts *facts, const struct tally_hash *
     if (facts->governance.level < LEVEL_AGEING)
         return content_put(facts->entries, key, content);
     if (finding_is_summarised(finding) || finding->endings_count > 0)
-        err = hashes_add(arena, &facts->changed_keys, key);
+        err = ARENA_APPEND(arena, facts->changed_keys.items, facts->changed_keys.count, *key);
     /* A summary may have a copy of the finding. */
     if (err == TALLY_OK && is_altered && finding_is_summarised(finding) &&
         !finding_stops_data_set(finding)) {
@@ -492,9 +493,9 @@ static enum tally_err add_rollback(struct facts *facts, const struct event *even
 
 /* ---- ending ---------------------------------------------------------------------------- */
 
-/* Add an ending to the finding of a record. `actor` must be NULL or the finding's actor. */
-static enum tally_err add_ending(struct facts *facts, struct hashes keys, uint64_t index,
-                                 const char *actor, struct ending ending)
+/* Add endings to the finding of a record. `actor` must be NULL or the finding's actor. */
+static enum tally_err add_endings(struct facts *facts, struct hashes keys, uint64_t index,
+                                  const char *actor, struct ending *endings, uint32_t count)
 {
     const struct entries *entries = facts->entries;
     struct tally_hash apart;
@@ -510,11 +511,16 @@ static enum tally_err add_ending(struct facts *facts, struct hashes keys, uint64
         if (err != TALLY_OK || finding == NULL ||
             (actor != NULL && strcmp(finding->actor, actor) != 0))
             continue;
-        if ((ending.extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
-            (ending.extent == ENDING_IN_SCOPE &&
-             authority_includes(&ending.authority, &finding->authority)))
-            ending.extent = ENDING_ENTIRELY;
-        err = ARENA_APPEND(entries->arena, finding->endings, finding->endings_count, ending);
+        for (uint32_t k = 0; k < count && err == TALLY_OK; k++) {
+            struct ending *ending = &endings[k];
+
+            if ((ending->extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
+                (ending->extent == ENDING_IN_SCOPE &&
+                 authority_includes(&ending->authority, &finding->authority)))
+                ending->extent = ENDING_ENTIRELY;
+            err =
+                ARENA_APPEND(entries->arena, finding->endings, finding->endings_count, *ending);
+        }
         if (err != TALLY_OK) return err;
         err = hash_equal(&keys.items[i], &apart)
                   ? content_put(entries, &apart, &content)
@@ -546,37 +552,68 @@ static enum tally_err end_finding(const struct event *event, struct facts *facts
         err = summaries_lose_pass(facts, AMONG_RESULTS, position.index);
     if (err != TALLY_OK) return err;
     /* Below level 4 others could retract a failure. That does not end it. */
-    return add_ending(facts, keys, position.index, retracts ? event->actor : NULL, ending);
+    return add_endings(facts, keys, position.index, retracts ? event->actor : NULL, &ending, 1);
+}
+
+/* The rejections of a version that have not ended, each once. */
+struct rejections {
+    struct findings findings;
+    uint32_t *copies; /* for each, the number of the version's keys that have it */
+};
+
+static enum tally_err add_rejection(const struct facts *facts, const struct finding *rejection,
+                                    struct rejections *open)
+{
+    const struct inquiry inquiry = facts_inquiry(facts);
+    const struct finding *known = findings_at(&open->findings, rejection->index);
+    uint32_t count = open->findings.count;
+    bool ended = false;
+    enum tally_err err = inquiry_ended(&inquiry, rejection, ENDING_ENTIRELY, "", &ended);
+
+    if (err != TALLY_OK || ended) return err;
+    if (known != NULL) {
+        open->copies[known - open->findings.items]++;
+        return TALLY_OK;
+    }
+    err = ARENA_APPEND(facts->entries->arena, open->copies, count, 1);
+    return err == TALLY_OK ? findings_add(facts->entries->arena, &open->findings, rejection)
+                           : err;
 }
 
 /* End a rejection of the same behaviour if the rejecter voted for the new approval. The ending
  * names the vote, so that it stops counting if the vote depends on a compromised key. */
 static enum tally_err end_rejection(const struct event *event, struct facts *facts,
-                                    const struct finding *rejection)
+                                    const struct finding *rejection, uint32_t copies)
 {
-    const struct inquiry inquiry = facts_inquiry(facts);
+    /* Feature level 6 stores the ending once for each copy, in every copy. */
+    const uint32_t repeats = facts->governance.level >= LEVEL_AGEING ? 1 : copies;
     struct registration rejected;
+    struct ending *endings = NULL;
+    uint32_t count = 0;
     struct terms terms;
-    bool ended = false;
-    enum tally_err err = inquiry_ended(&inquiry, rejection, ENDING_ENTIRELY, "", &ended);
+    enum tally_err err = registration_get(facts->entries, rejection->subject, &rejected);
 
-    if (err == TALLY_OK) err = registration_get(facts->entries, rejection->subject, &rejected);
-    if (err != TALLY_OK || ended ||
+    if (err != TALLY_OK ||
         !registration_same_behaviour(&rejected, &facts->usage.provenance.items[0].registration))
         return err;
     err = terms_get(facts->entries, event->subject, text_bytes(event->environment), &terms);
-    for (uint32_t i = 0; err == TALLY_OK && i < terms.voters_count; i++)
-        if (terms.voters[i].index > rejection->index)
-            err = add_ending(
-                facts, registration_own(&rejected), rejection->index, terms.voters[i].principal,
-                (struct ending){
-                    .extent = ENDING_ENTIRELY, .index = terms.voters[i].index, .version = ""});
-    return err;
+    for (uint32_t repeat = 0; repeat < repeats; repeat++)
+        for (uint32_t i = 0; err == TALLY_OK && i < terms.voters_count; i++)
+            if (terms.voters[i].index > rejection->index &&
+                strcmp(terms.voters[i].principal, rejection->actor) == 0)
+                err = ARENA_APPEND(facts->entries->arena, endings, count,
+                                   (struct ending){.extent = ENDING_ENTIRELY,
+                                                   .index = terms.voters[i].index,
+                                                   .version = ""});
+    if (err != TALLY_OK || count == 0) return err;
+    return add_endings(facts, registration_own(&rejected), rejection->index, NULL, endings,
+                       count);
 }
 
 static enum tally_err end_rejections(const struct event *event, struct facts *facts)
 {
     const struct provenance_item *version = facts->usage.provenance.items;
+    struct rejections open = {.copies = NULL};
     enum tally_err err = TALLY_OK;
 
     if (facts->governance.level < LEVEL_APPLICATIONS || event_recipe(event) != NULL)
@@ -588,8 +625,10 @@ static enum tally_err end_rejections(const struct event *event, struct facts *fa
         for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
             if (adverse_ends_by(&findings->items[k], ENDS_BY_VOTE) &&
                 strcmp(findings->items[k].label, event->environment) == 0)
-                err = end_rejection(event, facts, &findings->items[k]);
+                err = add_rejection(facts, &findings->items[k], &open);
     }
+    for (uint32_t i = 0; i < open.findings.count && err == TALLY_OK; i++)
+        err = end_rejection(event, facts, &open.findings.items[i], open.copies[i]);
     return err;
 }
 
@@ -631,6 +670,7 @@ enum tally_err findings_change(const struct event *event, struct facts *facts)
 static enum tally_err link_endpoint(const struct entries *entries, const char *path,
                                     uint64_t occurred_ms, struct incident_links *links)
 {
+    struct hash_index linked = hash_index_of(entries->arena, &links->keys);
     struct hashes roots;
     enum tally_err err = turnover_roots_at(entries, path, occurred_ms, &roots);
 
@@ -638,7 +678,7 @@ static enum tally_err link_endpoint(const struct entries *entries, const char *p
         struct hashes keys;
 
         err = registrations_keys_of(entries, &roots.items[i], &keys);
-        if (err == TALLY_OK) err = hashes_add_all(entries->arena, &links->keys, keys);
+        if (err == TALLY_OK) err = hash_index_add_all(&linked, keys);
     }
     return err;
 }

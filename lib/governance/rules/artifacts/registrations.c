@@ -8,6 +8,7 @@
  * name cannot drop an input. */
 #include "governance/rules/artifacts/registrations.h"
 
+#include "base/work.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/prompts.h"
@@ -16,6 +17,7 @@
 #include "governance/rules/artifacts/test_links.h"
 #include "governance/state/application.h"
 #include "governance/state/content.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/licences.h"
 #include "governance/state/registration.h"
 
@@ -98,26 +100,42 @@ static enum tally_err order_prompt_inputs(const struct entries *entries,
     return TALLY_OK;
 }
 
+enum tally_err registrations_first_owners(const struct entries *entries,
+                                          const struct registration *subject,
+                                          struct names *ret_owners)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_owners = (struct names){.count = 0};
+    for (uint32_t i = 0; i < subject->own_count && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &subject->keys.items[i], &content);
+        if (err == TALLY_OK && content.first[0] != '\0')
+            err = names_add(entries->arena, ret_owners, content.first);
+    }
+    return err;
+}
+
 /* A base whose weights were first registered as a version is built from that version. Weights
  * that were first registered as an untraced merge or quantised copy stay one until a version
  * names their sources. */
 static enum tally_err inherit_origin(const struct entries *entries, bool is_base,
                                      struct registration *subject)
 {
-    enum tally_err err = TALLY_OK;
+    struct names owners;
 
     if (!is_base && registration_has_source(subject)) return TALLY_OK;
-    for (uint32_t i = 0; i < subject->own_count && err == TALLY_OK; i++) {
-        struct registration first;
-        struct content content;
+    enum tally_err err = registrations_first_owners(entries, subject, &owners);
 
-        err = content_get(entries, &subject->keys.items[i], &content);
-        if (err != TALLY_OK || content.first[0] == '\0') continue;
-        err = registration_get(entries, content.first, &first);
+    for (uint32_t i = 0; i < owners.count && err == TALLY_OK; i++) {
+        struct registration first;
+
+        err = registration_get(entries, owners.items[i], &first);
         if (err != TALLY_OK) return err;
         if (is_base)
             err = first.kind != 0
-                      ? names_add(entries->arena, &subject->inputs, content.first)
+                      ? names_add(entries->arena, &subject->inputs, owners.items[i])
                       : names_add_all(entries->arena, &subject->inputs, &first.inputs);
         else if (registration_untraced(&first) && subject->kind != REGISTRATION_MERGE)
             subject->kind = first.kind;
@@ -145,7 +163,9 @@ static enum tally_err add_digests(struct arena *arena, struct hashes *keys,
 static enum tally_err add_unfrozen(const struct entries *entries, const struct hashes *primary,
                                    struct registration *registration)
 {
-    struct hashes frozen = {.count = 0};
+    struct hashes listed = *primary, frozen = {.count = 0};
+    struct hash_index in_listed = hash_index_of(entries->arena, &listed);
+    struct hash_index in_frozen = hash_index_of(entries->arena, &frozen);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; primary->count > 1 && i < registration->inputs.count; i++) {
@@ -153,9 +173,9 @@ static enum tally_err add_unfrozen(const struct entries *entries, const struct h
 
         if (err == TALLY_OK)
             err = registration_get(entries, registration->inputs.items[i], &input);
-        for (uint32_t k = 0; k < primary->count && err == TALLY_OK; k++)
-            if (hashes_have(&input.keys, &primary->items[k]))
-                err = hashes_add(entries->arena, &frozen, &primary->items[k]);
+        for (uint32_t k = 0; err == TALLY_OK && k < input.keys.count; k++)
+            if (hash_index_has(&in_listed, &input.keys.items[k]))
+                err = hash_index_add(&in_frozen, &input.keys.items[k]);
     }
     for (uint32_t i = 0; i < primary->count && err == TALLY_OK; i++)
         if (frozen.count == primary->count || !hashes_have(&frozen, &primary->items[i]))
@@ -305,6 +325,7 @@ static enum tally_err add_claim(struct arena *arena, struct content *content,
     uint32_t limit =
         level >= LEVEL_APPLICATIONS ? CONTENT_FIRST_CLAIMS_MAX : CONTENT_CLAIMS_MAX;
 
+    work_compare(content->claims_count);
     for (uint32_t i = 0; i < content->claims_count; i++) {
         const struct input_claim *known = &content->claims[i];
 

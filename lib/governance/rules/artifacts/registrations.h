@@ -20,4 +20,9 @@ TALLY_NODISCARD enum tally_err registrations_keys_of(const struct entries *entri
                                                      const struct tally_hash *root,
                                                      struct hashes *ret_keys);
 
+/* The subjects that were registered first with the own keys of `subject`, each once. */
+TALLY_NODISCARD enum tally_err registrations_first_owners(const struct entries *entries,
+                                                          const struct registration *subject,
+                                                          struct names *ret_owners);
+
 #endif

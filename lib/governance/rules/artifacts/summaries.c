@@ -281,18 +281,20 @@ static enum tally_err add_named(const struct event *event, const struct facts *f
 
 enum tally_err summaries_change(const struct event *event, const struct facts *facts)
 {
-    const struct hashes *keys = &facts->changed_keys;
+    struct hashes keys = {.count = 0};
     struct names versions = {.count = 0};
 
     if (facts->governance.level < LEVEL_AGEING) return TALLY_OK;
     enum tally_err err = add_named(event, facts, &versions);
 
-    for (uint32_t i = 0; i < keys->count && err == TALLY_OK; i++) {
+    if (err == TALLY_OK)
+        err = hashes_add_all(facts->entries->arena, &keys, facts->changed_keys);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         const struct inquiry inquiry = facts_inquiry(facts);
 
-        err = older_findings_update(&inquiry, &keys->items[i]);
+        err = older_findings_update(&inquiry, &keys.items[i]);
         if (err == TALLY_OK && versions.count <= FOLLOWERS_MAX)
-            err = add_users(facts->entries, &keys->items[i], &versions);
+            err = add_users(facts->entries, &keys.items[i], &versions);
     }
     if (err == TALLY_OK && event->type == EVENT_STAGE_TRANSITIONED)
         err = update_approval(facts, event->subject, text_bytes(event->environment), true);

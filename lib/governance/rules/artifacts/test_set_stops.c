@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 
+#include "base/map.h"
+#include "base/work.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "governance/state/content.h"
 #include "governance/state/data_files.h"
+#include "governance/state/hash_index.h"
 
 static bool is_data_set(const char *path)
 {
@@ -21,6 +24,7 @@ static void heirs_key(const char *path, struct tally_hash *ret_key)
 /* An incomplete list is of no use, so it takes no stop. */
 static bool takes(const struct test_set_stops *stops, uint64_t index)
 {
+    work_compare(stops->count);
     for (uint32_t i = 0; i < stops->count; i++)
         if (stops->items[i].index == index) return false;
     return stops->is_complete;
@@ -98,6 +102,7 @@ static enum tally_err inherit(const struct entries *entries, const char *path,
 {
     struct test_set_stops inherited;
     struct hashes covered = {.count = 0};
+    struct hash_index index = hash_index_of(entries->arena, &covered);
     struct tally_hash heirs;
     uint32_t left = 0;
     enum tally_err err = test_set_stops_get(entries, source, &inherited);
@@ -109,7 +114,7 @@ static enum tally_err inherit(const struct entries *entries, const char *path,
         err = add_stop(entries->arena, stops, inherited.items[i]);
     if (err == TALLY_OK) err = get_keys(entries, source, &covered);
     for (uint32_t i = 0; i < keys->count; i++)
-        if (!hashes_have(&covered, &keys->items[i])) keys->items[left++] = keys->items[i];
+        if (!hash_index_has(&index, &keys->items[i])) keys->items[left++] = keys->items[i];
     keys->count = left;
     heirs_key(source, &heirs);
     return err == TALLY_OK ? watchers_add(entries, &heirs, path) : err;
@@ -157,24 +162,27 @@ static int compare_ages(const void *a, const void *b)
 
 enum tally_err test_set_stops_watch(const struct entries *entries, const char *path)
 {
-    struct names reached = {.count = 0};
+    MAP_OF(bool) reached = {0};
     struct unwatched *sets = NULL;
     uint32_t count = 0;
-    enum tally_err err = names_add(entries->arena, &reached, path);
+    enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < reached.count && err == TALLY_OK; i++) {
+    if (MAP_PUT(entries->arena, &reached, path) == NULL) return TALLY_E_NO_MEMORY;
+    MAP_EACH (&reached, each) {
+        const char *name = map_key(each);
         struct test_set_stops stops;
         struct registration registration;
 
-        if (!is_data_set(reached.items[i])) continue;
-        err = test_set_stops_get(entries, reached.items[i], &stops);
+        if (err != TALLY_OK || !is_data_set(name)) continue;
+        err = test_set_stops_get(entries, name, &stops);
         if (err != TALLY_OK || stops.is_watched) continue;
-        err = registration_get(entries, reached.items[i], &registration);
-        const struct unwatched set = {reached.items[i], registration.index,
-                                      registration.inputs};
+        err = registration_get(entries, name, &registration);
+        const struct unwatched set = {name, registration.index, registration.inputs};
 
         if (err == TALLY_OK) err = ARENA_APPEND(entries->arena, sets, count, set);
-        if (err == TALLY_OK) err = names_add_all(entries->arena, &reached, &set.inputs);
+        for (uint32_t i = 0; i < set.inputs.count && err == TALLY_OK; i++)
+            if (MAP_PUT(entries->arena, &reached, set.inputs.items[i]) == NULL)
+                err = TALLY_E_NO_MEMORY;
     }
     /* A source was registered before the sets that are derived from it. */
     if (count > 0) qsort(sets, count, sizeof *sets, compare_ages);

@@ -6,6 +6,7 @@
 #include "governance/rules/artifacts/test_set_stops.h"
 #include "governance/state/content.h"
 #include "governance/state/data_files.h"
+#include "governance/state/hash_index.h"
 #include "governance/state/test_sets.h"
 
 enum {
@@ -129,11 +130,13 @@ static enum tally_err add_source(struct arena *arena, const struct registration 
 static enum tally_err get_all_files(const struct entries *entries, const char *path,
                                     const struct registration *source, struct hashes *ret_files)
 {
+    struct hashes keys = source->keys;
+    struct hash_index index = hash_index_of(entries->arena, &keys);
     uint32_t count = 0;
     const enum tally_err err = data_files_get(entries, path, ret_files);
 
     for (uint32_t i = 0; i < ret_files->count; i++)
-        if (!hashes_have(&source->keys, &ret_files->items[i]))
+        if (!hash_index_has(&index, &ret_files->items[i]))
             ret_files->items[count++] = ret_files->items[i];
     ret_files->count = count < FULL_LIST ? count : 0;
     return err;
@@ -205,7 +208,7 @@ static enum tally_err walk_sources(struct walk *walk, uint32_t number)
 static enum tally_err find_sources(const struct entries *entries, const struct names *sets,
                                    struct test_sources *ret_sources)
 {
-    struct test_data keys = {.limit = TEST_DATA_SOURCES_MAX};
+    struct test_data keys = {.limit = TEST_DATA_SOURCES_MAX, .is_sorted = true};
     struct walk walk = {.entries = entries,
                         .sets = *sets,
                         .sources = &keys,
@@ -215,6 +218,7 @@ static enum tally_err find_sources(const struct entries *entries, const struct n
 
     if (err != TALLY_OK || found) return err;
     ret_sources->first_files.limit = TEST_DATA_SOURCES_MAX;
+    ret_sources->first_files.is_sorted = true;
     for (uint32_t i = 0; i < sets->count && err == TALLY_OK; i++) {
         err = walk_sources(&walk, i);
         if (err == TALLY_OK) err = test_set_stops_watch(entries, sets->items[i]);

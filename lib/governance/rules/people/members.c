@@ -17,7 +17,7 @@
 static enum tally_err check_policy(const struct govern *govern, struct bytes name,
                                    const struct ledger_config *config, bool *ret_valid)
 {
-    struct trust *trust = malloc(sizeof *trust);
+    struct trust *trust = arena_alloc(govern->entries.arena, sizeof *trust);
     char text[LIMIT_NAME_SIZE + 1] = "";
     enum tally_err err;
 
@@ -26,7 +26,6 @@ static enum tally_err check_policy(const struct govern *govern, struct bytes nam
     memcpy(text, name.data, name.size);
     err = trust_file_make(text, &govern->ledger_id, config, config->publication, trust, NULL);
     *ret_valid = err == TALLY_OK && trust->quorum != TRUST_NOBODY;
-    free(trust);
     return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
 }
 
