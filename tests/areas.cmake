@@ -43,7 +43,7 @@ tally_area(artifacts
     process/test_tool_runs process/test_result_tools)
 tally_area(rules
   TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/sample
-    eligibility/many_versions
+    eligibility/many_versions "limits/.*"
     "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|hosted|hosted_questions|odd_events|p256|policy_report|prompts|replicas|root|workflow)"
   PROGRAMS eligibility_driver replica)
 

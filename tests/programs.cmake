@@ -165,6 +165,11 @@ endforeach()
 file(GLOB sources CONFIGURE_DEPENDS ageing/*.c)
 tally_program(ageing "${sources}")
 
+file(GLOB sources CONFIGURE_DEPENDS limits/*.c)
+tally_program(limits "${sources}")
+target_link_options(limits PRIVATE # planted.c
+  -Wl,--wrap=govern_gather,--wrap=state_get,--wrap=state_set,--wrap=state_subject,--wrap=policy_decide,--wrap=decide)
+
 # Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file of its corpus and seeded
 # mutations of them.
 add_library(tally_fuzz_replay OBJECT fuzz/replay_main.c)
