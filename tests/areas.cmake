@@ -75,7 +75,7 @@ tally_area(chaos
   PROGRAMS network_faults steady tallyd_faults watchers)
 
 tally_area(client
-  TESTS unit/client/ unit/recorder/ unit/wire/ unit/workflow/ fuzz/rpc "conformance/.*" "process/test_(gate_files|library|recorder|refused_stops|watchers)"
+  TESTS unit/client/ unit/recorder/ unit/wire/ unit/workflow/ fuzz/rpc "conformance/.*" "process/test_(client_model|gate_files|library|recorder|refused_stops|watchers)"
   PROGRAMS watchers follow_log gate_loader record_command record_event recorder tally_archive tally_shared tally-signer-pkcs11)
 tally_area(verification
   TESTS "process/test_(busy_checks|gate_compatibility|known_links|large_proofs|lying_node)")
