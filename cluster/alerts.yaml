@@ -190,7 +190,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The server {{ $labels.instance }} is down, or cannot do its work"
-          do: "Read its log, and the reason at /readyz. Check that it runs and reaches the nodes, its reader certificate, its trust file, its tokens and its disk."
+          do: "Read its log, and the reason at /readyz. Check that it runs and reaches the nodes, its reader certificate, its trust file, its tokens, its clock and its disk."
       - alert: TallyServerResourceFails
         expr: tally_server_resource_failing == 1
         for: 2m

@@ -202,6 +202,11 @@ uint32_t remote_log_retry_after_s(const struct remote_log *log)
     return log->reply.retry_after_s;
 }
 
+uint64_t remote_log_clock_ms(const struct remote_log *log)
+{
+    return http_reply_clock_ms(&log->reply);
+}
+
 /* Object stores answer 403 for a missing file unless the client may list the bucket. */
 static bool was_missing(const struct remote_log *log)
 {

@@ -172,6 +172,7 @@ static const struct binding_row status_response_rows[] = {
     BYTES(STATUS, level_support, level_support),
     U32(STATUS, readers, readers),
     U32(STATUS, reading_flags, reading_flags),
+    U64(STATUS, clock_ms, clock_ms),
     {BINDING_CUSTOM, .fault = status_fault},
 };
 

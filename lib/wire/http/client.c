@@ -159,6 +159,16 @@ static bool parse_date(const char *text, time_t *ret_time)
     return found;
 }
 
+uint64_t http_reply_clock_ms(const struct http_reply *reply)
+{
+    time_t date = 0;
+
+    if (http_reply_header(reply, "Age") != NULL ||
+        !parse_date(http_reply_header(reply, "Date"), &date) || date < 0)
+        return 0;
+    return (uint64_t)date * 1000;
+}
+
 /* A date counts from the reply's own Date, so that the two clocks need not agree. */
 static uint32_t retry_after_s(const struct http_reply *reply)
 {

@@ -128,6 +128,7 @@ void serve_status(struct run *run, struct served_request *request)
     to->members_count = status->members_count;
     to->time_ms = atomic_load(&run->time_ms);
     to->disk_written = disk_written();
+    to->clock_ms = clock_wall_ms();
     to->uptime_ms = clock_monotonic_ms() - run->started_ms;
     to->version = build_id();
     to->trouble =

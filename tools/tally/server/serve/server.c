@@ -30,6 +30,7 @@
 #include "base/text/text.h"
 #include "bucket/bucket.h"
 #include "client/documents/inventory.h"
+#include "client/gate/result.h"
 #include "crypto/hash.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
@@ -350,7 +351,27 @@ static struct http_server_options dispatch_options(struct server *server)
 
 /* ---- readiness ------------------------------------------------------------------------- */
 
-enum { REUSE_MS = 1000, TIMEOUT_MS = 2000 };
+enum {
+    REUSE_MS = 1000,
+    TIMEOUT_MS = 2000,
+    PROOF_AGE_MS = 60 * 1000, /* the age that a node's newest status proof can have */
+};
+
+/* Returns NULL, or a static sentence if this machine's clock makes a gate refuse new status
+ * proofs. An older node reports only the time of its last record, which may be long ago. */
+static const char *readiness_of_clock(const struct tally_status_result *status)
+{
+    const uint64_t now_ms = clock_wall_ms();
+    const uint64_t ledger_ms = max_u64(status->clock_ms, status->time_ms);
+
+    if (ledger_ms > now_ms + STATUS_FUTURE_MS)
+        return "the server's clock is more than 5 minutes behind the ledger's, so it cannot "
+               "verify answers; check the time on this machine and on the nodes";
+    if (status->clock_ms != 0 && now_ms + PROOF_AGE_MS > ledger_ms + STATUS_NEW_MS)
+        return "the server's clock is more than 9 minutes ahead of the ledger's, so it cannot "
+               "verify answers; check the time on this machine and on the nodes";
+    return NULL;
+}
 
 /* Returns NULL, or a static sentence that says what is wrong. It waits 2 seconds for a
  * response, and asks at most once a second. */
@@ -372,6 +393,9 @@ static const char *readiness_of_nodes(const struct server *server, struct readin
     if (err == TALLY_OK || (err == TALLY_E_ACCESS && !server_reads_log(server->settings)))
         err = tally_client_status(readiness->client, &status, NULL);
     if (err == TALLY_OK) memcpy(&readiness->ledger_id, status->ledger_id, TALLY_HASH_BYTES);
+    const char *wrong_clock =
+        err == TALLY_OK && options.trust_file != NULL ? readiness_of_clock(status) : NULL;
+
     tally_client_result_free(log);
     tally_client_result_free(status);
     if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
@@ -380,7 +404,7 @@ static const char *readiness_of_nodes(const struct server *server, struct readin
     }
     readiness->asked_ms = clock_monotonic_ms();
     readiness->reason =
-        err == TALLY_OK ? NULL
+        err == TALLY_OK ? wrong_clock
         : err == TALLY_E_ACCESS
             ? "the nodes refuse this server; give it a valid reader certificate with full "
               "access"

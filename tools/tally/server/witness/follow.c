@@ -22,6 +22,7 @@
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
 #include "server/runtime/plain.h"
+#include "server/tiles/cosigning_policy.h"
 #include "server/witness/witness_internal.h"
 
 enum {
@@ -499,6 +500,15 @@ static enum tally_err extend_copy(struct witness_follower *follower,
                 "the downloaded records do not match the signed root hash");
 }
 
+/* A tile server refuses a cosignature whose time is too far from its own clock. */
+static void compare_clocks(struct witness_follower *follower)
+{
+    const uint64_t own_ms = clock_wall_ms(), log_ms = remote_log_clock_ms(follower->log);
+    const uint64_t apart_ms = max_u64(own_ms, log_ms) - min_u64(own_ms, log_ms);
+
+    follower->witness->clock_differs = log_ms != 0 && apart_ms / 1000 > COSIGNING_CLOCK_SKEW_S;
+}
+
 static enum tally_err poll_log(struct witness_follower *follower, struct tally_diag *diag)
 {
     struct export_checkpoint note, copy;
@@ -508,6 +518,7 @@ static enum tally_err poll_log(struct witness_follower *follower, struct tally_d
     if (err == TALLY_OK)
         err = remote_log_note(follower->log, REMOTE_LATEST, follower->arena, &note, diag);
     if (err != TALLY_OK) return err;
+    compare_clocks(follower);
     if (copy.note.data != NULL && checkpoint_equal(&note.checkpoint, &copy.checkpoint))
         return TALLY_OK;
     err = check_members(follower, &note, diag);

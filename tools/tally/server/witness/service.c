@@ -227,15 +227,25 @@ static struct service {
     struct monitored monitored;
 } the_service;
 
-static const char *unready(void *context)
+static bool has_stopped(struct witness *witness)
 {
-    struct witness *witness = ((const struct service *)context)->witness;
-
     witness_lock(witness);
     const bool stopped = witness->stopped != NULL || witness->conflict.note != NULL;
 
     witness_unlock(witness);
-    return stopped ? "the witness has stopped signing; run 'tally witness status'" : NULL;
+    return stopped;
+}
+
+static const char *unready(void *context)
+{
+    struct witness *witness = ((const struct service *)context)->witness;
+
+    if (has_stopped(witness))
+        return "the witness has stopped signing; run 'tally witness status'";
+    if (witness->clock_differs)
+        return "the witness's clock differs from that of the log's server by more than 5 "
+               "minutes, so its cosignatures are refused; check the time on both machines";
+    return NULL;
 }
 
 static void put_metrics(void *context, FILE *out)
@@ -267,7 +277,7 @@ static void put_metrics(void *context, FILE *out)
     metrics_put(out, "tally_witness_cosignatures_total",
                 "Cosignatures since the process started.", (double)witness->cosignatures);
     metrics_put(out, "tally_witness_stopped", "1 if the witness has stopped signing.",
-                unready(context) != NULL);
+                has_stopped(witness));
     metrics_put_free_space(out, witness->folder);
 }
 

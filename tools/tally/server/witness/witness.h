@@ -76,6 +76,7 @@ struct witness {
     struct json_t *stopped; /* never changes once it is set */
 
     atomic_bool halted;            /* `stopped` is set */
+    atomic_bool clock_differs;     /* from that of the log's server, at the last poll */
     _Atomic uint64_t latest_size;  /* of the largest note that the members signed */
     _Atomic uint64_t current_ms;   /* monotonic: when `audited` last was the log's newest */
     _Atomic uint64_t cosignatures; /* since the process started */
