@@ -31,8 +31,9 @@ struct node {
     struct dialer *dialer;  /* NULL: never dialed */
     uint64_t head_until_ms; /* the earliest end of its head start */
     bool had_start;         /* its head start has ended, or it has connected */
-    bool connected;         /* this field and the next are guarded by the lock */
+    bool connected;         /* this field and the next two are guarded by the lock */
     unsigned losses;        /* connections that ended */
+    uint64_t down_ms;       /* when it was first dialled, or last disconnected */
 };
 
 struct reach {
@@ -58,7 +59,10 @@ static void set_connected(struct node *node, bool connected)
 {
     pthread_mutex_lock(&node->reach->lock);
     node->connected = connected;
-    if (!connected) node->losses++;
+    if (!connected) {
+        node->losses++;
+        node->down_ms = clock_monotonic_ms();
+    }
     pthread_cond_signal(&node->reach->changed);
     pthread_mutex_unlock(&node->reach->lock);
 }
@@ -266,6 +270,7 @@ void reach_redial(struct reach *reach)
 
     if (node->dialer == NULL) return;
     pthread_mutex_lock(&reach->lock);
+    if (node->connected) node->down_ms = clock_monotonic_ms();
     node->connected = false; /* the link closes asynchronously */
     pthread_mutex_unlock(&reach->lock);
     dialer_again(node->dialer);
@@ -340,6 +345,7 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
 
     if (node->dialer != NULL) return TALLY_OK;
     node->head_until_ms = now_ms + HEAD_START_MS;
+    node->down_ms = now_ms; /* without a dialer, no callback runs */
     return dialer_open(&config, &node->dialer, diag);
 }
 
@@ -455,6 +461,17 @@ enum tally_err reach_connect(struct reach *reach, uint64_t until_ms, bool *ret_c
     }
 }
 
+bool reach_await(struct reach *reach, size_t node, uint32_t ms)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    reach_select(reach, node);
+    pthread_mutex_lock(&reach->lock);
+    const uint64_t until_ms = reach->nodes[node].down_ms + ms;
+    pthread_mutex_unlock(&reach->lock);
+    return wait_connected(reach, 1, until_ms > now_ms ? until_ms - now_ms : 0);
+}
+
 /* ---- requests ---- */
 
 enum reach_result reach_ask(struct reach *reach, struct bytes request, uint64_t until_ms,
@@ -482,6 +499,6 @@ enum reach_result reach_ask(struct reach *reach, struct bytes request, uint64_t 
     *ret_answer = reach->answer;
     reach->answer = NULL;
     pthread_mutex_unlock(&reach->lock);
-    if (result == REACH_SILENT) dialer_again(node->dialer);
+    if (result == REACH_SILENT) reach_redial(reach);
     return result;
 }

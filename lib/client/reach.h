@@ -81,6 +81,11 @@ bool reach_interrupted(const struct reach *reach);
 TALLY_NODISCARD enum tally_err reach_connect(struct reach *reach, uint64_t until_ms,
                                              bool *ret_connected, struct tally_diag *diag);
 
+/* Selects a node that has been dialled, and returns whether it is connected. It waits until
+ * `ms` after the node was first dialled or last disconnected, so a node that has been down for
+ * longer causes no wait. */
+bool reach_await(struct reach *reach, size_t node, uint32_t ms);
+
 enum reach_result {
     REACH_ANSWERED,
     REACH_UNSENT, /* the connection was already closed, so the request was not sent */

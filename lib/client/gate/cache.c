@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -30,6 +31,7 @@ struct slot {
     char directory[DISK_PATH_MAX - NAME_SIZE];
     char newest[DISK_PATH_MAX], superseded[DISK_PATH_MAX];
     char yes[DISK_PATH_MAX], no[DISK_PATH_MAX];
+    char stop[DISK_PATH_MAX]; /* shared by all environments, and not guarded by the lock */
 };
 
 /* ---- verification ---------------------------------------------------------------------- */
@@ -143,15 +145,17 @@ static enum tally_err note_environment(const struct cache *cache, const char *en
     return file_write(path, text_bytes(environment), 0644, diag);
 }
 
-static void slot_name(const struct cache *cache, const char *environment, struct slot *slot)
+static void slot_name_by_hash(const struct cache *cache, const char *environment_hex,
+                              struct slot *slot)
 {
     const struct tally_check_query *query = &cache->question->check;
     char hex[OUT_HEX_SIZE];
 
     *slot = (struct slot){.gate = cache->gate, .question = cache->question};
-    hash_names(environment, NULL, hex);
     (void)snprintf(slot->directory, sizeof slot->directory, "%.*s/%s-%.32s", CACHE_PATH_MAX,
-                   slot->gate->cache, OUT_HEX(query->manifest_root), hex);
+                   slot->gate->cache, OUT_HEX(query->manifest_root), environment_hex);
+    (void)snprintf(slot->stop, sizeof slot->stop, "%.*s/stop-%s.status", CACHE_PATH_MAX,
+                   slot->gate->cache, OUT_HEX(query->manifest_root));
     hash_names(query->model, query->version, hex);
     if (query->endpoint != NULL) hash_names(query->endpoint, hex, hex);
     if (slot->question->weights_count > 0) {
@@ -166,6 +170,14 @@ static void slot_name(const struct cache *cache, const char *environment, struct
     (void)snprintf(slot->newest, sizeof slot->newest, "%s/newest.status", slot->directory);
     (void)snprintf(slot->superseded, sizeof slot->superseded, "%s/superseded.status",
                    slot->directory);
+}
+
+static void slot_name(const struct cache *cache, const char *environment, struct slot *slot)
+{
+    char hex[OUT_HEX_SIZE];
+
+    hash_names(environment, NULL, hex);
+    slot_name_by_hash(cache, hex, slot);
 }
 
 static enum tally_err fail_on_cache(const struct slot *slot, const char *verb,
@@ -232,21 +244,77 @@ static enum tally_err yes_may_remain(const struct tally_diag *why, struct tally_
                 why->text);
 }
 
+/* A finding or a retirement is about the artifact, and not about one approval. An answer does
+ * not show whether a finding spares another environment, so the cache assumes that it does
+ * not. */
+enum cache_scope cache_scope_of(const struct tally_answer *no)
+{
+    static const char *const reasons[] = {"data_quarantined", "data_withdrawn",
+                                          "evaluation_failed", "retired"};
+
+    if (no->check.answer == TALLY_E_REVOKED || no->check.answer == TALLY_E_BLOCKED)
+        return CACHE_EVERYWHERE;
+    for (size_t i = 0; i < COUNT(reasons); i++)
+        if (text_same(no->reason, reasons[i])) return CACHE_EVERYWHERE;
+    return CACHE_ONE_ENVIRONMENT;
+}
+
+/* `no` is the proof of the no, or NULL. A proof that is not older reflects its cause. */
+static enum tally_err forget_slot(struct slot *slot, const struct tally_status *no,
+                                  struct tally_diag *diag)
+{
+    struct tally_diag why = {""};
+    enum tally_err err = slot_lock(slot, true, &why);
+
+    if (err == TALLY_OK)
+        err = no != NULL && order_of(slot, slot->newest, no) >= SAME
+                  ? remove_each_yes(slot, &why)
+                  : invalidate(slot, &why);
+    slot_unlock(slot);
+    return err == TALLY_OK ? err : yes_may_remain(&why, diag);
+}
+
+/* Applies forget_slot() to every environment of the artifact, even after an error. The caller
+ * holds no lock. */
+static enum tally_err forget_everywhere(const struct cache *cache,
+                                        const struct tally_status *no, struct tally_diag *diag)
+{
+    const char *root = OUT_HEX(cache->question->check.manifest_root);
+    struct slot slot = {.gate = cache->gate};
+    struct dirent **entries = NULL;
+    struct tally_diag why = {""};
+    enum tally_err err = TALLY_OK;
+    const int count = scandir(cache->gate->cache, &entries, NULL, NULL);
+
+    if (count < 0) {
+        if (errno == ENOENT) return TALLY_OK;
+        (void)fail_on_cache(&slot, "read", &why);
+        return yes_may_remain(&why, diag);
+    }
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+
+        if (text_begins(name, root) && name[strlen(root)] == '-') {
+            slot_name_by_hash(cache, name + strlen(root) + 1, &slot);
+            if (forget_slot(&slot, no, diag) != TALLY_OK) err = TALLY_E_IO;
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return err;
+}
+
 enum tally_err cache_forget(const struct cache *cache, const char *environment,
-                            struct tally_diag *diag)
+                            enum cache_scope scope, struct tally_diag *diag)
 {
     char known[LIMIT_SUBJECT_SIZE + 1];
-    struct tally_diag why = {""};
     struct slot slot;
 
+    if (scope == CACHE_EVERYWHERE) return forget_everywhere(cache, NULL, diag);
     if (find_environment(cache, known)) environment = known;
     if (environment == NULL) return TALLY_OK;
     slot_name(cache, environment, &slot);
-    const bool done =
-        slot_lock(&slot, true, &why) == TALLY_OK && invalidate(&slot, &why) == TALLY_OK;
-
-    slot_unlock(&slot);
-    return done ? TALLY_OK : yes_may_remain(&why, diag);
+    return forget_slot(&slot, NULL, diag);
 }
 
 /* Refuses a yes if the newer proof in `path` answers the same question with a no. */
@@ -277,7 +345,8 @@ static enum tally_err store_in_slot(struct slot *slot, struct gate_result *live,
     if (err != TALLY_OK) return yes ? TALLY_OK : yes_may_remain(why, diag);
     const enum order newest = order_of(slot, slot->newest, live->status);
     const enum order superseded = order_of(slot, slot->superseded, live->status);
-    const bool outdated = newest == NEWER || superseded >= SAME;
+    const bool outdated = newest == NEWER || superseded >= SAME ||
+                          (yes && order_of(slot, slot->stop, live->status) == NEWER);
 
     if (yes && newest == NEWER) return check_not_reversed(slot, slot->newest, live, diag);
     if (yes && superseded == NEWER &&
@@ -296,14 +365,26 @@ static enum tally_err store_in_slot(struct slot *slot, struct gate_result *live,
     return yes_may_remain(why, diag);
 }
 
+/* The file comes first, so that a concurrent yes either sees it or is removed afterwards. */
+static enum tally_err store_stop(const struct cache *cache, const struct slot *slot,
+                                 const struct gate_result *no, struct tally_diag *diag)
+{
+    const struct bytes proof = bytes_of(no->public.proof.data, no->public.proof.size);
+
+    if (order_of(slot, slot->stop, no->status) < SAME)
+        (void)!file_write(slot->stop, proof, 0644, NULL);
+    return forget_everywhere(cache, no->status, diag);
+}
+
 enum tally_err cache_store(const struct cache *cache, struct gate_result *result,
                            struct tally_diag *diag)
 {
     const char *environment = result->answer.check.environment;
+    const enum cache_scope scope = cache_scope_of(&result->answer);
     struct slot slot;
 
     if (!result->public.verified && !gate_is_yes(result))
-        return cache_forget(cache, environment, diag);
+        return cache_forget(cache, environment, scope, diag);
     if (!result->public.verified)
         return fail(diag, result->defect, "a cache requires a complete proof: %.220s",
                     result->unverified.text);
@@ -314,6 +395,8 @@ enum tally_err cache_store(const struct cache *cache, struct gate_result *result
         result->warning.text[0] == '\0')
         (void)note_environment(cache, environment, &result->warning);
     slot_unlock(&slot);
+    if (scope == CACHE_EVERYWHERE && store_stop(cache, &slot, result, diag) != TALLY_OK)
+        return TALLY_E_IO;
     return err;
 }
 

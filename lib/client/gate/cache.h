@@ -15,6 +15,10 @@
  * A file endpoint-HASH names the environment of an endpoint. It only selects the subdirectory;
  * the proof shows the environment itself.
  *
+ * A file stop-ROOT.status has the newest proven no that concerned the artifact in every
+ * environment. It never answers, but keeps an older yes, which was still on its way, out of all
+ * subdirectories.
+ *
  * If the trust file requires outside witnesses, a no is stored with the members' cosignatures
  * alone. Such a proof never answers yes, whatever the question is.
  *
@@ -33,6 +37,10 @@ struct cache {
     const struct tally_question *question;
 };
 
+/* The environments in which a no removes the artifact's yeses. */
+enum cache_scope { CACHE_ONE_ENVIRONMENT, CACHE_EVERYWHERE };
+enum cache_scope cache_scope_of(const struct tally_answer *no);
+
 /* Stores the result of gate_ask(). A failure to store a yes only sets its warning. Errors:
  * TALLY_E_STALE (the cache has a newer no), TALLY_E_LEVEL (the proof of a yes does not cover
  * the question), and that of cache_forget(). */
@@ -41,7 +49,7 @@ TALLY_NODISCARD enum tally_err cache_store(const struct cache *cache,
 /* Removes every yes after a response that may be a no, but has no usable proof. `environment`
  * is that of the response, or NULL. Errors: TALLY_E_IO (a yes may remain). */
 TALLY_NODISCARD enum tally_err cache_forget(const struct cache *cache, const char *environment,
-                                            struct tally_diag *diag);
+                                            enum cache_scope scope, struct tally_diag *diag);
 /* Returns true if the cache has a newer proof than `yes` whose answer is no. */
 bool cache_is_reversed(const struct cache *cache, const struct gate_result *yes);
 /* Returns true if the cache may have seen a no that a question with fewer digests misses. */

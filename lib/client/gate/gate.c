@@ -168,6 +168,8 @@ static enum tally_err check_arguments(const struct tally_gate *gate,
 struct nodes {
     struct cluster cluster;
     bool reachable;        /* one answered the last question, if only with an unproven yes */
+    bool silent;           /* none responds at all, or the caller wants none to be asked */
+    bool outage;           /* the last question went to the cache */
     struct gate_seen seen; /* for the last question */
 };
 
@@ -194,20 +196,33 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
                              : gate_ask(nodes->cluster, gate, question, seen, &result, &why);
 
     nodes->reachable = seen->yes || seen->no;
+    nodes->outage = err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE;
     if (err == TALLY_OK)
         return gate_result_return(result, cache_store(&cache, result, diag), ret_result);
-    if ((err == TALLY_E_TOO_LARGE || seen->no) && cache_forget(&cache, NULL, diag) != TALLY_OK)
+    if ((err == TALLY_E_TOO_LARGE || seen->no) &&
+        cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, diag) != TALLY_OK)
         return TALLY_E_IO;
-    if (err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE)
-        return cache_load(&cache, why.text, ret_result, diag);
-    return fail(diag, err, "%s", why.text);
+    if (!nodes->outage) return fail(diag, err, "%s", why.text);
+    if (nodes->silent) return cache_load(&cache, why.text, ret_result, diag);
+    err = gate_answer_in_outage(nodes->cluster, &cache, why.text, seen, ret_result, diag);
+    nodes->silent = !seen->response;
+    return err;
+}
+
+static enum tally_cache_source next_source(const struct nodes *nodes,
+                                           const struct tally_gate *gate, bool cached)
+{
+    if (!cached && !nodes->outage && !gate_in_outage(gate)) return TALLY_CACHE_ONLINE;
+    if (nodes->reachable) return TALLY_CACHE_BRIEF;
+    return nodes->silent ? TALLY_CACHE_OFFLINE : TALLY_CACHE_NO_QUORUM;
 }
 
 enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
                             const struct tally_question *question, bool *ret_saw_no,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF};
+    struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF,
+                          .silent = gate->source == TALLY_CACHE_OFFLINE};
     const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true};
     struct tally_question asked = *question;
     struct gate_result *result = NULL;
@@ -221,10 +236,7 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
     if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, diag);
     if (ret_saw_no != NULL) *ret_saw_no = nodes.seen.no;
     if (err != TALLY_OK) return err;
-    if (result->public.cached || gate_in_outage(gate))
-        result->public.next_source = nodes.reachable ? TALLY_CACHE_BRIEF : TALLY_CACHE_OFFLINE;
-    else
-        result->public.next_source = TALLY_CACHE_ONLINE;
+    result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;
     return TALLY_OK;
 }

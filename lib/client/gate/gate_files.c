@@ -299,7 +299,7 @@ static enum tally_err ask_without_proof(struct checking *checking, struct tally_
 
     if (err != TALLY_OK || gate_is_yes(checking->result) || checking->gate.cache == NULL)
         return err;
-    return cache_forget(&cache, checking->result->answer.check.environment, diag);
+    return cache_store(&cache, checking->result, diag);
 }
 
 /* Settles for a proof of the artifact's digests without the base's, or else of none, and marks

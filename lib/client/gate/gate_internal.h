@@ -3,6 +3,7 @@
  *   gate.c        checks the arguments, and chooses the nodes, the cache or one proof
  *   gate_files.c  compares the files behind a yes with their registration, and may ask again
  *   ask.c         asks the nodes one question, and verifies their answer
+ *   outage.c      answers from the cache, unless a node's own state has a later no
  *
  * The client's rules for threads apply. */
 #ifndef GATE_GATE_INTERNAL_H
@@ -13,8 +14,9 @@
 
 /* What a call has seen, even if it fails. */
 struct gate_seen {
-    bool no;  /* a server gave or proved a no */
-    bool yes; /* a node gave a yes, with or without a proof */
+    bool no;       /* a server gave or proved a no */
+    bool yes;      /* a node gave a yes, with or without a proof */
+    bool response; /* a node responded when it was asked for its own state */
 };
 
 /* Works like tally_gate_check() without the files, but neither fills the cache nor answers from
@@ -24,10 +26,21 @@ TALLY_NODISCARD enum tally_err gate_ask(struct cluster cluster, const struct tal
                                         struct gate_seen *seen, struct gate_result **ret_result,
                                         struct tally_diag *diag);
 
+/* Works like cache_load(), but first asks the reachable nodes for their own state. A later no
+ * of theirs is the result, and removes the cached yes. Errors: those of cache_load() and
+ * cache_forget(), and TALLY_E_NO_MEMORY. */
+struct cache;
+TALLY_NODISCARD enum tally_err gate_answer_in_outage(struct cluster cluster,
+                                                     const struct cache *cache,
+                                                     const char *outage, struct gate_seen *seen,
+                                                     struct gate_result **ret_result,
+                                                     struct tally_diag *diag);
+
 /* Returns true if the gate does not wait for the servers before it reads its cache. */
 static inline bool gate_in_outage(const struct tally_gate *gate)
 {
-    return gate->source == TALLY_CACHE_OFFLINE || gate->source == TALLY_CACHE_BRIEF;
+    return gate->source == TALLY_CACHE_OFFLINE || gate->source == TALLY_CACHE_BRIEF ||
+           gate->source == TALLY_CACHE_NO_QUORUM;
 }
 
 /* Where the answers come from. */

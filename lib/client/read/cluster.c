@@ -56,6 +56,7 @@ const struct cluster_calls cluster_client_calls = {
     .effects = tally_client_effects,
     .free_result = tally_client_result_free,
     .answer_proven = client_answer_proven,
+    .poll_nodes = client_poll_nodes,
     .validity = client_validity,
     .search = client_search,
     .terms = client_terms,

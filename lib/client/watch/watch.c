@@ -307,7 +307,8 @@ static void uncache_if_ended(struct tally_watch *watch)
     const bool ended = watch->ended;
 
     pthread_mutex_unlock(&watch->lock);
-    if (ended && watch->gate.cache != NULL && cache_forget(&cache, NULL, &why) != TALLY_OK)
+    if (ended && watch->gate.cache != NULL &&
+        cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, &why) != TALLY_OK)
         add_note(watch, "the cache could not be cleared", why.text);
 }
 
@@ -360,6 +361,7 @@ static bool confirm(struct worker *worker)
 static void take_no(struct tally_watch *watch, struct gate_reply *reply)
 {
     const struct cache cache = {&watch->gate, &watch->question};
+    const enum cache_scope scope = cache_scope_of(reply->answer);
     char environment[LIMIT_SUBJECT_SIZE + 1]; /* the watcher may free the no at once */
     struct gate_result *no = NULL;
     struct tally_diag why = {""};
@@ -372,7 +374,7 @@ static void take_no(struct tally_watch *watch, struct gate_reply *reply)
     end_watch(watch, (struct tally_gate_result *)no, err, &why,
               watch->gate.cache == NULL ? 0 : CLEARING_MS);
     if (watch->gate.cache == NULL) return;
-    err = cache_forget(&cache, environment, &why);
+    err = cache_forget(&cache, environment, scope, &why);
     pthread_mutex_lock(&watch->lock);
     if (err != TALLY_OK && watch->end == TALLY_OK) {
         watch->end = err;

@@ -36,6 +36,8 @@ static struct tally_status_result node_status;
 static struct tally_bytes served;             /* by the tile server */
 static enum tally_err node_error, tile_error; /* of a server that has no proof */
 static bool node_down;
+static struct tally_answer own_states[2]; /* of the nodes that respond without a quorum */
+static size_t own_states_count;
 static enum tally_cache_source next_source; /* of the last result */
 
 /* ---- the node and the tile server ---- */
@@ -48,6 +50,15 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
     if (asked->check.proof && node_answer.check.proof.size == 0) return node_error;
     *ret_answer = &node_answer;
     return TALLY_OK;
+}
+
+static bool poll_nodes(struct tally_client *client, const struct tally_question *asked,
+                       void (*take)(void *context, const struct tally_answer *answer),
+                       void *context)
+{
+    (void)client, (void)asked;
+    for (size_t i = 0; i < own_states_count; i++) take(context, &own_states[i]);
+    return own_states_count > 0;
 }
 
 static enum tally_err status(struct tally_client *client,
@@ -182,6 +193,7 @@ static void open_level(uint32_t level)
     gate = (struct tally_gate){0};
     served = (struct tally_bytes){0};
     node_down = false;
+    own_states_count = 0;
     node_error = TALLY_E_BUSY;
     tile_error = TALLY_E_NOT_FOUND;
 }
@@ -210,8 +222,11 @@ static int outcome(enum tally_err err, struct tally_gate_result *result)
 
 static int ask_gate(bool watching)
 {
-    static const struct cluster_calls calls = {
-        .answer = answer, .status = status, .free_result = free_result, .terms = terms};
+    static const struct cluster_calls calls = {.answer = answer,
+                                               .poll_nodes = poll_nodes,
+                                               .status = status,
+                                               .free_result = free_result,
+                                               .terms = terms};
     struct tally_gate_result *result = NULL;
 
     write_trust();
@@ -430,6 +445,84 @@ START_TEST(a_further_question_goes_to_a_reachable_node)
 }
 END_TEST
 
+/* The node that knows of the stop is asked first or last, and by each source that asks. */
+START_TEST(a_later_no_in_a_nodes_own_state_overrules_the_cache)
+{
+    char folder[PATH_MAX];
+
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    prove(1);
+    ck_assert_int_eq(check(), TALLY_OK);
+    node_down = true;
+    own_states_count = 2;
+    own_states[0] = own_states[1] = node_answer;
+    own_states[_i % 2].check.answer = TALLY_E_NOT_APPROVED; /* this node lags */
+    own_states[_i % 2].check.size--;
+    ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(next_source, TALLY_CACHE_NO_QUORUM);
+
+    revoke_base();
+    prove(0);
+    own_states[1 - _i % 2] = node_answer;
+    gate.source = TALLY_CACHE_OFFLINE;
+    ck_assert_int_eq(check(), TALLY_OK);
+    gate.source = _i < 2 ? TALLY_CACHE_FALLBACK : TALLY_CACHE_NO_QUORUM;
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+    ck_assert_int_eq(next_source, TALLY_CACHE_NO_QUORUM);
+    own_states_count = 0;
+    ck_assert_int_eq(check(), TALLY_E_TIMEOUT);
+    folder_remove(folder);
+}
+END_TEST
+
+enum { PROVEN_NO, UNPROVEN_NO, YES_ARRIVES_LATE, ARRIVALS };
+
+/* Checks the artifact in staging, where it is not approved. */
+static int check_staging(bool proven)
+{
+    question.check.environment = "staging";
+    prove(0);
+    if (!proven) node_answer.check.proof.size = 0;
+    const int found = check();
+
+    question.check.environment = "production";
+    return found;
+}
+
+static int check_in_outage(void)
+{
+    node_down = true;
+    const int found = check();
+
+    node_down = false;
+    return found;
+}
+
+START_TEST(only_a_finding_removes_the_yes_of_another_environment)
+{
+    char folder[PATH_MAX];
+
+    teardown();
+    open_level(LEVEL_ENDPOINTS);
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    prove(1);
+    ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(check_staging(_i != UNPROVEN_NO), TALLY_E_NOT_APPROVED);
+    ck_assert_int_eq(check_in_outage(), TALLY_OK);
+    prove(0);
+    const struct tally_answer late_yes = node_answer;
+
+    revoke_base();
+    ck_assert_int_eq(check_staging(_i != UNPROVEN_NO), TALLY_E_BLOCKED);
+    node_answer = late_yes;
+    if (_i == YES_ARRIVES_LATE) ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(check_in_outage(), TALLY_E_TIMEOUT);
+    folder_remove(folder);
+}
+END_TEST
+
 START_TEST(an_online_check_of_prompts_does_not_read_the_cache)
 {
     const struct tally_hash files = fixture_hash(7), base = fixture_hash(STAGE_BASE_BYTES);
@@ -483,7 +576,15 @@ static void deploy_another_version(void)
                      0);
 }
 
-enum { TILES_DOWN, TILES_LAG, ONLY_PROOF_WARNS, PROOF_TIMES_OUT, PROOF_BUSY, OUTAGES };
+enum {
+    TILES_DOWN,
+    TILES_LAG,
+    ONLY_PROOF_WARNS,
+    PROOF_TIMES_OUT,
+    PROOF_BUSY,
+    NO_QUORUM,
+    OUTAGES
+};
 
 /* Each outage is tried with a strict question and with a plain one. */
 START_TEST(a_strict_mismatch_removes_the_cached_yes)
@@ -511,6 +612,8 @@ START_TEST(a_strict_mismatch_removes_the_cached_yes)
     prove(0);
     if (outage == ONLY_PROOF_WARNS) node_answer.warnings_count = 0;
     if (outage >= PROOF_TIMES_OUT) node_answer.check.proof.size = 0;
+    node_down = outage == NO_QUORUM;
+    if (node_down) own_states[own_states_count++] = node_answer;
     const int failure = outage == TILES_LAG ? TALLY_E_QUORUM : (int)node_error;
 
     ck_assert_int_eq(check(), strict || outage == PROOF_BUSY ? failure : TALLY_OK);
@@ -520,6 +623,7 @@ START_TEST(a_strict_mismatch_removes_the_cached_yes)
     /* A watch gets no refusal during the outage, and a yes after it. */
     gate.source = TALLY_CACHE_ONLINE;
     if (strict) ck_assert_int_eq(ask_gate(true), failure);
+    node_down = false;
     prove(0);
     served = witnessed(0);
     ck_assert_int_eq(ask_gate(true), TALLY_OK);
@@ -580,6 +684,8 @@ int main(void)
     tcase_add_test(tc, the_witness_dates_the_proof);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
     tcase_add_test(tc, a_further_question_goes_to_a_reachable_node);
+    tcase_add_loop_test(tc, a_later_no_in_a_nodes_own_state_overrules_the_cache, 0, 4);
+    tcase_add_loop_test(tc, only_a_finding_removes_the_yes_of_another_environment, 0, ARRIVALS);
     tcase_add_test(tc, an_online_check_of_prompts_does_not_read_the_cache);
     tcase_add_loop_test(tc, a_strict_mismatch_removes_the_cached_yes, 0, 2 * OUTAGES);
     tcase_add_test(tc, a_node_may_add_warnings_but_not_replace_one);

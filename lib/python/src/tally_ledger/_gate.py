@@ -108,7 +108,7 @@ class Gate:
         return self
 
     def in_outage(self) -> bool:
-        return self.struct.source in (lib.TALLY_CACHE_OFFLINE, lib.TALLY_CACHE_BRIEF)
+        return self.struct.source not in (lib.TALLY_CACHE_FALLBACK, lib.TALLY_CACHE_ONLINE)
 
     def ask(
         self, client: Any, question: Question, permits: Callable[[Answer], bool] | None

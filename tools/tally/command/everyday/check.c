@@ -322,6 +322,8 @@ static enum tally_err ask_after_copy(struct check *check)
     struct tally_diag diag = {""};
 
     if (check->result->cached) gate.source = check->result->next_source;
+    /* A node may have come back during the copy. */
+    if (gate.source == TALLY_CACHE_OFFLINE) gate.source = TALLY_CACHE_NO_QUORUM;
     gate.artifact.behaviour = check->result->behaviour;
     const enum tally_err err =
         gate_check(check->cli->cluster, &gate, check->result->question, NULL, &result, &diag);
