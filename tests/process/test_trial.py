@@ -1,18 +1,26 @@
 #!/usr/bin/env python3
 """Goal: faults in the rules fail their requests and are reported, while every node stays up and records a revocation.
 
-Method: three nodes run tallyd_faults, with a fault of each kind in each step of the rules.
+Method: three nodes run tallyd_faults, with a fault of each kind in each step of the rules. A FIFO holds a
+trial open while its timeout passes, or while another attempt of its batch is recorded.
 """
 
+import contextlib
+import itertools
+import json
 import os
 import re
 import tempfile
 import urllib.request
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from support import BIN, Cluster, Result, check, digest, model, until
+from runner.mock_node import CODE, Message, decode, encode, forward, responder
+from support import BIN, Cluster, Result, check, digest, model, run, until
 
-FAULT = 33
+INVALID, TIMEOUT, FAULT = 1, 10, 33
+APPEND, TIMEOUT_MS, REFUSED_EVENT = 1, 3, 32  # fields of Request, AppendRequest and Response
 CAUSES = {
     "error": "invalid argument",
     "unreadable": "planted value",
@@ -72,21 +80,74 @@ def test_costly_revocation(cluster: Cluster) -> None:
     expect(cluster.tally(*revoke, "--key=" + cluster.key("admin")), 0)
 
 
+def signed_append(cluster: Cluster, name: str, timeout_ms: int) -> Message:
+    """Return a Request that creates a model, and that no node has seen."""
+    appends: list[Message] = []
+
+    def respond(request: Message) -> Message:
+        if APPEND not in request:
+            return forward(cluster.urls[0], request)
+        appends.append(decode(request[APPEND]))
+        return {CODE: INVALID}
+
+    draft = Path(cluster.path("held.json"))
+    draft.write_text(json.dumps(model(name)), encoding="utf-8")
+    with responder(respond) as url:
+        expect(run("tally", "append", draft, "--key=" + cluster.key("author"), "--ack=committed", f"--cluster={url}"), INVALID)
+    return {APPEND: encode(appends[0] | {TIMEOUT_MS: timeout_ms})}
+
+
+@contextlib.contextmanager
+def held(url: str, request: Message) -> Iterator[Future[Message]]:
+    """Send an append whose trial lasts until the end of the block, and then fails."""
+    fifo = Path(os.environ["TALLY_FAULT_FIFO"])
+    os.mkfifo(fifo)
+    with ThreadPoolExecutor() as pool:
+        response = pool.submit(forward, url, request)
+        with fifo.open("wb"):
+            fifo.unlink()
+            yield response
+
+
+def test_recorded_attempt_is_not_refused(cluster: Cluster) -> None:
+    request = signed_append(cluster, "held-twice", 60_000)
+    with held(cluster.urls[0], request) as response:
+        until(lambda: CODE not in forward(cluster.urls[0], request), "the other attempt is recorded")
+    check(response.result().get(CODE) == TIMEOUT and counted(cluster, "append") == 0, response.result())
+
+
+def test_trial_outlasts_timeout(cluster: Cluster) -> None:
+    """The nodes take turns, because only the leader acts on its trial."""
+    turns = enumerate(itertools.cycle(cluster.urls))
+
+    def is_refused() -> bool:
+        number, url = next(turns)
+        with held(url, signed_append(cluster, f"held-{number}", 200)) as response:
+            wait([response], timeout=0.25)
+        return REFUSED_EVENT in response.result()
+
+    until(is_refused, "the slow fault is reported")
+
+
 def main() -> None:
     planted = [f"{kind}:{step}:faulty-{kind}-{step}" for kind, step in FAULTS]
-    planted += ["assert:answer:broken", "overrun:gather:key.revoked", "overrun:change:key.revoked"]
+    planted += ["assert:answer:broken", "overrun:gather:key.revoked", "overrun:change:key.revoked", "held:gather:held-"]
     os.environ["TALLY_FAULT_RULES"] = ",".join(planted)
     os.environ.pop("TALLY_ASSERTIONS", None)
     with tempfile.TemporaryDirectory() as folder:
+        os.environ["TALLY_FAULT_FIFO"] = str(Path(folder, "fifo"))
         Path(folder, "tallyd").symlink_to(Path(BIN, "tallyd_faults"))
         os.environ["PATH"] = folder + os.pathsep + os.environ["PATH"]
         with Cluster(options=["--people=admin:admin author:author job:author"]) as cluster:
             test_appends(cluster)
             test_queries(cluster)
+            test_trial_outlasts_timeout(cluster)
             test_costly_revocation(cluster)
             records = "".join(cluster.ledger())
             check("faulty" not in records and "key_revoked" in records, records)
             check(logs(cluster).count(" started ") == len(NODES) and "damage" not in logs(cluster), logs(cluster))
+        with Cluster(nodes=1, options=["--people=admin:admin author:author"]) as cluster:
+            test_recorded_attempt_is_not_refused(cluster)
 
 
 main()

@@ -289,6 +289,7 @@ static void serve_append(struct run *run, struct served_request *request)
                                             .batch_cache = ledger_batch_cache(run->ledger),
                                             .trials = run->trials,
                                             .wall_ms = clock_wall_ms()};
+    const uint64_t began_ms = clock_monotonic_ms();
     enum tally_err err = job_ingress(&setup, batch, request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
@@ -316,7 +317,10 @@ static void serve_append(struct run *run, struct served_request *request)
     inbox->event.append.request = serve_forward_payload(request);
     request->refused = diag;
     request->fault = ingress.fault;
-    inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
+    /* The trial does not count, because every retry would take as long. A busy leader would
+     * otherwise drop a costly stop each time, and no leader would report a slow fault. */
+    inbox->event.append.deadline_ms =
+        request->arrived_ms + append->timeout_ms + (clock_monotonic_ms() - began_ms);
     run_post(run, inbox);
 }
 

@@ -3,22 +3,46 @@
  *   TALLY_FAULT_RULES=KIND:STEP:TEXT[,...]
  *
  * KIND is `error` (TALLY_E_INVALID), `unreadable` (TALLY_E_CORRUPT from a decoder),
- * `assert` or `overrun`. STEP is one of:
+ * `assert`, `overrun` or `held` (see hold()). STEP is one of:
  *   gather  before an event is decided
  *   change  after an allowed event has changed the state
  *   apply   the same, but not in a trial or a dry run
  *   answer  in a check, for which TEXT is the environment
  * For an event, TEXT is the name of its type or a part of its subject. Thread-safe. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/work.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/rules/govern.h"
 #include "ledger/apply/trial.h"
 
+/* If TALLY_FAULT_FIFO names a FIFO, wait until its writer closes it, and then fail this trial
+ * and the one that confirms it. Once the writer has unlinked the FIFO, other trials pass. */
+static enum tally_err hold(void)
+{
+    static _Thread_local bool confirms;
+    const char *path = getenv("TALLY_FAULT_FIFO");
+    char byte;
+
+    if (confirms) {
+        confirms = false;
+        return TALLY_E_INVALID;
+    }
+    const int fd = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) return TALLY_OK;
+    (void)!read(fd, &byte, 1);
+    (void)close(fd);
+    confirms = true;
+    return TALLY_E_INVALID;
+}
+
 static enum tally_err cause(const char *kind, const struct entries *entries)
 {
+    if (strcmp(kind, "held") == 0) return entries->checks_writes ? hold() : TALLY_OK;
     if (strcmp(kind, "unreadable") == 0) return entry_damaged(entries, "planted value");
     if (strcmp(kind, "error") == 0) return TALLY_E_INVALID;
     if (strcmp(kind, "overrun") != 0) UNREACHABLE("planted");
