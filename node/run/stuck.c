@@ -116,7 +116,9 @@ enum tally_err stuck_try_apply(struct run *run, uint64_t from, uint64_t to, bool
     *ret_suspect = false;
     if (err != TALLY_OK) return err;
     err = trap_run(attempt_apply, &attempt, diag);
-    *ret_suspect = store_failures() == failures && is_suspect(run->ledger, err);
+    /* After an upgrade, other threads read the store to extend the state tree. */
+    *ret_suspect = store_failures() == failures && is_suspect(run->ledger, err) &&
+                   ledger_wait(run->ledger, NULL) == TALLY_OK;
     if (*ret_suspect && diag->text[0] == '\0') tally_diag_set(diag, "%s", tally_err_text(err));
     return err;
 }

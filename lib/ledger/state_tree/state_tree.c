@@ -246,7 +246,8 @@ static struct side change_tree(struct state_tree *state_tree, const struct side 
     return changed;
 }
 
-bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leaves, size_t count)
+static bool put_leaves(struct state_tree *state_tree, struct state_tree_leaf *leaves,
+                       size_t count)
 {
     size_t kept = 0;
 
@@ -259,6 +260,17 @@ bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leave
     ALLOCATED(ARRAY_RESERVE(state_tree->merge, state_tree->merge_capacity, count + BUCKET_MAX));
     state_tree->root = change_tree(state_tree, &state_tree->root, leaves, count, 0);
     return true;
+}
+
+/* An update holds the lock, starts threads and frees nodes that the old root still reaches. A
+ * tree that a trap has left halfway could therefore not even be closed. */
+bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leaves, size_t count)
+{
+    struct trap *trap = trap_suspend();
+    const bool done = put_leaves(state_tree, leaves, count);
+
+    trap_resume(trap);
+    return done;
 }
 
 void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret_root)

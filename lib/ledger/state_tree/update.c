@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -188,6 +189,7 @@ static enum tally_err fill_from_store(struct ledger *ledger, uint32_t above, uin
     struct spool spool = {
         .ledger = ledger, .chunk = budget_get().state_tree / 2 / LEAF_COST + 1, .fd = -1};
     struct fill_leaves leaves = {.above = above, .up_to = up_to};
+    struct trap *trap = trap_suspend(); /* the readers' threads use this stack */
 
     (void)pthread_mutex_init(&spool.lock, NULL);
     const enum tally_err err = read_stored(ledger, &spool, &leaves, diag);
@@ -204,7 +206,11 @@ static enum tally_err fill_from_store(struct ledger *ledger, uint32_t above, uin
     if (spool.fd >= 0) (void)close(spool.fd);
     (void)pthread_mutex_destroy(&spool.lock);
     free(leaves.items);
-    return err != TALLY_OK || done ? err : TALLY_E_BUSY;
+    trap_resume(trap);
+    if (err == TALLY_OK) return done ? TALLY_OK : TALLY_E_BUSY;
+    ledger->mapping.err = err; /* for ledger_wait() */
+    if (diag != NULL) ledger->mapping.diag = *diag;
+    return err;
 }
 
 /* ---- the stored root ------------------------------------------------------------------- */
