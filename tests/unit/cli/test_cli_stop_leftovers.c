@@ -194,6 +194,24 @@ START_TEST(an_unsent_rollback_yields_only_to_that_of_a_new_deployment)
 }
 END_TEST
 
+START_TEST(a_signed_retirement_holds_until_its_artifact_returns)
+{
+    static const char line[] = "append r.pending --ack=committed";
+
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_approve("m/1");
+    team_approve("m/2");
+    team_deploy("m/1", "a");
+    interrupt(LOST_REPLY, "deploy retire --endpoint=e --key=ops --out=r");
+    team_deploy("m/2", "b");
+    expect(0, line);
+    if (_i == 0) team_deploy("m/1", "a");
+    if (_i == 1) records("deploy rollback --endpoint=e --to=m/1 --cause=quality --key=ops");
+    expect(TALLY_E_CONFLICT, line);
+}
+END_TEST
+
 START_TEST(a_stop_that_faults_names_another_way)
 {
     ledger_cluster.refuse = TALLY_E_FAULT;
@@ -218,6 +236,7 @@ int main(void)
     tcase_add_test(cases, an_earlier_denial_does_not_refuse_a_stop);
     tcase_add_loop_test(cases, a_named_receipt_keeps_the_file_that_was_in_its_way, 0, 2);
     tcase_add_test(cases, an_unsent_rollback_yields_only_to_that_of_a_new_deployment);
+    tcase_add_loop_test(cases, a_signed_retirement_holds_until_its_artifact_returns, 0, 2);
     tcase_add_test(cases, a_stop_that_faults_names_another_way);
     suite_add_tcase(suite, cases);
     return check_main(suite);

@@ -75,6 +75,19 @@ static enum tally_err note_undoing(void *context, const struct history_event *la
                : TALLY_OK;
 }
 
+/* The same for an event that has made the artifact of a retired deployment live again. */
+static enum tally_err note_return(void *context, const struct history_event *item)
+{
+    const struct tally_hash *root = context;
+    const struct event *later = &item->event;
+    const bool activates = later->type == EVENT_DEPLOYMENT_ACTIVATED &&
+                           hash_equal(&later->deployment.manifest_root, root);
+    const bool restores = later->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
+                          hash_equal(&later->deployment.to_root, root);
+
+    return activates || restores ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
 /* Returns TALLY_E_CONFLICT if a later event can have undone the pending stop, which has this
  * index. Errors, not reported: those of the client. */
 static enum tally_err find_undoing(struct submit *submit, uint64_t index,
@@ -92,6 +105,12 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index,
     };
     enum tally_err err = TALLY_OK;
 
+    /* `tally append` has not looked up what is live. */
+    if (stop->type == EVENT_DEPLOYMENT_RETIRED && submit->run == NULL)
+        err = history_scan_query(
+            cluster_of(submit->client),
+            &(struct tally_log_query){.from = index + 1, .subject = stop->subject}, note_return,
+            &stop->deployment.manifest_root, diag);
     for (size_t i = 0; i < COUNT(later) && err == TALLY_OK; i++)
         if (later[i].type != 0)
             err = history_scan_query(cluster_of(submit->client), &later[i], note_undoing, stop,
