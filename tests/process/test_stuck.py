@@ -178,7 +178,10 @@ def end_of_revocation(tail: bytes) -> int:
 
 def a_recovery_keeps_the_revocation(machines: Machines) -> None:
     machines.type("n9", "tally snapshot save saved --timeout=4")
-    for name in NODES:
+    machines.end("n3")
+    again = machines.ask("n9", "tally snapshot save saved --timeout=4")
+    check(again.returncode == 0 and "may have acknowledged events" in again.stderr, again)
+    for name in ("n1", "n2"):
         machines.end(name)
     machines.type("n9", "cp -r saved plain && rm plain/tail && cp -r saved changed")
     tail, changed = Path(machines.path("n9", "saved", "tail")).read_bytes(), Path(machines.path("n9", "changed", "tail"))

@@ -221,6 +221,16 @@ static enum tally_err fetch_tail(struct save *save, const struct node *node,
     return err;
 }
 
+static void warn_of_absent(struct cli *cli, const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count + nodes->others; i++)
+        if (nodes->list[i].status == NULL)
+            cli_note(cli,
+                     "warning: %.*s did not report its status, and may have acknowledged "
+                     "events that the snapshot lacks; save it again while that node runs",
+                     (int)nodes->list[i].url_size, nodes->list[i].url);
+}
+
 static enum tally_err save_tail(struct save *save)
 {
     struct tally_diag diag = {""};
@@ -232,7 +242,10 @@ static enum tally_err save_tail(struct save *save)
     enum tally_err err = nodes_ask(&nodes);
     const struct node *furthest = furthest_if_stuck(&nodes);
 
-    if (furthest != NULL) err = fetch_tail(save, furthest, &diag);
+    if (furthest != NULL) {
+        warn_of_absent(save->cli, &nodes);
+        err = fetch_tail(save, furthest, &diag);
+    }
     nodes_free(&nodes);
     return cli_status(save->cli, err, &diag);
 }
