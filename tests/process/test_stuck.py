@@ -112,9 +112,11 @@ def all_are_stuck(machines: Machines) -> None:
     check("error=E_FAULT" in log(machines, "n2") and "error=E_CORRUPT" in log(machines, "n3"), "the causes are wrong")
     start(machines, "n3", "unreadable:apply:fatal")
     await_stuck(machines, "n3", "fatal")
-    until(lambda: status(machines).get("why") == "not accepted: n1, n2, n3 cannot apply a committed block", "the status")
+    why = "not accepted: n1, n2, n3 cannot apply a committed block"
+    until(lambda: status(machines).get("why") == why, "the status")
     for name in NODES:
-        check("model/acknowledged" in machines.type("n9", "tally log --timeout=2" + only(name)), f"{name} lacks a record")
+        records = machines.type("n9", "tally log --timeout=2" + only(name))
+        check("model/acknowledged" in records, f"{name} lacks a record")
     refused = machines.ask("n9", CHECK + " --timeout=1")
     check(refused.returncode == TIMEOUT, refused)
     machines.type("n9", CHECK + " --timeout=1 --cache=cache --max-age=1h")
@@ -184,7 +186,8 @@ def a_recovery_keeps_the_revocation(machines: Machines) -> None:
     for name in ("n1", "n2"):
         machines.end(name)
     machines.type("n9", "cp -r saved plain && rm plain/tail && cp -r saved changed")
-    tail, changed = Path(machines.path("n9", "saved", "tail")).read_bytes(), Path(machines.path("n9", "changed", "tail"))
+    tail = Path(machines.path("n9", "saved", "tail")).read_bytes()
+    changed = Path(machines.path("n9", "changed", "tail"))
     short = tail[: end_of_revocation(tail)]
     results = [json.loads(machines.type("n9", f"{RECOVER}{copies} --json")) for copies in ("plain", "plain,saved")]
     check(results[0]["tail"] == 0 < results[1]["tail"] <= results[1]["size"] - results[0]["size"], results)

@@ -93,7 +93,8 @@ def signed_append(cluster: Cluster, name: str, timeout_ms: int) -> Message:
     draft = Path(cluster.path("held.json"))
     draft.write_text(json.dumps(model(name)), encoding="utf-8")
     with responder(respond) as url:
-        expect(run("tally", "append", draft, "--key=" + cluster.key("author"), "--ack=committed", f"--cluster={url}"), INVALID)
+        result = run("tally", "append", draft, "--key=" + cluster.key("author"), "--ack=committed", f"--cluster={url}")
+    expect(result, INVALID)
     return {APPEND: encode(appends[0] | {TIMEOUT_MS: timeout_ms})}
 
 
