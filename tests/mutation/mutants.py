@@ -64,28 +64,38 @@ class Mutant:
         return {path: PREAMBLE + text for path, text in files.items()}
 
 
+def read_commands(build: Path) -> dict[str, dict[str, str]]:
+    """The entries of the build's compilation database, by the path of their source file."""
+    database = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+    return {entry["file"]: entry for entry in database}
+
+
+def compile_file(entry: dict[str, str], text: str, target: Path) -> str:
+    """Compile `text` in place of the entry's source file. Returns the errors, or ""."""
+    original = Path(entry["file"])
+    copy = target.with_name(original.name)
+    copy.write_text(text, encoding="utf-8")
+    words = shlex.split(entry["command"])
+    words[words.index("-o") + 1] = str(target)
+    words[words.index(str(original))] = str(copy)
+    words += ["-iquote", str(original.parent), "-O0", "-fno-sanitize=all"]
+    done = subprocess.run(
+        words, cwd=entry["directory"], capture_output=True, text=True, check=False
+    )
+    return "" if done.returncode == 0 else f"it does not compile:\n{done.stderr}"
+
+
 def check_all(mutants: list[Mutant], root: Path, build: Path) -> int:
     """Compile each mutated file with its command from `build`. Returns the exit status."""
-    database = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
-    commands = {entry["file"]: entry for entry in database}
+    commands = read_commands(build)
     index = SourceIndex(root)
 
     def check(mutant: Mutant, files: dict[str, str]) -> str:
         scratch = build / "mutation" / mutant.name  # the same in each run, for ccache
         scratch.mkdir(parents=True, exist_ok=True)
         for path, text in files.items():
-            original, copy = root / path, scratch / Path(path).name
-            copy.write_text(text, encoding="utf-8")
-            entry = commands[str(original)]
-            words = shlex.split(entry["command"])
-            words[words.index("-o") + 1] = str(scratch / "object")
-            words[words.index(str(original))] = str(copy)
-            words += ["-iquote", str(original.parent), "-O0", "-fno-sanitize=all"]
-            done = subprocess.run(
-                words, cwd=entry["directory"], capture_output=True, text=True, check=False
-            )
-            if done.returncode != 0:
-                return f"{mutant.name}: it does not compile:\n{done.stderr}"
+            if errors := compile_file(commands[str(root / path)], text, scratch / "object"):
+                return f"{mutant.name}: {errors}"
         return ""
 
     faults, jobs = [], []
