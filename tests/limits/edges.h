@@ -31,7 +31,7 @@ void edges_list_fields(enum event_type type, struct fields *ret_fields);
 enum {
     EDGE_MOST,  /* the longest or largest value; a list of short items */
     EDGE_LEAST, /* the shortest or smallest value; an optional field is absent */
-    EDGE_OTHER, /* a value of another event, or the largest signed number; a list of long items */
+    EDGE_OTHER, /* another event's value, or the largest signed number; long list items */
     EDGES,
 };
 unsigned edges_count(const struct field *field);

@@ -110,7 +110,8 @@ struct facts {
     struct registration registration; /* that the event creates */
     struct hashes data_files;         /* dataset.registered: the keys of the listed files */
     struct usage usage;
-    /* From feature level 7 on, the content keys whose findings it adds, ends or may clear. */
+    /* From feature level 7 on, the content keys whose findings it adds, ends or may clear.
+     * A key can occur more than once. */
     struct hashes changed_keys;
     struct authority authority; /* of a finding, or of a pass that may clear one; else empty */
     struct ending override;     /* what an override does */

@@ -70,7 +70,7 @@ TALLY_NODISCARD enum tally_err test_data_add_naming(struct arena *arena, struct 
                                                     uint32_t set, const struct tally_hash *key);
 /* The mask of the sets that have one of these keys in their `named`. */
 uint64_t test_data_namers(const struct test_data *data, struct hashes keys);
-/* Make searches fast. Nothing may be added afterwards. */
+/* Make searches fast. Later additions keep the order. */
 void test_data_sort(struct test_data *data);
 void value_test_data(struct codec *codec, struct test_data *data);
 

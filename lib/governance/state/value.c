@@ -49,7 +49,7 @@ enum tally_err value_put(const struct entries *entries, const struct entry_key *
         struct codec codec = {.out = bytes_writer(buffer, size)};
 
         code(&codec, (void *)from);
-        /* A released log may have stored such a value and never read it, so apply accepts it. */
+        /* A released log may hold such a value that nothing read, so apply accepts it. */
         if (codec.unreadable && entries->checks_writes)
             return fail(entries->diag, TALLY_E_CORRUPT,
                         "a state entry of the kind '%c' could not be read back", key->data[0]);

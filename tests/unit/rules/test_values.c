@@ -1,4 +1,4 @@
-/* A trial refuses to write what cannot be read back, whereas apply stores the bytes that released
+/* A trial refuses to write what cannot be read back, but apply stores the bytes that released
  * programs stored. An index of hashes behaves like the list that it covers. */
 #include "base/work.h"
 #include "crypto/hash.h"
@@ -57,7 +57,7 @@ START_TEST(only_a_trial_checks_what_it_writes)
 }
 END_TEST
 
-/* In turn 1, the hashes differ only at their ends, which makes the trie as deep as it can be. */
+/* In turn 1, the hashes differ only at their ends, which makes the trie deepest. */
 START_TEST(an_index_keeps_the_order_and_saves_work)
 {
     enum { DISTINCT = 2000 };
