@@ -36,7 +36,7 @@ const char *stop_fault_remedy(enum event_type type)
         return INSTEAD(
             "run 'tally reader restrict' with an authority that has revoked the certificate");
     case EVENT_HOLD_PLACED:
-        return INSTEAD("prevent erasures with 'tally retention set'");
+        return INSTEAD("prevent erasures with 'tally retention set --keep-until=TIME'");
     default:
         return INSTEAD("stop each affected version with 'tally quarantine' or 'tally revoke'");
     }

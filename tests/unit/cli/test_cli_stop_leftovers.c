@@ -220,6 +220,8 @@ START_TEST(a_stop_that_faults_names_another_way)
         strstr(cli_run_err, "nothing was stopped; instead, run 'tally quarantine'"));
     ck_assert(cli_run_exists("r.pending"));
     records(QUARANTINE " --out=r");
+    interrupt(LOST_REQUEST, REVOKE);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "the stop is not confirmed"));
 }
 END_TEST
 

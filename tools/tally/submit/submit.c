@@ -422,7 +422,7 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
         leftover_yields_to(submit, &wanted))
         return leftover_pass_over(
             submit, "a different event",
-            "complete that event with the command that created it, or delete the file");
+            "delete the file, unless another command must still complete that event");
     return output_failf(
         submit->output, TALLY_E_CONFLICT,
         "'%s' contains a different event, which may already have been recorded; "
@@ -624,7 +624,10 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
             submit->key.name, submit->key.name);
     /* After a timeout, `diag` states whether the event may have been recorded. */
     if (submit->out == NULL) return err;
-    if (err == TALLY_E_TIMEOUT)
+    if (err == TALLY_E_TIMEOUT && !submit->has_own_id &&
+        stop_is_rebuilt(&submit->pending.event))
+        output_note(output, "the stop is not confirmed, so run the same command again");
+    else if (err == TALLY_E_TIMEOUT)
         output_note(output,
                     "run the same command again, which sends the identical event and cannot "
                     "record it twice");
