@@ -20,7 +20,7 @@ GET = {
     "gateway": API,
     "console": API
     + """ / /api/check?environment=production&root={root} /api/explain?index={index} /api/fresh-log /api/growth?since=1
-    /api/deadlines /api/diff?to=fine/1 /api/inherited?subject=dataset/sound-data
+    /api/deadlines /api/diff?to=fine/1 /api/inherited?subject=dataset/sound-data /api/lineage?subject={version}
     /api/inbox?principal=approver /api/ledger /api/log /api/names /api/nodes /api/pending /api/receipt?index={index}
     /api/record?index={index} /api/records /api/review?version=fine/1&environment=production
     /api/states?version={version}&environments=production /api/status /api/story?subject={version} /api/strict-status
