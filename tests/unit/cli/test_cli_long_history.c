@@ -8,6 +8,7 @@
 #include "base/count.h"
 #include "diff/records.h"
 #include "formats/event/level.h"
+#include "log/cluster.h"
 #include "support/check_main.h"
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"
@@ -267,6 +268,40 @@ START_TEST(a_chain_is_a_range_except_for_its_findings)
 }
 END_TEST
 
+static const struct cluster_calls *uncounted;
+static unsigned checks_of_old_version;
+
+static enum tally_err count_check(struct tally_client *client,
+                                  const struct tally_question *question,
+                                  const struct tally_answer **ret_answer,
+                                  struct tally_diag *diag)
+{
+    const char *version = question->check.version;
+
+    checks_of_old_version += version != NULL && strcmp(version, "model/m/version/4") == 0;
+    return uncounted->answer(client, question, ret_answer, diag);
+}
+
+START_TEST(a_review_checks_no_retired_version)
+{
+    static struct cluster_calls counted;
+
+    open_live(LEVEL_AGEING);
+    team_do("ann", REQUEST "m/1");
+    uncounted = cluster_calls;
+    counted = *uncounted;
+    counted.answer = count_check;
+    cluster_calls = &counted;
+    ask("pending --version=m/1");
+    ck_assert_uint_gt(checks_of_old_version, 0);
+    team_do("everyone", "retire m/4 --cause=safety");
+    checks_of_old_version = 0;
+    ask("pending --version=m/1");
+    ck_assert_uint_eq(checks_of_old_version, 0);
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli long history");
@@ -278,6 +313,7 @@ int main(void)
     tcase_add_test(all, nightly_passes_hide_no_old_result);
     tcase_add_test(all, a_renewal_shows_a_breach_among_any_number_of_reports);
     tcase_add_test(all, a_chain_is_a_range_except_for_its_findings);
+    tcase_add_test(all, a_review_checks_no_retired_version);
     suite_add_tcase(suite, all);
     tcase_set_timeout(rollbacks, 300);
     tcase_add_loop_test(rollbacks, a_rollback_passes_other_models_in_linear_time, 0, 2);

@@ -682,7 +682,7 @@ struct search {
     const char *version, *environment;
     struct dossier_usage *usage;
     bool others_serve;
-    json_t *checked; /* the set of the versions that were asked about */
+    json_t *checked; /* the set of the versions that are retired or were asked about */
 };
 
 /* Is `subject` another version of the same model? */
@@ -733,7 +733,8 @@ enum tally_err dossier_check(struct records records, const struct event *approve
                                          records.diag);
 }
 
-/* Takes the version that this event approved, if it may still run. */
+/* Takes the version that this event approved, if it may still run. The newest events come
+ * first, so the many retired versions of an old model need no check. */
 static enum tally_err take_approved(void *context, const struct history_event *item,
                                     bool *ret_stop)
 {
@@ -741,6 +742,10 @@ static enum tally_err take_approved(void *context, const struct history_event *i
     const struct event *event = &item->event;
     const struct tally_answer *answer = NULL;
 
+    if (event->type == EVENT_VERSION_RETIRED) {
+        out_put(search->checked, event->subject, json_true());
+        return TALLY_OK;
+    }
     if (strcmp(event->environment, search->environment) != 0) return TALLY_OK;
     if (strcmp(event->subject, search->version) == 0)
         search->usage->itself |= !search->others_serve;
@@ -763,9 +768,10 @@ enum tally_err dossier_active(struct records records, const char *version,
 {
     struct search search = {
         .records = records, .version = version, .environment = environment, .usage = ret_usage};
-    const struct history_search approvals = {.subject = SUBJECT_TOP(version),
-                                             .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
-                                             .context = &search};
+    const struct history_search approvals = {
+        .subject = SUBJECT_TOP(version),
+        .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED, EVENT_VERSION_RETIRED),
+        .context = &search};
 
     *ret_usage = (struct dossier_usage){0};
     enum tally_err err = find_live(&search);
