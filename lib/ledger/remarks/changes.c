@@ -262,7 +262,13 @@ static enum tally_err examine_stage(struct search *search)
     if ((!approved && !requested) || (search->own && event->type == EVENT_STAGE_TRANSITIONED &&
                                       strcmp(event->environment, search->environment) == 0))
         return TALLY_OK;
-    enum tally_err err = find_answers(search, search->pairs.overlay->time_ms);
+    struct subject_state version;
+    enum tally_err err =
+        subject_state_of(&search->before.govern.entries, search->version, &version);
+
+    /* Most versions of an old ledger are retired, and no event changes their no. */
+    if (err != TALLY_OK || version.ended) return err;
+    err = find_answers(search, search->pairs.overlay->time_ms);
     const bool reached =
         search->pairs.pair.touched || may_change_request(event, search->version);
 
