@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "formats/event/hosted.h"
+#include "governance/state/auth_chain.h"
 #include "ledger/effects/overlay.h"
 #include "ledger/storage/answer_reads.h"
 #include "support/ledger/paper_ledger.h"
@@ -26,7 +27,8 @@ struct proof_size {
 };
 
 /* The proofs at the end of the first year, and of the latest year. */
-static struct proof_size first_year[MODELS_MAX][FORMS], this_year[MODELS_MAX][FORMS];
+static struct proof_size first_year[MODELS_MAX][FORMS], second_year[MODELS_MAX][FORMS],
+    this_year[MODELS_MAX][FORMS];
 
 static struct {
     const char *reason;
@@ -266,6 +268,18 @@ void oracle_measure(void)
             if (applies(model, model->live, form))
                 this_year[model->number][form] = verify(model, model->live, form);
     if (today() < YEAR_DAYS) memcpy(first_year, this_year, sizeof first_year);
+    if (today() < 2 * YEAR_DAYS) memcpy(second_year, this_year, sizeof second_year);
+}
+
+/* A check reads the authorisation chains only of records after the ledger's first key
+ * compromise. An approval of year 1 can precede that, so its chains are counted in year 2. */
+static unsigned entries_allowed(const struct model *model, enum form form)
+{
+    const struct proof_size *first = &first_year[model->number][form];
+    const unsigned before = first->by_tag[CHAIN_OF_RECORD];
+    const unsigned after = second_year[model->number][form].by_tag[CHAIN_OF_RECORD];
+
+    return first->entries + (after > before ? after - before : 0);
 }
 
 static const char *differences(const struct proof_size *first, const struct proof_size *last)
@@ -296,7 +310,7 @@ void oracle_compare_years(void)
                 printf("| %s | %s | %u | %u | %.1f | %.1f |\n", model->name, form_names[form],
                        first.entries, last.entries, (double)first.bytes / 1024,
                        (double)last.bytes / 1024);
-            if (!lineage_grows && last.entries > first.entries)
+            if (!lineage_grows && last.entries > entries_allowed(model, form))
                 fault(text("%s reads more entries than in year 1", check_name(model, form)),
                       text("%s: %s", model->name, differences(&first, &last)));
         }
