@@ -67,6 +67,7 @@ struct ledger_event_result {
     const char *why;              /* ledger_ask(): as in struct tally_ask_result; or NULL */
     const char *const *remarks;   /* ledger_ask(): as in struct tally_ask_result */
     size_t remarks_count;
+    bool changes_approved;
 };
 
 /* The outcome of one block. */

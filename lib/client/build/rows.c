@@ -67,8 +67,8 @@ static const struct workflow_option effort[] = {
 
 /* The members that `override` and its alias share. */
 #define OVERRIDE                                                                               \
-    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind", .more = objection,       \
-    .take = take_override, .find = find_objection,                                             \
+    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind retracts",                 \
+    .more = objection, .take = take_override, .find = find_objection,                          \
     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
 
 static const struct workflow rows[] = {
@@ -714,7 +714,7 @@ static const struct workflow rows[] = {
              "'tally help override'."},
     {.name = "correct",
      .type = EVENT_CORRECTION_RECORDED,
-     .found = "field",
+     .found = "field retracts",
      .take = take_correction,
      .find = find_corrected,
      .summary = "correct a registered licence, or the kind of an environment",

@@ -333,6 +333,7 @@ struct event {
             const char *field;
             const char *licence; /* the correct one, or "" */
             uint32_t kind;       /* the correct EnvironmentKind, or 0 */
+            bool retracts;       /* the registration was entered in error */
         } correction_recorded;
         struct event_change_of_bytes bytes_changed;
         struct event_transition transition; /* approval.*, stage.transitioned */
@@ -384,6 +385,15 @@ static inline bool event_corrects_registration(const struct event *event)
            (event->correction_recorded.kind != 0 ||
             (event->correction_recorded.licence != NULL &&
              event->correction_recorded.licence[0] != '\0'));
+}
+
+/* The value of correction_recorded.field in the retraction of a registration. */
+#define EVENT_RETRACTION "registration"
+
+/* Does the event mark the registration of its subject as entered in error? */
+static inline bool event_retracts_registration(const struct event *event)
+{
+    return event->type == EVENT_CORRECTION_RECORDED && event->correction_recorded.retracts;
 }
 
 /* SHA-256(0x00 || bytes). */

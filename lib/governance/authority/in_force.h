@@ -57,4 +57,9 @@ TALLY_NODISCARD enum tally_err in_force_compromise(const struct entries *entries
                                                    const struct compromises *compromises,
                                                    uint64_t version, bool *ret_compromised);
 
+/* Find the version in force at this time if no key were compromised; 0: none. */
+TALLY_NODISCARD enum tally_err in_force_scheduled(const struct entries *entries,
+                                                  const struct governance *governance,
+                                                  uint64_t time_ms, uint64_t *ret_version);
+
 #endif

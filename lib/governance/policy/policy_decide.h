@@ -140,6 +140,7 @@ struct policy_view {
     bool below_level_5;  /* so an inconclusive result fails, and any pass replaces a miss */
     bool below_level_6;  /* so a result with too few samples can fail, and be a baseline */
     bool failures_ended; /* the findings of all failures have, so their misses do not persist */
+    bool keeps_tier;     /* a model.updated changes no tier; from feature level 7 on */
 
     uint32_t persons_count, approvals_count, results_count, fields_count;
     const struct policy_person *persons;

@@ -500,6 +500,28 @@ static const struct rule_info rules[] = {
      .remedy = "train a version with fewer inputs, for example from a new base, or record "
                "results with fewer metrics",
      .since = LEVEL_AGEING},
+    {RULE_SUBJECT_RETRACTED, "subject_retracted", PRECONDITION,
+     .text = "the registration of the subject, or of an input that it names, is retracted",
+     .remedy = "use another registration of the same files, or register them under a new name",
+     .since = LEVEL_AGEING},
+    {RULE_RETRACTION_BY_AUTHORS, "retraction_by_authors", PRECONDITION,
+     .text = "every signer of the retraction is an author of its subject",
+     .remedy = "have a person sign who is not an author and may revoke versions of every model",
+     .since = LEVEL_AGEING,
+     .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
+    {RULE_RETRACTION_IN_USE, "retraction_in_use", PRECONDITION,
+     .text = "the subject is approved, is serving, or is a named input of a subject that is "
+             "not retracted",
+     .remedy = "end its deployments and aliases, run 'tally withdraw --approval', and first "
+               "retract the subjects that name it",
+     .since = LEVEL_AGEING,
+     .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
+    {RULE_RETRACTION_ENDS_FINDING, "retraction_ends_finding", PRECONDITION,
+     .text = "the retraction would free another subject from a finding that has not ended",
+     .remedy = "first run 'tally override' on the finding, with --for to exempt that subject "
+               "or with --entirely",
+     .since = LEVEL_AGEING,
+     .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

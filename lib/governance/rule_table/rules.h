@@ -148,9 +148,13 @@ enum rule {
     RULE_COMMENT_FORBIDDEN = 155,
     RULE_COMMENT_LIMIT = 156,
     RULE_ANSWER_LIMIT = 157,
+    RULE_SUBJECT_RETRACTED = 158,
+    RULE_RETRACTION_BY_AUTHORS = 159,
+    RULE_RETRACTION_IN_USE = 160,
+    RULE_RETRACTION_ENDS_FINDING = 161,
 };
 enum {
-    RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */
+    RULES_MAX = 176, /* an upper bound on the count and on the numbers of built-in rules */
     /* This number means that no rule of the policy in force permits the event. Higher numbers
      * are the ids of that policy's rules. */
     RULES_OF_POLICY = 1023,

@@ -29,6 +29,7 @@
 #include "governance/rules/release/deployments.h"
 #include "governance/rules/release/emergencies.h"
 #include "governance/rules/release/stages.h"
+#include "governance/rules/retraction/retractions.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/people.h"
 
@@ -57,6 +58,7 @@ struct decide_facts {
     struct decide_governed governed;
     struct decide_assertion assertion;
     struct decide_objection objection;
+    struct decide_retraction retraction;
     struct decide_stage stage; /* approval.*, stage.transitioned */
     struct decide_recipe recipe;
     struct decide_emergency emergency;

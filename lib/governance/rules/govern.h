@@ -102,7 +102,7 @@ struct facts {
     enum recheck recheck;          /* evaluation.recorded: by the thresholds that apply to it */
     const char *recheck_text;
     bool recheck_by_policy;   /* those were the thresholds of the policy */
-    const char *failure_text; /* why a transition fails, or an emergency is no help; or NULL */
+    const char *failure_text; /* why the event fails, or an emergency is no help; or NULL */
     struct result result;     /* that the event records */
     const char *report_of;    /* the version for which its report was first recorded; or NULL */
     uint32_t result_slot;     /* its number in its list */

@@ -31,14 +31,19 @@ static void code_content(struct codec *codec, void *value)
         value_flag(codec, &claim->by_maker);
     }
     value_findings(codec, &content->findings);
-    if (!value_continues(codec, content->references.count > 0 || content->older != NULL))
-        return;
+    const bool has_more = content->older != NULL || content->successors.count > 0;
+
+    if (!value_continues(codec, content->references.count > 0 || has_more)) return;
     value_indexes(codec, &content->references);
-    if (!value_continues(codec, content->older != NULL)) return;
-    uint32_t count = 1; /* a list allocates its items */
+    if (!value_continues(codec, has_more)) return;
+    uint32_t count = content->older != NULL; /* a list allocates its items */
 
     VALUE_LIST(codec, content->older, count);
-    if (value_check(codec, count == 1)) code_older(codec, content->older);
+    if (codec->reads && count == 0) content->older = NULL;
+    if (value_check(codec, count <= 1) && content->older != NULL)
+        code_older(codec, content->older);
+    if (count == 0 || value_continues(codec, content->successors.count > 0))
+        value_names(codec, &content->successors);
 }
 
 enum tally_err content_get_current(const struct entries *entries, const struct tally_hash *key,

@@ -64,7 +64,22 @@ struct content {
      * does not store a change to one of them. */
     struct indexes references;
     struct older_findings *older; /* or NULL */
+    /* Empty unless `first` was retracted. The last is then the oldest subject with it that never
+     * was, or "". The older ones whose retraction is void precede it. */
+    struct names successors;
 };
+
+/* The subjects whose claims a copy inherits, of which the last can be "". They are borrowed. */
+static inline struct names content_origins(const struct content *content)
+{
+    return content->successors.count > 0 ? content->successors
+                                         : (struct names){1, (const char **)&content->first};
+}
+/* The oldest of them. */
+static inline const char *content_origin(const struct content *content)
+{
+    return content_origins(content).items[0];
+}
 
 /* Read a content with all its findings. It is empty if nothing is recorded. */
 TALLY_NODISCARD enum tally_err content_get(const struct entries *entries,

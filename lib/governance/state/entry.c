@@ -60,6 +60,19 @@ enum tally_err entry_get(const struct entries *entries, const struct entry_key *
     return err;
 }
 
+enum tally_err entry_keys(const struct entries *entries, const struct entry_key *prefix,
+                          struct entry_keys *ret_keys)
+{
+    ASSERT(entries->keys != NULL && prefix->family == ENTRY_STATE);
+    *ret_keys = (struct entry_keys){.count = 0};
+    const enum tally_err err =
+        entries->keys(entries->context, bytes_of(prefix->data, prefix->size), entries->arena,
+                      ret_keys, entries->diag);
+
+    work_charge(WORK_ACCESS * (1 + (uint64_t)ret_keys->count));
+    return err;
+}
+
 enum tally_err entry_put(const struct entries *entries, const struct entry_key *key,
                          struct bytes value)
 {

@@ -20,6 +20,7 @@
  *                  serving.h          what endpoints served earlier
  *   J              in_use.h, results.h, registration.h, application.h  indexes for decisions
  *                  data_files.h       the test digests of evaluations without metrics
+ *                  retraction.h       retracted subjects, and what registrations stated
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets
@@ -69,6 +70,12 @@ struct entry_key {
 
 struct subject_state; /* subject.h */
 
+/* Keys of ENTRY_STATE, in ascending order. A NUL follows each. */
+struct entry_keys {
+    uint32_t count;
+    struct bytes *items;
+};
+
 /* Access to the current state. */
 struct entries {
     /* Copy the value into `arena`. Its data is NULL if the key is absent. */
@@ -81,6 +88,9 @@ struct entries {
      * get() is used. */
     enum tally_err (*subject)(void *context, const struct entry_key *key, bool *ret_found,
                               struct subject_state *ret_subject_state, struct tally_diag *diag);
+    /* List the keys that begin with a prefix, in `arena`. NULL unless events are decided on these entries. */
+    enum tally_err (*keys)(void *context, struct bytes prefix, struct arena *arena,
+                           struct entry_keys *ret_keys, struct tally_diag *diag);
     void *context;
     struct arena *arena;
     struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */
@@ -121,6 +131,12 @@ TALLY_NODISCARD enum tally_err entry_get(const struct entries *entries,
                                          const struct entry_key *key, struct bytes *ret_value);
 TALLY_NODISCARD enum tally_err entry_put(const struct entries *entries,
                                          const struct entry_key *key, struct bytes value);
+
+/* List the keys that begin with a prefix. This reads all of those entries from disk, so no
+ * answer and no frequent event may use it. The entries must have keys(). */
+TALLY_NODISCARD enum tally_err entry_keys(const struct entries *entries,
+                                          const struct entry_key *prefix,
+                                          struct entry_keys *ret_keys);
 
 /* Decode a value. Returns false if its encoding is invalid. */
 typedef bool entry_decode(struct bytes value, void *ret);

@@ -46,6 +46,10 @@ struct policy_note {
     uint64_t index; /* the record that published it */
     struct tally_hash digest;
     uint64_t keep_withdrawn_ms; /* struct policy */
+    /* From feature level 7 on, a pending version can be replaced, and never takes effect. */
+    uint64_t replaced;          /* the number of such versions directly before this one */
+    uint64_t replaced_at_start; /* the number of those before the first that was not */
+    uint64_t unchanged_for;     /* of a cancellation: records since its rules were published */
 };
 TALLY_NODISCARD enum tally_err policy_put(const struct entries *entries, uint64_t version,
                                           const struct policy_note *note, struct bytes policy);

@@ -62,3 +62,13 @@ enum tally_err licence_put_first(const struct entries *entries,
     }
     return err;
 }
+
+enum tally_err licence_replace_first(const struct entries *entries,
+                                     const struct tally_hash *content,
+                                     const struct stated_licence *licence)
+{
+    const struct stated_licence stated = {
+        .index = licence->index, .subject = licence->subject, .text = licence->text};
+
+    return value_put(entries, CONTENT_KEY(content), code_licence, &stated);
+}

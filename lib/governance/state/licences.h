@@ -31,4 +31,9 @@ TALLY_NODISCARD enum tally_err licence_put_first(const struct entries *entries,
                                                  const struct stated_licence *licence,
                                                  struct hashes keys);
 
+/* Replace the first licence of a content key. With the index 0, the key has none. */
+TALLY_NODISCARD enum tally_err licence_replace_first(const struct entries *entries,
+                                                     const struct tally_hash *content,
+                                                     const struct stated_licence *licence);
+
 #endif

@@ -140,6 +140,7 @@ static void code_registration(struct codec *codec, void *value)
 {
     struct registration *registration = value;
     const bool overlaps = registration->shared.count + registration->overlaps.count > 0;
+    const bool is_retracted = registration->retracted_index != 0;
     uint8_t kind = overlaps ? (uint8_t)KIND_OVERLAPPING_DATA : registration->kind;
     const char *hosted = registration->hosted == NULL ? "" : registration->hosted;
 
@@ -156,21 +157,25 @@ static void code_registration(struct codec *codec, void *value)
     value_check(codec, registration->own_count <= registration->keys.count);
     value_names(codec, &registration->inputs);
     if (!value_continues(codec, !hash_is_zero(&registration->behaviour) ||
-                                    registration->authors.count > 0))
+                                    registration->authors.count > 0 || is_retracted))
         return;
     value_hash(codec, &registration->behaviour);
     value_flag(codec, &registration->shares_results);
     value_names(codec, &registration->authors);
     value_names(codec, &registration->origins);
-    if (!value_continues(codec, registration->hosted != NULL || registration->is_application))
+    if (!value_continues(codec, registration->hosted != NULL || registration->is_application ||
+                                    is_retracted))
         return;
     value_string(codec, &hosted);
     if (codec->reads) registration->hosted = text_or_null(hosted);
-    if (!value_continues(codec, registration->is_application)) return;
+    if (!value_continues(codec, registration->is_application || is_retracted)) return;
     value_flag(codec, &registration->is_application);
     if (value_continues(codec, true)) VALUE_NUMBER(codec, registration->paired_count, 2);
     value_check(codec, registration->paired_count <= registration->own_count);
     value_check(codec, !registration->is_application || registration->own_count > 0);
+    if (!value_continues(codec, is_retracted)) return;
+    VALUE_NUMBER(codec, registration->retracted_index, 8);
+    value_flag(codec, &registration->retraction_is_void);
 }
 
 enum tally_err registration_get(const struct entries *entries, const char *path,

@@ -38,7 +38,8 @@ void value_corrections(struct codec *codec, struct corrections *corrections);
 enum { REGISTRATION_MERGE = 3, REGISTRATION_QUANTISED = 4 }; /* of VersionKind */
 enum { KIND_OVERLAPPING_DATA = 255 }; /* stored in place of the kind, before the overlaps */
 
-/* Only the overlaps of a data set change after its registration. */
+/* The overlaps of a data set change after its registration. A retraction can also change the
+ * inputs and the kind that a subject has inherited. */
 struct registration {
     uint64_t index;         /* of its record; 0: the subject is not registered */
     uint8_t kind;           /* VersionKind of a version; otherwise 0 */
@@ -69,6 +70,9 @@ struct registration {
     /* From feature level 6 on: it is prompts and settings that run on its first input. */
     bool is_application;
     uint32_t paired_count; /* the first keys of prompts, which no file has as a digest */
+    /* From feature level 7 on, the newest record that retracted it; or 0. */
+    uint64_t retracted_index;
+    bool retraction_is_void; /* that record depends on a compromised key */
     /* Not stored: in a verdict, the bases of the newest approvals of its movable identifier. */
     struct names located_on;
 };
@@ -81,6 +85,11 @@ TALLY_NODISCARD enum tally_err registration_put(const struct entries *entries, c
  * otherwise stores a new one. It reorders the keys. The caller then stores the registration. */
 TALLY_NODISCARD enum tally_err registration_put_common(const struct entries *entries,
                                                        struct registration *data);
+/* Do its claims reach other subjects? */
+static inline bool registration_counts(const struct registration *registration)
+{
+    return registration->retracted_index == 0 || registration->retraction_is_void;
+}
 /* The keys to which its findings attach; they borrow from the registration. */
 static inline struct hashes registration_own(const struct registration *registration)
 {

@@ -362,6 +362,10 @@ struct tally_approvals_result {
     /* If the query names a version, the principals that count as its authors. */
     const char *const *authors;
     size_t authors_count;
+    /* If the query names a version, the newest 64 retractions about its content or that of its
+     * inputs, oldest first. */
+    const struct tally_retraction *retractions;
+    size_t retractions_count;
 };
 
 /* The result of a dry run with tally_client_ask(). */
@@ -380,6 +384,8 @@ struct tally_ask_result {
      * not registered (docs/reference/effects.md). An older node sends none. */
     const char *const *remarks;
     size_t remarks_count;
+    /* The event makes or retracts a claim that changes another, approved version. The remarks name it. */
+    bool changes_approved;
 };
 
 #ifdef __cplusplus

@@ -27,6 +27,24 @@ struct tally_version_input {
     const char *reason;
 };
 
+/* A retracted registration with the content of a version or of one of its inputs. */
+struct tally_retraction {
+    /* The retracted subject, and the version or the input that has its content. */
+    const char *subject, *content_of;
+    /* The record that retracted it. */
+    uint64_t index;
+    /* The principals who signed that record. */
+    const char *const *signers;
+    size_t signers_count;
+    /* The inputs that the registration claimed. */
+    const char *const *inputs;
+    size_t inputs_count;
+    /* The licence that it claimed, or "". */
+    const char *licence;
+    /* The retraction depends on a compromised key, so the claims apply again. */
+    bool is_void;
+};
+
 /* A result that concerns a version, as the ledger judges it. */
 struct tally_version_result {
     uint64_t index; /* The index of its record. */

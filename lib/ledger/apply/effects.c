@@ -5,9 +5,6 @@
  * grant. A list only grows: its newest entries are in the subject's state, and each full
  * chunk is written once. An event that raises the ledger to feature level 5 also builds that
  * level's indexes, and one at level 7 can repair a list of siblings. */
-#include <stdlib.h>
-
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
@@ -19,57 +16,6 @@
 #include "ledger/apply/apply.h"
 #include "ledger/ledger_internal.h"
 
-/* ---- the keys with a prefix ------------------------------------------------------------ */
-
-/* The state cannot be changed while its keys are visited, so they are collected first. */
-struct keys {
-    struct bytes prefix;
-    struct arena *arena;
-    struct bytes *items; /* each is followed by a NUL */
-    uint32_t count;
-};
-
-static void add_pending(void *context, struct bytes key, struct bytes value)
-{
-    struct keys *keys = context;
-
-    (void)value;
-    if (!bytes_begin_with(key, keys->prefix)) return;
-    key = arena_copy(keys->arena, key);
-    ALLOCATED(key.data != NULL);
-    ALLOCATED(ARENA_APPEND(keys->arena, keys->items, keys->count, key) == TALLY_OK);
-}
-
-static bool add_stored(void *context, struct bytes key, struct bytes value)
-{
-    add_pending(context, key, value);
-    return true;
-}
-
-static int compare_keys(const void *a, const void *b)
-{
-    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
-/* Collect each key once. They are sorted, because each node has flushed a different part. */
-static enum tally_err collect_keys(struct ledger *ledger, struct keys *keys,
-                                   struct tally_diag *diag)
-{
-    uint32_t kept = 0;
-    /* A forward scan could skip damaged data without an error. */
-    const enum tally_err err =
-        store_scan_back(ledger->store, STORE_STATE, keys->prefix, add_stored, keys, diag);
-
-    if (err != TALLY_OK) return err;
-    state_pending(ledger->state, add_pending, keys);
-    if (keys->count > 0) qsort(keys->items, keys->count, sizeof *keys->items, compare_keys);
-    for (uint32_t i = 0; i < keys->count; i++)
-        if (kept == 0 || !bytes_equal(keys->items[i], keys->items[kept - 1]))
-            keys->items[kept++] = keys->items[i];
-    keys->count = kept;
-    return TALLY_OK;
-}
-
 /* ---- the indexes of feature level 5 ---------------------------------------------------- */
 
 /* Feature level 5 needs entries about what was recorded below it. */
@@ -79,19 +25,19 @@ static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
                                                            struct bytes key),
                                      struct tally_diag *diag)
 {
-    struct keys keys = {.prefix = prefix};
-    struct arena *arena = NULL;
+    struct entry_keys keys = {.count = 0};
+    struct arena *arena = NULL, *of_keys = NULL;
     enum tally_err err = arena_open(0, &arena);
     struct entries entries = entries_pending(ledger->state, arena);
 
     entries.diag = diag;
-    if (err == TALLY_OK) err = arena_open(0, &keys.arena);
-    if (err == TALLY_OK) err = collect_keys(ledger, &keys, diag);
+    if (err == TALLY_OK) err = arena_open(0, &of_keys);
+    if (err == TALLY_OK) err = entries.keys(entries.context, prefix, of_keys, &keys, diag);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         arena_reset(arena, 0);
         err = add(&entries, keys.items[i]);
     }
-    arena_close(keys.arena);
+    arena_close(of_keys);
     arena_close(arena);
     return err;
 }
@@ -148,8 +94,7 @@ static enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_d
 /* ---- lists of siblings that overflowed at feature level 6 ------------------------------ */
 
 /* Every version has a registration (governance/state/registration.h). */
-static enum tally_err repair_siblings(struct ledger *ledger, const struct event *event,
-                                      const struct facts *facts, struct tally_diag *diag)
+static enum tally_err repair_siblings(const struct event *event, const struct facts *facts)
 {
     const struct entries *entries = facts->entries;
     struct names versions = {.count = 0};
@@ -159,9 +104,9 @@ static enum tally_err repair_siblings(struct ledger *ledger, const struct event 
     if (err != TALLY_OK || weights.count == 0) return err;
     const size_t size = (size_t)(text_last_segment(event->subject) - event->subject);
     const struct entry_key *prefix = KEY_OF_BYTES('O', event->subject, size);
-    struct keys keys = {.prefix = codec_bytes(prefix), .arena = entries->arena};
+    struct entry_keys keys;
 
-    err = collect_keys(ledger, &keys, diag);
+    err = entry_keys(entries, prefix, &keys);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
         err = ARENA_APPEND(entries->arena, versions.items, versions.count,
                            (const char *)keys.items[i].data + 1);
@@ -269,5 +214,5 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     /* An upgrade or a recovery may have raised the level. */
     if (err == TALLY_OK && !indexed && facts->governance.level >= LEVEL_ENDPOINTS)
         err = level5_indexes_build(ledger, diag);
-    return err == TALLY_OK ? repair_siblings(ledger, event, facts, diag) : err;
+    return err == TALLY_OK ? repair_siblings(event, facts) : err;
 }

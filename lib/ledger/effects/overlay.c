@@ -131,6 +131,15 @@ static enum tally_err put_pending(void *context, const struct entry_key *key,
     return overlay->writes[at].after.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
+/* No event lists keys that it has added itself. */
+static enum tally_err list_keys(void *context, struct bytes prefix, struct arena *arena,
+                                struct entry_keys *ret_keys, struct tally_diag *diag)
+{
+    const struct entries *stored = &((const struct building *)context)->stored;
+
+    return stored->keys(stored->context, prefix, arena, ret_keys, diag);
+}
+
 /* The steps of effects_put() in ledger/apply, without the lists of records and the event id.
  * The event's hash stands in for that of its leaf. */
 static enum tally_err apply_allowed(struct govern *govern, const struct applied *applied,
@@ -199,6 +208,7 @@ enum tally_err overlay_build(struct store *store, const struct batch *batch, uin
     if (err != TALLY_OK) return err;
     govern.entries = (struct entries){.get = get_pending,
                                       .put = put_pending,
+                                      .keys = list_keys,
                                       .context = &building,
                                       .arena = arena,
                                       .diag = diag};

@@ -1,10 +1,78 @@
 #include "ledger/storage/entries.h"
 
+#include <stdlib.h>
+
+#include "base/alloc.h"
 #include "base/work.h"
 #include "governance/state/subject.h"
 
 static const enum store_family families[] = {
     [ENTRY_STATE] = STORE_STATE, [ENTRY_META] = STORE_META, [ENTRY_RECORD] = STORE_RECORDS};
+
+/* The state cannot be changed while its keys are visited, so they are collected first. */
+struct keys {
+    struct bytes prefix;
+    struct arena *arena;
+    struct bytes *items; /* each is followed by a NUL */
+    uint32_t count;
+};
+
+static void add_pending(void *context, struct bytes key, struct bytes value)
+{
+    struct keys *keys = context;
+
+    (void)value;
+    if (!bytes_begin_with(key, keys->prefix)) return;
+    key = arena_copy(keys->arena, key);
+    ALLOCATED(key.data != NULL);
+    ALLOCATED(ARENA_APPEND(keys->arena, keys->items, keys->count, key) == TALLY_OK);
+}
+
+static bool add_stored(void *context, struct bytes key, struct bytes value)
+{
+    add_pending(context, key, value);
+    return true;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* Collect each key once. They are sorted, because each node has flushed a different part.
+ * `pending` may be NULL. */
+static enum tally_err collect_keys(struct store *store, struct ledger_state *pending,
+                                   struct keys keys, struct entry_keys *ret_keys,
+                                   struct tally_diag *diag)
+{
+    uint32_t kept = 0;
+    /* A forward scan could skip damaged data without an error. */
+    const enum tally_err err =
+        store_scan_back(store, STORE_STATE, keys.prefix, add_stored, &keys, diag);
+
+    if (err != TALLY_OK) return err;
+    if (pending != NULL) state_pending(pending, add_pending, &keys);
+    if (keys.count > 0) qsort(keys.items, keys.count, sizeof *keys.items, compare_keys);
+    for (uint32_t i = 0; i < keys.count; i++)
+        if (kept == 0 || !bytes_equal(keys.items[i], keys.items[kept - 1]))
+            keys.items[kept++] = keys.items[i];
+    *ret_keys = (struct entry_keys){kept, keys.items};
+    return TALLY_OK;
+}
+
+static enum tally_err list_pending(void *context, struct bytes prefix, struct arena *arena,
+                                   struct entry_keys *ret_keys, struct tally_diag *diag)
+{
+    return collect_keys(state_store(context), context,
+                        (struct keys){.prefix = prefix, .arena = arena}, ret_keys, diag);
+}
+
+static enum tally_err list_stored(void *context, struct bytes prefix, struct arena *arena,
+                                  struct entry_keys *ret_keys, struct tally_diag *diag)
+{
+    return collect_keys(context, NULL, (struct keys){.prefix = prefix, .arena = arena},
+                        ret_keys, diag);
+}
 
 static enum tally_err get_pending(void *context, const struct entry_key *key,
                                   struct arena *arena, struct bytes *ret_value,
@@ -42,6 +110,7 @@ struct entries entries_pending(struct ledger_state *state, struct arena *arena)
     return (struct entries){.get = get_pending,
                             .put = put_pending,
                             .subject = find_subject,
+                            .keys = list_pending,
                             .context = state,
                             .arena = arena};
 }
@@ -62,5 +131,6 @@ static enum tally_err get_stored(void *context, const struct entry_key *key,
 
 struct entries entries_stored(struct store *store, struct arena *arena, struct tally_diag *diag)
 {
-    return (struct entries){.get = get_stored, .context = store, .arena = arena, .diag = diag};
+    return (struct entries){
+        .get = get_stored, .keys = list_stored, .context = store, .arena = arena, .diag = diag};
 }

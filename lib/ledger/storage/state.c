@@ -313,6 +313,11 @@ struct answer_reads *state_answer_reads(const struct ledger_state *state)
     return state->answer_reads;
 }
 
+struct store *state_store(const struct ledger_state *state)
+{
+    return state->store;
+}
+
 static bool is_discarded(const struct ledger_state *state, enum store_family family)
 {
     return state->decisions_only && family != STORE_STATE && family != STORE_META;

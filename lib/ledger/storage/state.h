@@ -38,6 +38,7 @@ void state_filter_ids(struct ledger_state *state);
 void state_decisions_only(struct ledger_state *state);
 /* The cache that the flushes of this state keep valid (answer_reads.h). Thread-safe. */
 struct answer_reads *state_answer_reads(const struct ledger_state *state);
+struct store *state_store(const struct ledger_state *state);
 void state_close(struct ledger_state *state); /* drops pending writes; NULL is accepted */
 
 /* The value of a key now; the copy lives in `arena`.

@@ -273,6 +273,10 @@ static const struct event_field correction_recorded[] = {
                INTO(correction_recorded.licence)),
     FIELD_ENUM("kind", "the correct kind of an environment; needs feature level 5", MAYBE,
                INTO(correction_recorded.kind)),
+    FIELD_FLAG("retracts",
+               "the registration of a version, a base or a data set was entered in error; "
+               "needs feature level 7",
+               INTO(correction_recorded.retracts)),
 };
 static const char *check_correction(const Tally__Event *event)
 {
@@ -284,6 +288,11 @@ static const char *check_correction(const Tally__Event *event)
          (subject != SUBJECT_BASE && subject != SUBJECT_DATASET)))
         return "correction_recorded.licence needs the field 'licence', and a base or a data "
                "set as the subject";
+    if (correction->retracts &&
+        (strcmp(correction->field, EVENT_RETRACTION) != 0 ||
+         (subject != SUBJECT_VERSION && subject != SUBJECT_BASE && subject != SUBJECT_DATASET)))
+        return "correction_recorded.retracts needs the field 'registration', and a version, a "
+               "base or a data set as the subject";
     if (correction->kind != 0 &&
         (strcmp(correction->field, "kind") != 0 || subject != SUBJECT_ENVIRONMENT))
         return "correction_recorded.kind needs the field 'kind', and an environment as the "

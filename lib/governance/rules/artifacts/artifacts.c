@@ -132,8 +132,8 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
 
 /* Count the distinct persons among the signers. While no policy is in force, each of them needs
  * a role that permits the event; otherwise one person with a role could invent the second. */
-enum tally_err artifacts_count_signers(const struct event *event, struct facts *facts,
-                                       uint32_t *ret_count)
+enum tally_err artifacts_count_others(const struct event *event, struct facts *facts,
+                                      const struct names *parties, uint32_t *ret_count)
 {
     const bool answers = event->type == EVENT_CORRECTION_RECORDED;
     struct principal *person = &facts->view.person;
@@ -153,10 +153,18 @@ enum tally_err artifacts_count_signers(const struct event *event, struct facts *
         if (one && answers) one = may_revoke_all(facts->govern, person);
         if (one && !answers && facts->in_force->version == 0)
             one = person_may(person, event->type, event->subject, facts->govern->time_ms);
+        for (uint32_t k = 0; k < parties->count && one; k++) /* a party can be giver/<id> */
+            one = strcmp(text_last_segment(parties->items[k]), text_last_segment(id)) != 0;
         if (one && !text_among(id, counted, count)) counted[count++] = id;
     }
     *ret_count = count;
     return err;
+}
+
+enum tally_err artifacts_count_signers(const struct event *event, struct facts *facts,
+                                       uint32_t *ret_count)
+{
+    return artifacts_count_others(event, facts, &(struct names){.count = 0}, ret_count);
 }
 
 static enum tally_err gather_named(const struct event *event, struct facts *facts)

@@ -47,4 +47,11 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
 /* Call it after subjects_change(), which stores the authors. */
 govern_step artifacts_change;
 
+struct names;
+/* Like artifacts_count_signers(), but without the persons who are among these parties. */
+TALLY_NODISCARD enum tally_err artifacts_count_others(const struct event *event,
+                                                      struct facts *facts,
+                                                      const struct names *parties,
+                                                      uint32_t *ret_count);
+
 #endif

@@ -78,8 +78,6 @@ static enum tally_err apply_correction(const struct govern *govern, const struct
 
 /* ---- releases, retractions and overrides ----------------------------------------------- */
 
-enum { PERSONS_TO_OVERRIDE = 2 };
-
 struct search {
     struct inquiry inquiry;
     struct findings findings; /* on the weights of the event's subject */

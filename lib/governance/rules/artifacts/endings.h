@@ -8,6 +8,8 @@
 
 #include "governance/rules/module.h"
 
+enum { PERSONS_TO_OVERRIDE = 2 };
+
 struct decide_objection {
     bool answered;    /* the event is an override */
     bool corrects;    /* the event corrects a registration */
