@@ -6,6 +6,7 @@
 #include "formats/event/level.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/key_text.h"
 #include "governance/state/shown.h"
 #include "ledger/answers/check.h"
 #include "ledger/read/read.h"
@@ -15,14 +16,10 @@
 const struct overlay_write *overlay_find(const struct overlay *overlay,
                                          const struct entry_key *key)
 {
-    for (uint32_t i = 0; i < overlay->count; i++) {
-        const struct entry_key *written = &overlay->writes[i].key;
+    char text[KEY_TEXT_SIZE];
+    const size_t *at = MAP_GET(&overlay->positions, key_text(key, text));
 
-        if (written->family == key->family &&
-            bytes_equal(codec_bytes(written), codec_bytes(key)))
-            return &overlay->writes[i];
-    }
-    return NULL;
+    return at == NULL ? NULL : &overlay->writes[*at];
 }
 
 static enum tally_err copy_value(struct bytes value, struct arena *arena,
@@ -126,6 +123,11 @@ static enum tally_err put_pending(void *context, const struct entry_key *key,
         if (err != TALLY_OK) return err;
         if (ARENA_APPEND(arena, overlay->writes, overlay->count, write) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
+        char text[KEY_TEXT_SIZE];
+        size_t *position = MAP_PUT(arena, &overlay->positions, key_text(key, text));
+
+        if (position == NULL) return TALLY_E_NO_MEMORY;
+        *position = at;
     }
     overlay->writes[at].after = arena_copy(arena, value);
     return overlay->writes[at].after.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

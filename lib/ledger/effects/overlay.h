@@ -5,6 +5,7 @@
 #ifndef LEDGER_EFFECTS_OVERLAY_H
 #define LEDGER_EFFECTS_OVERLAY_H
 
+#include "base/map.h"
 #include "formats/record/batch.h"
 #include "governance/eligibility/eligibility.h"
 #include "store/store.h"
@@ -18,6 +19,7 @@ struct overlay_write {
 
 struct overlay {
     struct overlay_write *writes; /* none if the event is denied or already recorded */
+    MAP_OF(size_t) positions;     /* in `writes`, by key_text() */
     uint32_t count;
     /* The fingerprints (storage/answer_reads.h) of the writes that can change an answer. */
     uint32_t *readable;

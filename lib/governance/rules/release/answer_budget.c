@@ -5,6 +5,7 @@
 #include "governance/proof/status.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/govern.h"
+#include "governance/state/key_text.h"
 
 enum {
     GROUP_BYTES = 3, /* of a position in the state tree */
@@ -17,11 +18,7 @@ _Static_assert(ANSWER_BUDGET + 256 * 1024 <= PROOF_EXTRA_STATUS_SIZE_MAX, "the r
 
 struct trial {
     const struct entries *state;
-    uint32_t count;
-    struct trial_write {
-        struct entry_key key;
-        struct bytes value;
-    } *writes; /* the newest last */
+    MAP_OF(struct bytes) writes; /* by key_text() */
 };
 
 /* While a block is applied, only subject() has the current state of a subject. */
@@ -39,21 +36,16 @@ static enum tally_err get_subject(const struct entries *state, const struct entr
     return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static bool same_key(const struct entry_key *a, const struct entry_key *b)
-{
-    return a->family == b->family &&
-           bytes_equal(bytes_of(a->data, a->size), bytes_of(b->data, b->size));
-}
-
 static enum tally_err trial_get(void *context, const struct entry_key *key, struct arena *arena,
                                 struct bytes *ret_value, struct tally_diag *diag)
 {
     const struct trial *trial = context;
     const struct entries *state = trial->state;
+    char text[KEY_TEXT_SIZE];
+    const struct bytes *written = MAP_GET(&trial->writes, key_text(key, text));
 
-    for (uint32_t i = trial->count; i-- > 0;) {
-        if (!same_key(&trial->writes[i].key, key)) continue;
-        *ret_value = arena_copy(arena, trial->writes[i].value);
+    if (written != NULL) {
+        *ret_value = arena_copy(arena, *written);
         return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     }
     if (state->subject != NULL && key->family == ENTRY_STATE && key->data[0] == 's')
@@ -65,10 +57,12 @@ static enum tally_err trial_put(void *context, const struct entry_key *key, stru
 {
     struct trial *trial = context;
     struct arena *arena = trial->state->arena;
-    const struct trial_write write = {*key, arena_copy(arena, value)};
+    char text[KEY_TEXT_SIZE];
+    struct bytes *written = MAP_PUT(arena, &trial->writes, key_text(key, text));
 
-    if (write.value.data == NULL) return TALLY_E_NO_MEMORY;
-    return ARENA_APPEND(arena, trial->writes, trial->count, write);
+    if (written == NULL) return TALLY_E_NO_MEMORY;
+    *written = arena_copy(arena, value);
+    return written->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* ---- the cost ---- */
