@@ -43,6 +43,20 @@ const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,
     return NULL;
 }
 
+/* A base loses a retracted version as its origin, but the makers stay authors. */
+static enum tally_err add_former_origins(struct arena *arena,
+                                         const struct provenance_item *base,
+                                         struct name_set *authors)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < base->registration.own_count && err == TALLY_OK; i++)
+        if (base->contents[i].successors.count > 0 &&
+            bytes_begin_with(text_bytes(base->contents[i].first), text_bytes("model/")))
+            err = set_add_all(arena, authors, &base->contents[i].makers);
+    return err;
+}
+
 enum tally_err ancestry_authors(const struct inquiry *inquiry,
                                 const struct provenance *provenance, struct names *ret_authors)
 {
@@ -53,6 +67,8 @@ enum tally_err ancestry_authors(const struct inquiry *inquiry,
     for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance->items[i];
 
+        if (i > 0 && item->what == ITEM_BASE && provenance_by_makers(item))
+            err = add_former_origins(arena, item, &authors);
         if (!is_ancestor(inquiry, provenance, i)) continue;
         err = set_add_all(arena, &authors, &item->registration.authors);
         for (uint32_t k = 0; k < item->registration.own_count && err == TALLY_OK; k++)

@@ -558,6 +558,30 @@ static enum tally_err choose_hosted(struct inquiry *inquiry,
     return relatives.first[0] == '\0' ? TALLY_OK : judge_other(inquiry, relatives.first, best);
 }
 
+/* A retracted version explains a no only if the artifact has no other registration. */
+static enum tally_err choose_unapproved(struct inquiry *inquiry,
+                                        const struct eligibility_question *question,
+                                        const struct content *artifact, struct candidate *best)
+{
+    const char *origin = content_origin(artifact);
+
+    if (!inquiry_at_level_7(inquiry))
+        return judge_unapproved(inquiry, question, artifact->versions.items[0], best);
+    if (text_begins(origin, "model/")) return judge_unapproved(inquiry, question, origin, best);
+    for (uint32_t i = 0; i < artifact->versions.count; i++) {
+        const char *name = artifact->versions.items[i];
+        struct registration version;
+        const enum tally_err err = registration_get(inquiry->entries, name, &version);
+
+        if (err != TALLY_OK) return err;
+        if (registration_counts(&version))
+            return judge_unapproved(inquiry, question, name, best);
+    }
+    if (origin[0] != '\0' && question->version == NULL)
+        return judge_other(inquiry, origin, best);
+    return judge_unapproved(inquiry, question, artifact->versions.items[0], best);
+}
+
 enum tally_err candidate_choose(struct inquiry *inquiry,
                                 const struct eligibility_question *question,
                                 struct candidate *ret_best)
@@ -574,7 +598,7 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
     if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
     err = choose_approved(inquiry, question, ret_best);
     if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
-    return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
+    return choose_unapproved(inquiry, question, &artifact, ret_best);
 }
 
 /* ---- the answer ------------------------------------------------------------------------ */

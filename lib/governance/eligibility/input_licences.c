@@ -42,15 +42,18 @@ static enum tally_err add_input(const struct entries *entries,
                                 const struct provenance_item *item, struct input_licences *to)
 {
     const struct registration *registration = &item->registration;
+    /* An identifier implies its base even if that is retracted, but only for its findings. */
+    const bool is_mistaken = registration->hosted != NULL && !registration_counts(registration);
     struct stated_licence own, first;
     enum tally_err err = licence_of_subject(entries, item->subject, &own);
 
-    if (err == TALLY_OK && (own.index != 0 || registration->own_count == 0))
+    if (err == TALLY_OK && !is_mistaken && (own.index != 0 || registration->own_count == 0))
         err = add(entries, item, &own, to);
     for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
         const bool is_own = i < registration->own_count;
 
         err = licence_of_content(entries, &registration->keys.items[i], &first);
+        if (is_mistaken && first.index == 0) continue;
         if (err == TALLY_OK &&
             (is_own || (first.index != 0 && first.index < registration->index)))
             err = add(entries, item, &first, to);

@@ -188,13 +188,19 @@ static bool follows(const struct walk *walk, const struct provenance_item *item,
 static enum tally_err add_origin(struct walk *walk, const struct provenance_item *base,
                                  const struct content *content)
 {
-    struct registration first;
+    const struct names origins = content_origins(content);
+    enum tally_err err = TALLY_OK;
 
-    if (content->first[0] == '\0') return TALLY_OK;
-    enum tally_err err = registration_get(walk->entries, content->first, &first);
+    for (uint32_t i = 0; i < origins.count && origins.items[i][0] != '\0' && err == TALLY_OK;
+         i++) {
+        struct registration first;
 
-    if (err != TALLY_OK || first.index > base->registration.index) return err;
-    return first.kind != 0 ? add_input(walk, content->first) : add_inputs(walk, &first.inputs);
+        err = registration_get(walk->entries, origins.items[i], &first);
+        if (err != TALLY_OK || first.index > base->registration.index) return err;
+        err = first.kind != 0 ? add_input(walk, origins.items[i])
+                              : add_inputs(walk, &first.inputs);
+    }
+    return err;
 }
 
 /* Add the bases that have a hosted version's identifier or the one that it was tuned from,

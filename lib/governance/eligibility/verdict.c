@@ -192,6 +192,8 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
 
     if (err == TALLY_OK) err = find_end(inquiry, verdict->version, &retired_index);
     if (retired_index != 0) verdict->reasons |= REASON(RETIRED);
+    /* A rollback ignores a retirement, but must not restore a retracted version. */
+    if (verdict->registration.retracted_index != 0) verdict->reasons |= REASON(NOT_APPROVED);
     if (err == TALLY_OK)
         err = find_end(inquiry, subject_top(entries->arena, verdict->version),
                        &verdict->archived_index);
@@ -339,6 +341,9 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
         return cause_text(inquiry, verdict, verdict->causes[reason]);
     switch (reason) {
     case REASON_RETIRED:
+        if (verdict->registration.retracted_index != 0)
+            return inquiry_text(inquiry, "%s was retracted (record %" PRIu64 ")", version,
+                                verdict->registration.retracted_index);
         return inquiry_text(inquiry, "%s is retired", version);
     case REASON_APPROVAL_EXPIRED:
         return inquiry_text(inquiry, "the approval of %s expired at %s", version,

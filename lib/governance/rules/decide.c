@@ -47,6 +47,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     roots_decide(&facts->root, event, &failures);
     artifacts_decide(&facts->assertion, event, &failures);
     endings_decide(&facts->objection, &failures);
+    retractions_decide(&facts->retraction, &failures);
     stages_decide(&facts->stage, event, &failures);
     recipes_decide(&facts->recipe, &failures);
     deployments_decide(&facts->deploy, event, &failures);

@@ -98,6 +98,7 @@ static enum tally_err gather_modules(const struct batch *batch, const struct eve
     if (err == TALLY_OK) err = people_gather_left(event, facts);
     if (err == TALLY_OK) err = emergencies_gather(event, facts);
     if (err == TALLY_OK) err = artifacts_gather(event, facts);
+    if (err == TALLY_OK) err = retractions_gather(event, facts);
     if (err == TALLY_OK) err = erasures_gather(event, facts);
     if (err == TALLY_OK && event->type == EVENT_LEDGER_MEMBER_CHANGED)
         err = members_gather(event, facts);
@@ -235,6 +236,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = erasures_change(event, facts);
     if (err == TALLY_OK) err = subjects_change(event, facts);
     if (err == TALLY_OK) err = artifacts_change(event, facts);
+    if (err == TALLY_OK) err = retractions_change(event, facts);
     if (err == TALLY_OK) err = versions_in_use_change(event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(event, facts);
     if (err == TALLY_OK) err = delegations_change(event, facts);
@@ -242,5 +244,6 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
         err = evidence_retract(event, facts);
     if (err == TALLY_OK) err = summaries_change(event, facts);
     if (err == TALLY_OK) err = people_change(event, facts);
+    if (err == TALLY_OK) err = retractions_void(event, facts);
     return err == TALLY_OK ? change_ledger(event, facts) : err;
 }

@@ -266,6 +266,10 @@ void subjects_change_state(const struct event *event, uint64_t index,
         subject->head = event->hash;
         subject->head_index = index;
     }
+    /* A base or a data set never ends, so that its status can still be recorded. */
+    if (event_retracts_registration(event) &&
+        event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
+        subject->ended = true;
     switch (info->effect) {
     case EFFECT_NONE:
     case EFFECT_RETRACTS: /* see govern_change() */

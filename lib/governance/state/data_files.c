@@ -49,8 +49,13 @@ enum tally_err data_sets_identified(const struct entries *entries,
         struct content content;
 
         err = content_get_current(entries, &keys[i], &content);
-        if (err == TALLY_OK && event_subject_kind(content.first, NULL) == SUBJECT_DATASET)
-            err = names_add(entries->arena, sets, content.first);
+        if (err != TALLY_OK) return err;
+        const char *set = content_origin(&content);
+
+        /* Without another name, the findings against retracted data must still be found. */
+        if (event_subject_kind(set, NULL) != SUBJECT_DATASET) set = content.first;
+        if (event_subject_kind(set, NULL) == SUBJECT_DATASET)
+            err = names_add(entries->arena, sets, set);
     }
     return err;
 }

@@ -176,9 +176,11 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
             decide_now(store, &govern, &batch, facts, ret_result, ret_precondition_failure);
 
         /* The decision may have seen only a part of a concurrent flush. Remarks take longer,
-         * and tolerate one. */
+         * and tolerate one. So does a retraction, which reads every registration. */
         err = ledger_read_applied(store, &after, diag);
-        const bool stable = err == TALLY_OK && after.block == before.block;
+        const bool stable = err == TALLY_OK &&
+                            (after.block == before.block ||
+                             (result == TALLY_OK && event_retracts_registration(batch.events)));
 
         if (stable && result == TALLY_OK && ret_result->outcome == LEDGER_RECORDED &&
             ret_result->allowed)

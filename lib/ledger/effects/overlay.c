@@ -80,6 +80,7 @@ struct building {
     struct store *store;
     struct entries stored;
     struct applied applied;
+    bool outlasts_flushes; /* the event reads too much to fit between two of them */
 };
 
 /* The rules rely on a consistent state, so a flush ends the attempt at once. */
@@ -91,6 +92,7 @@ static enum tally_err get_unflushed(const struct building *building,
     struct applied now = {0};
     enum tally_err err = stored->get(stored->context, key, arena, ret_value, stored->diag);
 
+    if (building->outlasts_flushes) return err;
     if (err == TALLY_OK) err = ledger_read_applied(building->store, &now, stored->diag);
     return err == TALLY_OK && now.block != building->applied.block ? TALLY_E_BUSY : err;
 }
@@ -195,8 +197,10 @@ enum tally_err overlay_build(struct store *store, const struct batch *batch, uin
                              struct arena *arena, struct overlay *ret_overlay,
                              struct tally_diag *diag)
 {
-    struct building building = {
-        .overlay = ret_overlay, .store = store, .stored = entries_stored(store, arena, diag)};
+    struct building building = {.overlay = ret_overlay,
+                                .store = store,
+                                .stored = entries_stored(store, arena, diag),
+                                .outlasts_flushes = event_retracts_registration(batch->events)};
     struct ledger_event_result earlier;
     struct govern govern;
     bool known = false;

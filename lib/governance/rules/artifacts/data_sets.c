@@ -57,8 +57,6 @@ static enum tally_err add_from_first(const char *path, struct facts *facts,
     struct hashes listed = {.count = 0};
     enum tally_err err = registration_get(entries, path, &first);
 
-    if (err == TALLY_OK)
-        err = names_add_all(entries->arena, &facts->registration.inputs, &first.inputs);
     for (uint32_t i = 0; i < first.shared.count && err == TALLY_OK; i++)
         if (needs_key(data, &first.shared.items[i]))
             err = hash_index_add(&data->shared, &first.shared.items[i]);

@@ -100,9 +100,10 @@ static enum tally_err order_prompt_inputs(const struct entries *entries,
     return TALLY_OK;
 }
 
-enum tally_err registrations_first_owners(const struct entries *entries,
-                                          const struct registration *subject,
-                                          struct names *ret_owners)
+/* List the origins of the subject's own keys, and optionally the retracted first owners. */
+static enum tally_err list_owners(const struct entries *entries,
+                                  const struct registration *subject, bool with_retracted,
+                                  struct names *ret_owners)
 {
     enum tally_err err = TALLY_OK;
 
@@ -110,35 +111,51 @@ enum tally_err registrations_first_owners(const struct entries *entries,
     for (uint32_t i = 0; i < subject->own_count && err == TALLY_OK; i++) {
         struct content content;
 
-        err = content_get(entries, &subject->keys.items[i], &content);
-        if (err == TALLY_OK && content.first[0] != '\0')
+        err = content_get_current(entries, &subject->keys.items[i], &content);
+        if (err != TALLY_OK) return err;
+        const struct names origins = content_origins(&content);
+
+        if (with_retracted && content.successors.count > 0)
             err = names_add(entries->arena, ret_owners, content.first);
+        for (uint32_t k = 0; k < origins.count && err == TALLY_OK; k++)
+            if (origins.items[k][0] != '\0')
+                err = names_add(entries->arena, ret_owners, origins.items[k]);
     }
     return err;
+}
+
+enum tally_err registrations_first_owners(const struct entries *entries,
+                                          const struct registration *subject,
+                                          struct names *ret_owners)
+{
+    return list_owners(entries, subject, true, ret_owners);
 }
 
 /* A base whose weights were first registered as a version is built from that version. Weights
  * that were first registered as an untraced merge or quantised copy stay one until a version
  * names their sources. */
-static enum tally_err inherit_origin(const struct entries *entries, bool is_base,
-                                     struct registration *subject)
+enum tally_err registrations_inherit(const struct entries *entries,
+                                     enum event_subject_kind kind, struct registration *subject)
 {
     struct names owners;
 
-    if (!is_base && registration_has_source(subject)) return TALLY_OK;
-    enum tally_err err = registrations_first_owners(entries, subject, &owners);
+    if (kind == SUBJECT_VERSION && registration_has_source(subject)) return TALLY_OK;
+    enum tally_err err = list_owners(entries, subject, false, &owners);
 
     for (uint32_t i = 0; i < owners.count && err == TALLY_OK; i++) {
         struct registration first;
 
         err = registration_get(entries, owners.items[i], &first);
-        if (err != TALLY_OK) return err;
-        if (is_base)
-            err = first.kind != 0
-                      ? names_add(entries->arena, &subject->inputs, owners.items[i])
-                      : names_add_all(entries->arena, &subject->inputs, &first.inputs);
-        else if (registration_untraced(&first) && subject->kind != REGISTRATION_MERGE)
-            subject->kind = first.kind;
+        if (err != TALLY_OK || first.index >= subject->index) continue;
+        if (kind == SUBJECT_VERSION) {
+            if (registration_untraced(&first) && subject->kind != REGISTRATION_MERGE)
+                subject->kind = first.kind;
+        } else if (kind == SUBJECT_BASE && first.kind != 0) {
+            err = names_add(entries->arena, &subject->inputs, owners.items[i]);
+        } else if (kind == SUBJECT_BASE ||
+                   event_subject_kind(owners.items[i], NULL) == SUBJECT_DATASET) {
+            err = names_add_all(entries->arena, &subject->inputs, &first.inputs);
+        }
     }
     return err;
 }
@@ -273,8 +290,9 @@ enum tally_err registrations_gather(const struct event *event, struct facts *fac
     if (err == TALLY_OK) err = add_keys(entries, event, facts->governance.level, registration);
     facts->facts.assertion.full =
         facts->governance.level >= LEVEL_APPLICATIONS && registration->keys.count > KEYS_MAX;
-    if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
-    return inherit_origin(entries, event->type == EVENT_BASE_MODEL_REGISTERED, registration);
+    if (err != TALLY_OK) return err;
+    return registrations_inherit(entries, event_subject_kind(event->subject, NULL),
+                                 registration);
 }
 
 enum tally_err registrations_keys_of(const struct entries *entries,
@@ -300,19 +318,11 @@ enum tally_err registrations_keys_of(const struct entries *entries,
 
 /* ---- what is stored with the content --------------------------------------------------- */
 
-/* A statement by some principals that a model built some weights from some inputs. */
-struct statement {
-    const char *model; /* NULL: it is a base or a data set, which names no inputs */
-    struct names authors, inputs;
-    uint64_t index;
-    uint32_t level;
-};
-
-static enum tally_err add_run_authors(const struct entries *entries, const char *run,
-                                      struct names *to)
+enum tally_err registrations_add_authors(const struct entries *entries, const char *path,
+                                         struct names *to)
 {
     struct about about;
-    const enum tally_err err = about_get(entries, run, strlen(run), &about);
+    const enum tally_err err = about_get(entries, path, strlen(path), &about);
 
     return err == TALLY_OK
                ? names_add_copies(entries->arena, to, about.authors, about.authors_count)
@@ -360,8 +370,8 @@ static enum tally_err add_makers(struct arena *arena, struct content *content,
     return err;
 }
 
-static enum tally_err add_statement(struct arena *arena, struct content *content,
-                                    const struct statement *statement)
+enum tally_err registrations_add_statement(struct arena *arena, struct content *content,
+                                           const struct input_statement *statement)
 {
     enum tally_err err = add_makers(arena, content, &statement->authors);
     struct input_claim claim = {.model = statement->model,
@@ -405,7 +415,10 @@ static enum tally_err add_version(struct arena *arena, struct names *versions,
 static enum tally_err add_subject(struct arena *arena, struct content *content,
                                   const struct event *event)
 {
-    if (content->first[0] == '\0') content->first = event->subject;
+    const uint32_t count = content->successors.count;
+    const char **origin = count == 0 ? &content->first : &content->successors.items[count - 1];
+
+    if ((*origin)[0] == '\0') *origin = event->subject;
     if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
     return add_version(arena, &content->versions, event->subject);
 }
@@ -437,7 +450,7 @@ static enum tally_err put_claimed(const struct entries *entries, const struct ta
 
 static enum tally_err put_contents(const struct entries *entries, const struct event *event,
                                    const struct registration *registration,
-                                   const struct statement *statement)
+                                   const struct input_statement *statement)
 {
     struct arena *arena = entries->arena;
     const struct hashes own = registration_own(registration);
@@ -455,12 +468,12 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
 
         if (err == TALLY_OK && artifact.first[0] == '\0')
             err = add_from_output(arena, &content, &artifact, statement->level);
-        if (err == TALLY_OK) err = add_statement(arena, &content, statement);
+        if (err == TALLY_OK) err = registrations_add_statement(arena, &content, statement);
         if (err == TALLY_OK) err = add_subject(arena, &content, event);
         if (err == TALLY_OK) err = put_claimed(entries, key, &content, claims);
     }
     if (err == TALLY_OK && hashes_have(&own, &registration->root))
-        err = add_statement(arena, &artifact, statement);
+        err = registrations_add_statement(arena, &artifact, statement);
     if (err == TALLY_OK) err = add_subject(arena, &artifact, event);
     return err == TALLY_OK
                ? put_claimed(entries, &registration->root, &artifact, artifact_claims)
@@ -470,9 +483,9 @@ static enum tally_err put_contents(const struct entries *entries, const struct e
 static enum tally_err put_registered(const struct event *event, const struct facts *facts)
 {
     const struct entries *entries = facts->entries;
-    struct statement statement = {.inputs = facts->registration.inputs,
-                                  .index = facts->govern->index,
-                                  .level = facts->governance.level};
+    struct input_statement statement = {.inputs = facts->registration.inputs,
+                                        .index = facts->govern->index,
+                                        .level = facts->governance.level};
     char run[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = names_add_copies(entries->arena, &statement.authors,
                                           facts->parties.items, facts->parties.count);
@@ -482,7 +495,7 @@ static enum tally_err put_registered(const struct event *event, const struct fac
         if (statement.model == NULL) return TALLY_E_NO_MEMORY;
     }
     if (err == TALLY_OK && subject_run(event, run))
-        err = add_run_authors(entries, run, &statement.authors);
+        err = registrations_add_authors(entries, run, &statement.authors);
     if (err == TALLY_OK) err = registered_path_put(entries, &event->hash, event->subject);
     if (err == TALLY_OK && event_is_hosted(event) && facts->registration.is_application)
         err = put_application(entries, event->subject, &facts->registration);
@@ -493,16 +506,17 @@ static enum tally_err put_registered(const struct event *event, const struct fac
 static enum tally_err put_output(const struct event *event, const struct facts *facts)
 {
     const struct entries *entries = facts->entries;
-    struct statement statement = {.model = subject_top(entries->arena, event->subject),
-                                  .index = facts->govern->index,
-                                  .level = facts->governance.level};
+    struct input_statement statement = {.model = subject_top(entries->arena, event->subject),
+                                        .index = facts->govern->index,
+                                        .level = facts->governance.level};
     struct hashes keys = {.count = 0};
     struct registration run;
     enum tally_err err = registration_get(entries, event->subject, &run);
 
     if (statement.model == NULL) return TALLY_E_NO_MEMORY;
     statement.inputs = run.inputs;
-    if (err == TALLY_OK) err = add_run_authors(entries, event->subject, &statement.authors);
+    if (err == TALLY_OK)
+        err = registrations_add_authors(entries, event->subject, &statement.authors);
     if (err == TALLY_OK)
         err = registrations_keys_of(entries, &event->run_completed.output_root, &keys);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
@@ -511,7 +525,8 @@ static enum tally_err put_output(const struct event *event, const struct facts *
         err = content_get(entries, &keys.items[i], &content);
         const uint32_t claims = content.claims_count;
 
-        if (err == TALLY_OK) err = add_statement(entries->arena, &content, &statement);
+        if (err == TALLY_OK)
+            err = registrations_add_statement(entries->arena, &content, &statement);
         if (err == TALLY_OK) err = put_claimed(entries, &keys.items[i], &content, claims);
     }
     return err;

@@ -25,4 +25,24 @@ TALLY_NODISCARD enum tally_err registrations_first_owners(const struct entries *
                                                           const struct registration *subject,
                                                           struct names *ret_owners);
 
+/* Add what a version, a base or a data set inherits from the older origins of its own keys. */
+TALLY_NODISCARD enum tally_err registrations_inherit(const struct entries *entries,
+                                                     enum event_subject_kind kind,
+                                                     struct registration *subject);
+
+/* A statement by some principals that a model built some weights from some inputs. */
+struct input_statement {
+    const char *model; /* NULL: it is a base or a data set, which names no inputs */
+    struct names authors, inputs;
+    uint64_t index;
+    uint32_t level;
+};
+
+/* Add its claims to a content, which the caller stores. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err registrations_add_statement(
+    struct arena *arena, struct content *content, const struct input_statement *statement);
+/* Add the parties of a run, or of a version and its run. */
+TALLY_NODISCARD enum tally_err registrations_add_authors(const struct entries *entries,
+                                                         const char *path, struct names *to);
+
 #endif

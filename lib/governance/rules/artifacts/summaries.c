@@ -303,20 +303,25 @@ enum tally_err summaries_change(const struct event *event, const struct facts *f
     return err;
 }
 
+enum tally_err summaries_reopen(const struct entries *entries, const struct tally_hash *key,
+                                uint64_t index)
+{
+    struct content content;
+    enum tally_err err = content_get_current(entries, key, &content);
+
+    if (err == TALLY_OK) err = content_begin_older(entries->arena, &content);
+    if (err != TALLY_OK) return err;
+    content.older->reopened_index = index;
+    return content_put(entries, key, &content);
+}
+
 enum tally_err summaries_lose_pass(struct facts *facts, enum pass_store store, uint64_t pass)
 {
     const struct entries *entries = facts->entries;
     struct hashes keys;
     enum tally_err err = cleared_keys_get(entries, store, pass, &keys);
 
-    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
-        struct content content;
-
-        err = content_get_current(entries, &keys.items[i], &content);
-        if (err == TALLY_OK) err = content_begin_older(entries->arena, &content);
-        if (err != TALLY_OK) return err;
-        content.older->reopened_index = facts->govern->index;
-        err = content_put(entries, &keys.items[i], &content);
-    }
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = summaries_reopen(entries, &keys.items[i], facts->govern->index);
     return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->changed_keys, keys) : err;
 }

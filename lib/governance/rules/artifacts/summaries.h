@@ -16,6 +16,9 @@
 /* The open findings with the same concern_effect() that a summary lists. */
 #define SIMILAR_FINDINGS_MAX CAP(8, 2)
 
+/* Void the summaries that were made before this record, and whose provenance has the key. */
+TALLY_NODISCARD enum tally_err summaries_reopen(const struct entries *entries,
+                                                const struct tally_hash *key, uint64_t index);
 /* The pass in this record is retracted or leaves a store. Void the summaries that rely on it,
  * and add to facts->changed_keys. */
 TALLY_NODISCARD enum tally_err summaries_lose_pass(struct facts *facts, enum pass_store store,

@@ -6,6 +6,7 @@
 #include "base/work.h"
 #include "crypto/hash.h"
 #include "formats/event/event.h"
+#include "governance/rules/artifacts/test_links.h"
 #include "governance/state/content.h"
 #include "governance/state/data_files.h"
 #include "governance/state/hash_index.h"
@@ -78,6 +79,27 @@ enum tally_err test_set_stops_overlap(const struct entries *entries, const char 
         if (test_set_is_stopped_by(&content.findings.items[i]))
             err = test_set_stops_attach(entries, key, content.findings.items[i].index);
     return err;
+}
+
+enum tally_err test_set_stops_abandon(const struct entries *entries, const char *path)
+{
+    static const struct test_set_stops incomplete = {.is_complete = false};
+    struct names sets = {.count = 0};
+    bool was_complete = false;
+    enum tally_err err = names_add(entries->arena, &sets, path);
+
+    for (uint32_t i = 0; i < sets.count && err == TALLY_OK; i++) {
+        struct test_set_stops stops;
+        struct tally_hash heirs;
+
+        err = test_set_stops_get(entries, sets.items[i], &stops);
+        if (err != TALLY_OK || !stops.is_complete) continue;
+        was_complete = true;
+        heirs_key(sets.items[i], &heirs);
+        err = test_set_stops_put(entries, sets.items[i], &incomplete);
+        if (err == TALLY_OK) err = watchers_append(entries, &heirs, &sets);
+    }
+    return err == TALLY_OK && was_complete ? test_links_raise(entries) : err;
 }
 
 /* ---- the start of watching ---- */

@@ -25,4 +25,9 @@ TALLY_NODISCARD enum tally_err test_set_stops_overlap(const struct entries *entr
                                                       const char *path,
                                                       const struct tally_hash *key);
 
+/* The sources of the data set have changed. If it is watched, mark its list and those of the
+ * sets that are derived from it as incomplete, and void the summaries that may rely on them. */
+TALLY_NODISCARD enum tally_err test_set_stops_abandon(const struct entries *entries,
+                                                      const char *path);
+
 #endif

@@ -5,7 +5,7 @@
 #include "governance/proof/status.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/govern.h"
-#include "governance/state/key_text.h"
+#include "governance/rules/tentative.h"
 
 enum {
     GROUP_BYTES = 3, /* of a position in the state tree */
@@ -13,57 +13,6 @@ enum {
     ENTRY_OVERHEAD = 32, /* bytes for an entry's framing, and its path within its group */
 };
 _Static_assert(ANSWER_BUDGET + 256 * 1024 <= PROOF_EXTRA_STATUS_SIZE_MAX, "the reserve");
-
-/* ---- the overlay ---- */
-
-struct trial {
-    const struct entries *state;
-    MAP_OF(struct bytes) writes; /* by key_text() */
-};
-
-/* While a block is applied, only subject() has the current state of a subject. */
-static enum tally_err get_subject(const struct entries *state, const struct entry_key *key,
-                                  struct arena *arena, struct bytes *ret_value,
-                                  struct tally_diag *diag)
-{
-    uint8_t value[SUBJECT_STATE_SIZE_MAX];
-    struct subject_state subject;
-    bool found = false;
-    const enum tally_err err = state->subject(state->context, key, &found, &subject, diag);
-
-    if (err != TALLY_OK || !found) return err;
-    *ret_value = arena_copy(arena, bytes_of(value, subject_state_encode(&subject, value)));
-    return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
-
-static enum tally_err trial_get(void *context, const struct entry_key *key, struct arena *arena,
-                                struct bytes *ret_value, struct tally_diag *diag)
-{
-    const struct trial *trial = context;
-    const struct entries *state = trial->state;
-    char text[KEY_TEXT_SIZE];
-    const struct bytes *written = MAP_GET(&trial->writes, key_text(key, text));
-
-    if (written != NULL) {
-        *ret_value = arena_copy(arena, *written);
-        return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-    }
-    if (state->subject != NULL && key->family == ENTRY_STATE && key->data[0] == 's')
-        return get_subject(state, key, arena, ret_value, diag);
-    return state->get(state->context, key, arena, ret_value, diag);
-}
-
-static enum tally_err trial_put(void *context, const struct entry_key *key, struct bytes value)
-{
-    struct trial *trial = context;
-    struct arena *arena = trial->state->arena;
-    char text[KEY_TEXT_SIZE];
-    struct bytes *written = MAP_PUT(arena, &trial->writes, key_text(key, text));
-
-    if (written == NULL) return TALLY_E_NO_MEMORY;
-    *written = arena_copy(arena, value);
-    return written->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
 
 /* ---- the cost ---- */
 
@@ -128,16 +77,12 @@ enum tally_err answer_budget_measure(const struct event *event, struct facts *fa
 {
     if (!has_budget(event, facts) || !facts->usage.known || facts->facts.governed.too_many)
         return TALLY_OK;
-    struct trial trial = {.state = facts->entries};
+    struct tentative tentative = {.state = facts->entries};
     struct govern govern = *facts->govern;
     struct facts *copy = arena_alloc(facts->entries->arena, sizeof *copy);
 
     if (copy == NULL) return TALLY_E_NO_MEMORY;
-    govern.entries = (struct entries){.get = trial_get,
-                                      .put = trial_put,
-                                      .context = &trial,
-                                      .arena = facts->entries->arena,
-                                      .diag = facts->entries->diag};
+    govern.entries = tentative_entries(&tentative);
     *copy = *facts;
     facts_bind(copy, &govern);
     enum tally_err err = stages_change(event, copy);

@@ -1,0 +1,78 @@
+"""The reference model: "Retracted registrations" in docs/reference/eligibility.md."""
+
+from __future__ import annotations
+
+from history import Step
+from lineage import Subject
+from rules import Rules
+from state import Record, holds
+
+
+class Retractions(Rules):
+    def is_possible(self, step: Step) -> bool:
+        return (step.command != "retract" or self.level > 6) and super().is_possible(step)
+
+    def allows(self, step: Step) -> bool | None:
+        subjects = self.lineage.subjects
+        used = [subjects[name] for name in step.names]
+        if step.command == "register" and step.other:
+            used += subjects[step.other].named
+        if step.command == "correct" and step.subject in subjects:
+            used.append(subjects[step.subject])
+        return False if any(each.turns for each in used) else super().allows(step)
+
+    def is_used(self, subject: Subject) -> bool:
+        others = set(self.lineage.subjects.values()) - self.lineage.retracted() - {subject}
+        is_last = not any(each.root == subject.root and each.kind != "run" for each in others)
+        is_approved = any(name == subject.name and not each.withdrawn for (name, _), each in self.approvals.items())
+        return (
+            (is_approved and subject.name not in self.ended)
+            or any(each.version == subject.name and each.environment for each in self.serving)
+            or any(each.how == "observed" and each.root == subject.root and is_last for each in self.serving)
+            or any(subject in each.stated for each in others)
+        )
+
+    def open_findings(self, subjects: list[Subject]) -> set[tuple[Subject, str, Record, bool]]:
+        """Return what concerns each subject and each approval. A binding finding is there with both flags."""
+        found = [(each, "", concern) for each in subjects for concern in self.concerns(each)]
+        for (name, where), approval in self.approvals.items():
+            if (version := self.lineage.subjects[name]) in subjects and not approval.withdrawn:
+                with self.located(version, where):
+                    found += [(version, where, each) for each in self.concerns(version, approval)]
+        return {
+            (subject, where, each.finding, binding)
+            for subject, where, each in found
+            for binding in (False, each.binding and (not where or each.finding.binds_in(where)))
+        }
+
+    def would_end_finding(self, subject: Subject, step: int) -> bool:
+        lineage, turns = self.lineage, subject.turns
+        others = [each for each in lineage.subjects.values() if each.counts and each.kind != "run"]
+        others.remove(subject)
+        before = self.open_findings(others)
+        lineage.set_turns(subject, [*turns, step], step)
+        after = self.open_findings(others)
+        lineage.set_turns(subject, turns, step)
+        return not before <= after
+
+    def allows_retract(self, step: Step) -> bool:
+        subject = self.lineage.subjects[step.subject]
+        signers = {each for each in step.by if holds(self.roles, each, ("reviewer",), "")}
+        return (
+            self.allows_correct(step)
+            and subject.counts
+            and not signers <= self.authors(subject)
+            and not self.reach("a subject to retract is in use", self.is_used(subject))
+            and not self.reach("a retraction would end a finding", self.would_end_finding(subject, step.id))
+        )
+
+    def apply(self, step: Step) -> None:
+        super().apply(step)
+        if step.command not in ("retract", "key revoke"):
+            return
+        for subject, newest in {each.subject: each for each in self.all("retract")}.items():
+            assert subject
+            if subject.is_version:
+                self.ended.add(subject.name)
+            if subject.counts == self.reach("a retraction counts", self.trusted(newest)):
+                self.lineage.set_turns(subject, [*subject.turns, step.id], step.id)
