@@ -238,7 +238,7 @@ static enum tally_err gather_verdict(const struct event *event, struct facts *fa
     if (back) {
         facts->version = verdict.version;
         deploy->version_ended = false;
-        deploy->approved = verdict.stage.approved;
+        deploy->approved = (verdict.reasons & REASON(NOT_APPROVED)) == 0;
     }
     err = usage_describe(&verdict.concerns, USAGE_SEES_NONE, facts);
     if (builds_on_deprecated(event, &verdict, facts))
