@@ -44,7 +44,7 @@ def subject_options(step: Step) -> Iterator[tuple[str, str]]:
     parts = step.subject.split("/")
     if step.command == "register":
         yield from (("model", parts[1]), ("version", parts[3]))
-    elif step.command in ("set aside", "correct", "attest", "attest retract"):
+    elif step.command in ("set aside", "correct", "retract", "attest", "attest retract"):
         yield "subject", step.subject
     elif parts[0] not in ("policy", "ledger"):
         yield parts[-2], short(step.subject)
@@ -92,7 +92,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         yield TIME.get(group, "expires"), moment(step.time)
     if group == "withdraw":
         yield "approval", "true"
-    elif step.target and group != "deploy":
+    elif step.target and group not in ("deploy", "retract"):
         names = {"key": "compromised-since", "quarantine": "emergency"}
         names |= dict.fromkeys(("approve", "reject", "promote"), "request")
         yield "quarantine" if "release" in step.command else names.get(group, "event"), f"$step{step.target}"

@@ -12,6 +12,8 @@
 #include "formats/event/json/event_describe.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_licences.h"
 #include "governance/policy/policy.h"
 #include "governance/rule_table/rules.h"
 #include "governance/state/registration.h"
@@ -391,6 +393,34 @@ static void put_results(struct driver *driver, const char *version)
     }
 }
 
+static void put_lineage(struct driver *driver, const char *subject)
+{
+    const struct entries entries =
+        entries_stored(driver->run.store, driver->scratch, &driver->diag);
+    struct input_licences licences;
+    struct concerns concerns;
+    struct inquiry inquiry;
+    uint8_t tier = 0;
+
+    driver_must(driver, inquiry_open(&entries, driver->run.chain.time_ms, &inquiry));
+    driver_must(driver, concerns_find(&inquiry, subject, NULL, &concerns));
+    driver_must(driver, input_licences_find(&entries, &concerns.provenance, &licences));
+    driver_must(driver, ancestry_applied_tier(&inquiry, &concerns, &tier));
+    printf("tier:%u", tier);
+    for (uint32_t i = 1; i < concerns.provenance.count; i++)
+        printf(" input:%s:%d", concerns.provenance.items[i].subject,
+               (int)concerns.provenance.items[i].link);
+    for (uint32_t i = 0; i < licences.count; i++)
+        printf(" licence:%s:%s", licences.items[i].input, licences.items[i].text);
+    for (uint32_t i = 0; i < concerns.count; i++) {
+        const struct concern *concern = &concerns.items[i];
+
+        if (concern->reason == REASON_NONE) continue;
+        printf(" finding:%" PRIu64, concern->finding->index);
+        if (concern->binding) printf(" finding:%" PRIu64 ":binding", concern->finding->index);
+    }
+}
+
 static void put_support(struct driver *driver, uint32_t level)
 {
     const struct fixture *fixture = &driver->run.fixture;
@@ -438,6 +468,8 @@ static void reply(struct driver *driver, char *request)
         put_types();
     } else if (strcmp(verb, "results") == 0) {
         put_results(driver, request);
+    } else if (strcmp(verb, "lineage") == 0) {
+        put_lineage(driver, request);
     } else if (strcmp(verb, "caps") == 0) {
         caps_put();
     } else if (strcmp(verb, "key") == 0) {

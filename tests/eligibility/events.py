@@ -29,7 +29,7 @@ Json = dict[str, Any]
 
 TYPES = {
     "role grant": "role.granted", "role revoke": "role.revoked", "key revoke": "key.revoked",
-    "key rotate": "key.rotated", "correct": "correction.recorded",
+    "key rotate": "key.rotated", "correct": "correction.recorded", "retract": "correction.recorded",
     "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
     "environment register": "environment.registered", "endpoint register": "endpoint.registered",
     "base register": "base_model.registered", "base status": "base_model.status",
@@ -220,6 +220,8 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "correct":
             value = {"licence": step.licence} if subject else {"kind": "ENVIRONMENT_KIND_" + word}
             return value | {"field": next(iter(value)), "digest": digest("report")}
+        case "retract":
+            return {"field": "registration", "retracts": True, "digest": digest("report")}
         case "base status":
             return root | {"status": "BASE_STATUS_" + word}
         case "quarantine" | "dataset quarantine":

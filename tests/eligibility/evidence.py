@@ -178,7 +178,8 @@ class Evidence(State):
         """Do the test data have a part of the source that is in no test set derived from that source?"""
         sets, contents = self.tested_sets(result), self.contents(source)
         parts = contents.difference(*(each.own for each in source.shares))
-        splits = [each for each in sets if any(one.own & parts for one in sources_of(each) if one not in sets)]
+        at = result.step.id
+        splits = [each for each in sets if any(one.own & parts for one in sources_of(each, at) if one not in sets)]
         others = [each for each in sets if each not in splits and source.index < result.step.id]
         files = tested.union(*(each.files for each in others))
         files = files.difference(*(each.contains | each.files for each in splits))
@@ -204,12 +205,13 @@ class Evidence(State):
         digest, subjects = result.step.test.digest, self.lineage.subjects
         earlier = [each for each in subjects.values() if each.kind != "run" and each.index < result.step.id]
         same = [each for each in earlier if each.root == digest] or [each for each in earlier if digest in each.own]
-        identified = [each for each in same[:1] if each.kind == "dataset" and result.level > 5]
+        counted = [each for each in same if each.counted_at(result.step.id)]
+        identified = [each for each in counted[:1] + same[:1] if each.kind == "dataset" and result.level > 5][:1]
         return [subjects[name] for name in result.step.tested_on] + identified
 
     def test_sources(self, result: Record) -> frozenset[str]:
         """Return the weights of the data sets from which the test data of an evaluation are derived."""
-        sources = (source for each in self.tested_sets(result) for source in sources_of(each))
+        sources = (source for each in self.tested_sets(result) for source in sources_of(each, result.step.id))
         return frozenset().union(*(each.own for each in (*sources, *result.containers) if result.level > 5))
 
     def containers(self, result: Record, version: Subject) -> tuple[Subject, ...]:

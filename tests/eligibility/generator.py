@@ -320,6 +320,55 @@ class Generator(ApplicationRegistrations):
         step = self.pick(self.pick([self.model.all(each) for each in commands if self.model.all(each)])).step
         self.do("key revoke", "principal/" + self.pick(step.by), target=step.id)
 
+    # ---- Mistaken registrations ----
+
+    def retract_registration(self, subject: Subject | None = None) -> int:
+        subject = subject or self.recent(self.subjects(self.pick(("version", "version", "base", "dataset"))))
+        return self.do("retract", subject.name, count=2, target=subject.index)
+
+    def register_again(self, original: Subject) -> Subject:
+        """Register the same content with other claims."""
+        artifact = self.copy_of(original)
+        if original.is_version and self.chance(0.8):
+            model = self.pick((original.model, original.model, *MODELS))
+            run = self.train(model, artifact.root) if self.chance(0.2) else ""
+            name = self.fresh(model + "/version/v")
+            return self.add_version(name, "adapter", artifact, self.some_inputs(), other=run)
+        kind = "dataset" if original.kind == "dataset" else "base"
+        sources = (self.subject(kind).name,) if kind == "dataset" and self.chance(0.6) else ()
+        if not self.do(kind + " register", name := self.fresh(f"{kind}/{kind[0]}"), artifact=artifact, names=sources):
+            raise NothingToChoose
+        return self.model.lineage.subjects[name]
+
+    def mistake(self) -> None:
+        """Register some content twice, retract one of the two, and stop what that one named."""
+        if self.model.level < 7:
+            return
+        first = self.pick(
+            (lambda: self.approved()[0], self.register, lambda: self.register_edition(self.subject("dataset")))
+        )()
+        second = self.register_again(first)
+        is_approved = any(name == first.name for name, _ in self.model.approvals)
+        wrong, right = (second, first) if is_approved else (first, second)
+
+        def stop_input() -> None:
+            named = self.pick(wrong.named)
+            {"base": self.base_status, "dataset": self.block_data}.get(named.kind, self.block_version)(named.name)
+
+        if self.chance(0.25):
+            stop_input()
+        retraction = self.retract_registration(wrong)
+        if self.chance(0.4):
+            right = self.register_again(wrong)
+        if not right.is_version:
+            inputs = (right.name,) if right.kind == "base" else (self.subject("base").name, right.name)
+            right = self.add_version(self.fresh("model/a/version/v"), "adapter", self.new_artifact(), inputs)
+        self.approve(right, self.environment())
+        if self.chance(0.4):
+            stop_input()
+        if retraction and self.chance(0.25):
+            self.do("key revoke", "principal/" + self.model.records[retraction].step.by[1], target=retraction)
+
     # ---- Everything else ----
 
     def assess(self) -> None:
@@ -480,7 +529,7 @@ class Generator(ApplicationRegistrations):
             self.lose_replicas: 3 if self.session.driver.has_small_caps else 0,
             self.release_series: 6 if self.session.driver.has_small_caps else 0,
             self.clean_data: 1, self.stop_test_data: 1,
-            self.fail_often: 2,
+            self.fail_often: 2, self.mistake: 3, self.retract_registration: 2,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -202,7 +202,7 @@ PERMITS = {
         "model update", "model archive", "promote", "alias set", "alias remove", "deprecate",
         "retire",
     ),
-    ("reviewer",): ("quarantine", "release", "revoke", "set aside", "correct"),
+    ("reviewer",): ("quarantine", "release", "revoke", "set aside", "correct", "retract"),
     ("deployer",): (
         "deploy start", "deploy activate", "deploy fail", "deploy rollback", "deploy retire",
         "observe", "monitor", "incident open", "incident close", "breakglass open",

@@ -42,16 +42,20 @@ def stated(state: State, subject: Subject) -> list[str]:
 
 def first_licensed(state: State, digest: str) -> Subject | None:
     holders = (each for each in state.lineage.subjects.values() if digest in each.own or digest in each.files)
-    return min((each for each in holders if stated_at(state, each)), key=partial(stated_at, state), default=None)
+    licensed = (each for each in holders if each.counts and stated_at(state, each))
+    return min(licensed, key=partial(stated_at, state), default=None)
 
 
 def statements(state: State, version: Subject) -> Iterator[tuple[Subject, str, Subject | None]]:
     """Yield each input of a version or a run, its kind, and a registration whose licence applies, or None."""
     for subject in (version, *state.lineage.attested_inputs(version)):
-        if stated_at(state, subject):
+        is_mistaken = subject.hosted and not subject.counts  # a base that an identifier still implies
+        if stated_at(state, subject) and not is_mistaken:
             yield subject, subject.kind, subject
         for digest in subject.contains.union(subject.files, *(each.own for each in subject.shares)):
             first = first_licensed(state, digest)
+            if is_mistaken and not first:
+                continue
             if not subject.is_version and digest in subject.own:
                 yield subject, subject.kind, first
             elif first and stated_at(state, first) < subject.index and (not subject.is_version or first.kind == "base"):

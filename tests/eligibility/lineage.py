@@ -53,6 +53,17 @@ class Subject:
         self.model = model_of(self.name)
         self.is_version: bool = self.kind not in ("base", "dataset", "code", "run")
         self.has_source: bool = any(each.is_version for each in self.named)
+        self.stated, self.stated_kind = self.named, self.kind  # without what it inherits
+        self.formerly_named: list[tuple[int, tuple[Subject, ...]]] = []  # each list until a step
+        self.turns: list[int] = []  # the steps at which it was retracted and counted again, alternately
+
+    @property
+    def counts(self) -> bool:
+        """Do its claims reach other subjects?"""
+        return len(self.turns) % 2 == 0
+
+    def counted_at(self, step: int) -> bool:
+        return sum(each < step for each in self.turns) % 2 == 0
 
 
 def has_same_behaviour(one: Subject, other: Subject) -> bool:
@@ -79,12 +90,12 @@ def overlap(data: Subject, tested: Subject) -> bool:
     return bool(data.files & tested.files) or names or is_named_by(data, tested)
 
 
-def sources_of(data: Subject) -> Iterator[Subject]:
-    """Yield the data sets from which a data set is derived, directly or through other data sets."""
-    for each in data.named:
+def sources_of(data: Subject, step: int = 0) -> Iterator[Subject]:
+    """Yield the data sets from which a data set is derived, directly or not: now, or at a step."""
+    for each in next((named for until, named in data.formerly_named if 0 < step < until), data.named):
         if each.kind == "dataset":
             yield each
-            yield from sources_of(each)
+            yield from sources_of(each, step)
 
 
 class Input(NamedTuple):
@@ -146,10 +157,39 @@ class Lineage:
         if subject.kind == "dataset":
             subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
             subject.files = subject.own - {subject.root} | subject.listed
+        self.inherit(subject)
+        if subject.level < 7:  # the ledger cannot tell later which sources it inherited
+            subject.stated = subject.named
+
+    def originals(self, subject: Subject) -> Iterator[Subject]:
+        """Yield the older owners of its weights that count, for each digest up to the first never retracted one."""
+        for digest in sorted(subject.own):
+            for each in self.subjects.values():
+                if digest in each.own and each.index < subject.index and each.counts:
+                    yield each
+                    if not each.turns:
+                        break
+
+    def inherit(self, subject: Subject) -> None:
+        """Give a version the untraced kind of its originals, and a data set their sources."""
         if subject.is_version and not subject.has_source:
-            known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
-            kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
-            subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
+            kinds = {subject.stated_kind} | {each.kind for each in self.originals(subject) if not each.has_source}
+            subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.stated_kind)
+        elif subject.kind == "dataset":
+            sources = (one for each in self.originals(subject) if each.kind == "dataset" for one in each.named)
+            subject.named = tuple(dict.fromkeys((*subject.stated, *sources)))
+
+    def set_turns(self, subject: Subject, turns: list[int], step: int) -> None:
+        """Retract a subject, or let it count again."""
+        subject.turns = turns
+        for each in self.subjects.values():
+            each.formerly_named.append((step, each.named))
+            self.inherit(each)
+        self.forget()
+
+    def retracted(self) -> set[Subject]:
+        """Return the subjects that do not count, with their runs."""
+        return {one for each in self.subjects.values() if not each.counts for one in (each, each.run) if one}
 
     def base_with(self, name: str) -> Subject | None:
         """Return the first base whose identifier has its findings under this name."""
@@ -192,7 +232,8 @@ class Lineage:
 
     def connect(self, data: Subject) -> None:
         """Give a new data set what is known about the first ones with its weights."""
-        data.named_as = frozenset().union(*(self.origin(each).named_as for each in data.own))
+        firsts = dict.fromkeys((*map(self.origin, sorted(data.own)), *self.originals(data)))
+        data.named_as = frozenset().union(*(each.named_as for each in firsts))
         for other in data.shares:
             if data.level > 6:
                 other.named_as |= {other.name}
@@ -200,11 +241,10 @@ class Lineage:
             else:
                 other.named_by += (data,)
                 data.namers = (data,)
-        for first in map(self.origin, sorted(data.own)):
+        for first in firsts:
             if first is not data and first.kind == "dataset":
                 data.listed |= first.listed
                 data.files |= first.listed
-                data.named += first.named
                 data.shares += first.shares
                 data.named_by += first.named_by
                 data.namers += first.namers
@@ -268,7 +308,8 @@ class Lineage:
     def claims(self, weights: frozenset[str]) -> list[Subject]:
         """Return the versions and completed runs that name inputs for some of these weights."""
         naming = (each for each in self.subjects.values() if each.named and each.root and each.kind != "dataset")
-        return [each for each in naming if self.produced(each) & weights]
+        retracted = self.retracted()
+        return [each for each in naming if each not in retracted and self.produced(each) & weights]
 
     def origin(self, digest: str) -> Subject:
         """Return the first subject that was registered with these weights as its own."""
@@ -301,8 +342,7 @@ class Lineage:
     def parents(self, subject: Subject) -> list[Subject]:
         """Return the declared inputs of a subject, without their own inputs."""
         if subject.kind == "base":
-            origins = [each for each in map(self.origin, subject.own) if each is not subject]
-            inherited = ([each] if each.is_version else self.parents(each) for each in origins)
+            inherited = ([each] if each.is_version else self.parents(each) for each in self.originals(subject))
             return [parent for parents in inherited for parent in parents]
         parents = list(subject.named)
         if subject.is_version:
@@ -380,6 +420,9 @@ class Lineage:
         """Return the authors of these versions. An old one has only its makers, except in its own promotion."""
         known = (each for each in ancestors if each.name in self.subjects)  # not one that is being registered
         records = [each for version in known for digest in version.own for each in self.making(digest)]
+        for base in (each for each in self.attested_inputs(ancestors[0]) if each.kind == "base"):
+            lost = (each for each in base.own if self.origin(each).is_version and self.origin(each).turns)
+            records += [each for digest in lost for each in self.making(digest)]
         for version in ancestors:
             if not version.is_old or (version is ancestors[0] and not approved):
                 records += [version, *(each for each in version.code if not each.is_old)]

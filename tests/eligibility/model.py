@@ -265,6 +265,8 @@ class Model(Evidence, Monitoring):
         """Return all reasons against a version, the warnings of its findings, and its end."""
         reasons = {"retired"} if version.name in self.ended else set()
         approval = self.approvals.get((version.name, environment))
+        if version.turns:
+            reasons.add("not_approved")
         if approval is None or approval.withdrawn:
             return reasons | {"not_approved"} | self.obstacles(version), set(), 0
 
@@ -399,8 +401,8 @@ class Model(Evidence, Monitoring):
         inputs = frozenset(each.name for each in self.declared(version))
         return Answer("", version.name, valid_until, frozenset(warnings), inputs)
 
-    def reason_without_version(self, root: str) -> str:
-        first = self.lineage.first.get(root)
+    def reason_without_version(self, root: str, first: Subject | None = None) -> str:
+        first = first or self.lineage.first.get(root)
         reasons = [
             each.reason
             for each in (self.concerns(first) if first else ())
@@ -417,10 +419,13 @@ class Model(Evidence, Monitoring):
 
     def answer_without_candidates(self, question: Question) -> Answer:
         subjects = self.lineage.subjects
-        versions = (each for each in subjects.values() if each.is_version and each.root == question.root)
-        version = subjects.get(question.version) or next(versions, None)
-        if version is None:
-            return Answer(self.reason_without_version(question.root), "")
+        same = [each for each in subjects.values() if each.kind != "run" and each.root == question.root]
+        versions = [each for each in same if each.is_version]
+        origin = [each for each in same if each.counts][:1]
+        listed = [each for each in origin + versions[:1] + versions[-3:] if each.is_version and each.counts]
+        version = subjects.get(question.version) or next(iter(listed + origin + versions if versions else []), None)
+        if version is None or not version.is_version:
+            return Answer(self.reason_without_version(question.root, version), "")
         reasons = self.obstacles(version) | {"retired" if version.name in self.ended else "not_approved"}
         fits = question.model in ("", version.model)
         return Answer(min(reasons, key=REASONS.index), version.name if fits else "")

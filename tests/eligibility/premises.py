@@ -13,7 +13,7 @@ from evidence import is_about, is_alike, is_for, is_under, suite_of
 from history import ENVIRONMENTS, SERVICE, Clause, Policy, Step
 from licences import accepts, licences, statements
 from lineage import Subject
-from rules import Rules
+from retractions import Retractions
 from state import Approval, Record, finding_of, holds
 from thresholds import RELATIVE
 
@@ -24,7 +24,7 @@ class Circumstances(NamedTuple):
     had_predecessor: bool
 
 
-class Premises(Rules):
+class Premises(Retractions):
     def __init__(self, level: int, policy: Policy) -> None:
         super().__init__(level, policy)
         self.reviewed: dict[int, tuple[int, object]] = {}  # the tier and the facts that each vote saw

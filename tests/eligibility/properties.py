@@ -21,6 +21,7 @@ from properties_ledger import LEVEL, Trial, Violation
 from properties_limits import limits
 from properties_premises import premises
 from properties_results import form, order, packaging
+from properties_retraction import is_local_registration, persistence, reversal
 from properties_surfaces import agreement, disclosure
 from properties_votes import has_votes, votes
 from session import Played, Session
@@ -55,6 +56,8 @@ PROPERTIES = {
     "Agreement": Property(agreement, lambda trace, position: trace[position].answers, 0.08),
     "Inventory": Property(inventory, lambda trace, position: trace[position].answers, 0.06),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
+    "Reversal": Property(reversal, is_local_registration, 0.15),
+    "Persistence": Property(persistence, lambda trace, position: position >= len(trace) - TRIES, 0.15),
     "Limits": Property(limits, lambda trace, position: position >= len(trace) - TRIES, 0.06),
 }
 

@@ -111,11 +111,7 @@ class Rules(Approvals):
         return self.level > 6 and caps.is_reached("PROVENANCE_INPUTS_MAX", len(inputs) - 1)
 
     def allows_dataset_register(self, step: Step) -> bool:
-        data = self.new_subject(step)
-        known = frozenset().union(*(each.own for each in self.lineage.subjects.values()))
-        for first in map(self.lineage.origin, sorted(data.own & known)):
-            data.named += first.named if first.kind == "dataset" else ()
-        return not self.has_too_many_inputs(data)
+        return not self.has_too_many_inputs(self.new_subject(step))
 
     def may_build(self, subject: Subject) -> bool:
         if self.has_too_many_inputs(subject):
