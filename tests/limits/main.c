@@ -7,6 +7,7 @@
  *   "files"    members of the artifact that it registers
  *   "times"    the number of repetitions; such a step is not varied
  *   "denied"   true if the rules must deny it
+ *   "level"    the feature level that it needs, if that is above 6
  *   "work"     the most work that it may need, in millions of units
  *
  * See "Events at their limits" in docs/internals/testing.md. */
@@ -170,7 +171,7 @@ static const struct mode {
 /* By default, the manifest root of a subject is the hash of its name. */
 static json_t *template_of(json_t *step)
 {
-    static const char *const controls[] = {"files", "times", "denied", "work"};
+    static const char *const controls[] = {"files", "times", "denied", "work", "level"};
     const struct event_type_info *type = draft_type(step);
     const char *subject = out_text_in(step, "subject");
     json_t *template = event_example(type->type), *root = json_sprintf("=%s", subject);
@@ -199,7 +200,9 @@ static void play_step(const struct mode *mode, json_t *step)
     const uint64_t work_max =
         (uint64_t)json_integer_value(json_object_get(step, "work")) * 1000000;
     const bool is_denied = json_is_true(json_object_get(step, "denied"));
-    const bool is_certain = level >= LEVEL_APPLICATIONS && mode->vary != apply_random;
+    const bool is_certain = level >= LEVEL_APPLICATIONS &&
+                            level >= json_integer_value(json_object_get(step, "level")) &&
+                            mode->vary != apply_random;
     json_t *template = template_of(step);
 
     edges_list_fields(draft_type(step)->type, &fields);

@@ -82,7 +82,7 @@ static bool has_twin(const struct catalogue *catalogue, const struct catalogued 
     return false;
 }
 
-/* An observation names only an artifact, so it stands for the last registration that is left. */
+/* An observation names only an artifact, so it stands for the last registration. */
 static enum tally_err add_endpoints(const struct entries *entries,
                                     const struct catalogued *subject, bool is_last,
                                     struct obstacles *obstacles)

@@ -12,7 +12,7 @@ struct obstacles {
     char text[960]; /* as many as fit, separated by "; " */
 };
 
-/* Add the approvals of the subject, the places where it serves, and the subjects that name it. */
+/* Add the approvals of the subject, where it serves, and the subjects that name it. */
 TALLY_NODISCARD enum tally_err obstacles_of_use(const struct entries *entries,
                                                 const struct catalogue *catalogue,
                                                 const struct catalogued *subject,
