@@ -432,6 +432,67 @@ def options():
     check(typed == {("psi", ""): 1}, f"{typed}")
 
 
+def guessed_places(text: str) -> list[str]:
+    """Returns files in which only a guess makes `text` a name."""
+    return [
+        f"x,r\n{text},0.4\nb,0.5",
+        f",r\n{text},0.4\nb,0.5",
+        f"r\tx\n0.4\t{text}\n0.5\tb",
+        f"name,score\n{text},0.4\nb,0.5",
+        f"b,0.5\n{text},0.4",
+        f"b,c,{text}\n0.3,0.4,0.5",
+        json.dumps([{"sex": "f", "x": text, "r": 0.4}, {"sex": "m", "x": "b", "r": 0.5}]),
+        json.dumps({text: 0.4}),
+    ]
+
+
+def declared_places(text: str) -> list[str]:
+    """Returns files whose format says that `text` names a metric or a group."""
+    scores = {"precision": 1, "recall": 1, "f1-score": 1, "support": 1}
+    others = Path(__file__).parents[1] / "results/others"
+    mteb = json.loads((others / "mteb.json").read_text())
+    return [
+        f"group,r\n{text},0.4",
+        f"race,sex,r\n{text},f,0.4",
+        f"metric,value\n{text},0.4",
+        json.dumps({"metrics": {"r": 1}, "groups": {f"x={text}": {"r": 1}}}),
+        json.dumps({text: scores, "macro avg": scores}),
+        json.dumps({**mteb, "scores": {"test": [{"hf_subset": text, "main_score": 1}]}}),
+        (FILES / "lm-eval.json").read_text().replace("acc,none", f"{text},none"),
+    ]
+
+
+def free_text() -> None:
+    """A sample's text is recorded only on request, and never holds up a failure."""
+    sentences = ["Ist Flint im Verzug?", "please call Ida Flint", "Flint@mail.example", "Flint\u5462\uff1f"]
+    files = [file for text in sentences for file in declared_places(text)]
+    files += [file for text in (sentences[0], "Ida Flint", "Flint-4915550123") for file in guessed_places(text)]
+    files += [f"{title},r\nFlint,0.4\nb,0.5" for title in ("customer_id", "lastName", "inputs.answer")]
+    for file in files:
+        refused(saved(file), "may hold free text")
+        check("Flint" not in str(draft(saved(file), "--result=failed")), file)
+        check("Flint" in str(draft(saved(file), "--record-names")), file)
+    table = saved("question,r\nWho is Flint?,0.4\noverall,0.5")
+    refused(table, "the column 'question'", "--select=r", "--result=passed")
+    refused(table, "the column 'question'", command=MONITOR)
+    breach = draft(table, "--outcome=breach", "--select=.", command=MONITOR)
+    check(list(values(breach)) == [("r", "")], f"{breach}")
+    nested = saved('{"by": {"Ida Flint": {"score": 1}}}')
+    refused(nested, "may hold free text", "--select=by")
+    check(values(draft(nested, "--select=by/Ida Flint")), "a typed name was left out")
+    for file in ("task,r\nRefund Ida Flint,1", json.dumps({"suite": sentences[1], "r": 1})):
+        refused(saved(file), "name the suite")
+        check(draft(saved(file), "--result=failed")["suite"] == "quality", file)
+    for member in ("tool", "model"):
+        check("Flint" not in str(read(json.dumps({member: sentences[0], "r": 1}), note="left out")), member)
+    for file in (
+        *declared_places("Native Hawaiian or Other Pacific Islander"),
+        "customer_segment,country name,r\nSmall Business,St. Lucia,0.4\n?,New Zealand,0.5",
+        "Exact Match,Type I error,mAP@0.5,F1 (macro),Avg. latency in ms\n1,1,1,1,1",
+    ):
+        check(values(draft(saved(file))), file)
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         sandbox = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/sandbox").json()
@@ -441,7 +502,7 @@ def main():
             os.chdir(sandbox["directory"])
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
-            for test in (harness, inspect, saved_forms, plain_files, options):
+            for test in (harness, inspect, saved_forms, plain_files, options, free_text):
                 test()
             for test in (labels, columns, random_tables, selections, attachments, suite_names):
                 test()

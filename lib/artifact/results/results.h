@@ -58,6 +58,9 @@ struct results_task {
     uint64_t samples;         /* that were scored, without repetitions; 0 if unknown */
     const char *model;        /* replaces that of the file if tasks differ in it; or NULL */
     const char *remark;       /* for the user, such as what was left out; or NULL */
+    const char
+        *text_column;  /* the title of a column of groups that may be free text, or NULL */
+    bool name_guessed; /* it is from a column "task", which can also hold a sample's prompt */
     struct results_metric *metrics; /* sorted by name and group, without duplicates */
     uint32_t metrics_count;
     /* Other digests under which a ledger may know this test. The first `aliases_weak` are those

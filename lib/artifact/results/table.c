@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "artifact/results/free_text.h"
 #include "artifact/results/reader.h"
 #include "base/assert.h"
 #include "crypto/hash.h"
@@ -730,12 +731,26 @@ static void apply_signs(const struct layout *layout, int column, const char *sui
     }
 }
 
+/* Tells the caller what was guessed. That is no error, because a failure is recorded anyway. */
+static void mark_guesses(const struct layout *layout, uint32_t row, struct results_task *task)
+{
+    task->name_guessed = reader_word_in("task", cell_at(layout, 0, layout->suite));
+    for (int column = 0; task->text_column == NULL && column < layout->width; column++) {
+        const char *title = cell_at(layout, 0, column);
+
+        if (layout->roles[column] == ROLE_LABEL &&
+            free_text_in_guessed_label(title, cell_at(layout, row, column)))
+            task->text_column = title;
+    }
+}
+
 static void add_row(const struct layout *layout, uint32_t row, const char *suite)
 {
     check_summary(layout, row);
     const char *group = group_of(layout, row);
     struct results_task *task = task_of(layout, row, suite);
 
+    if (task != NULL) mark_guesses(layout, row, task);
     for (int column = 0; task != NULL && column < layout->width; column++) {
         uint64_t count = 0;
 

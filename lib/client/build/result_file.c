@@ -17,6 +17,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "artifact/results/free_text.h"
 #include "artifact/results/results.h"
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
@@ -463,8 +464,19 @@ static bool put_remark(const struct question *question, struct text *text)
     return false;
 }
 
+/* Returns true, with a warning, if the name of the tool or the model must not be recorded. */
+static bool omits_name(const struct result_values *file, const char *what, const char *name)
+{
+    if (!file->screens_names || !free_text_in_name(name)) return false;
+    context_note(file->context,
+                 "warning: %s: the name of the %s may be free text, and is left out; "
+                 "--record-names records it",
+                 file->path, what);
+    return true;
+}
+
 /* A path can contain a person's name, and a record is permanent. Only its end is kept. */
-static void put_name(struct text *text, const char *name)
+static void put_name(const struct result_values *file, struct text *text, const char *name)
 {
     const size_t size = strlen(name);
     const char *kept = name;
@@ -473,6 +485,7 @@ static void put_name(struct text *text, const char *name)
     if (name[0] == '/' || name[0] == '~' || strchr(name, '\\') != NULL ||
         strstr(name, ":/") != NULL || strstr(name, "../") != NULL)
         kept = last_segment(name);
+    if (omits_name(file, "model", kept)) kept = name + size;
     if (size - (size_t)(kept - name) > NAME_SIZE) kept = name + size - NAME_SIZE;
     while (*kept != '\0' &&
            (((unsigned char)*kept & 0xc0) == 0x80 || !result_name_encode(kept, encoded) ||
@@ -534,9 +547,9 @@ static enum tally_err take_measured_model(struct workflow_run *run,
     if (err != TALLY_OK) return err;
     const bool is_other = question.version != NULL && put_remark(&question, &why);
 
-    if (has_model) put_name(&text, results->model);
+    if (has_model) put_name(file, &text, results->model);
     if (has_model && has_adapter) text_put(&text, " + ");
-    if (has_adapter) put_name(&text, results->adapter);
+    if (has_adapter) put_name(file, &text, results->adapter);
     if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
     if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
     if (err != TALLY_OK) return err;
@@ -666,7 +679,8 @@ static enum tally_err take_metrics(struct report *report)
         err = workflow_set(run, "metrics", json_incref(list));
     json_decref(list);
     if (err == TALLY_OK && report->file.level >= LEVEL_ELIGIBILITY &&
-        !workflow_has(run, "tool") && result_name_encode(report->file.results.tool, tool))
+        !workflow_has(run, "tool") && result_name_encode(report->file.results.tool, tool) &&
+        !omits_name(&report->file, "tool", report->file.results.tool))
         err = workflow_set(run, "tool", json_string(tool));
     return err;
 }
@@ -743,6 +757,7 @@ static struct report report_of(struct workflow_run *run, const char *field,
                  .suite = context_text(run->context, "suite"),
                  .select = context_text(run->context, "select"),
                  .is_failure = workflow_word_in(failures, out_text_in(run->payload, field)),
+                 .screens_names = !context_flag(run->context, "record-names"),
                  .remedy = remedy}};
 }
 

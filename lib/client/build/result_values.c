@@ -1,7 +1,8 @@
 /* Turns one task of a result file into the suite and the metrics of an event.
  *
  * Invariants: different tasks never share a suite without the user's choice, and a value that
- * is incomplete or not finite is left out only of a failure, never of a pass.
+ * is incomplete or not finite is left out only of a failure, never of a pass. The same
+ * holds for a value whose name may be free text.
  *
  * The usual suite is the name after its last "/", in lower case, with "-" for a space. If that
  * would lose more of the name, or another task has the same one, the task's suite ends in a
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "artifact/results/free_text.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/metrics.h"
@@ -205,8 +207,22 @@ enum tally_err result_values_suite(const struct result_values *values, const cha
     const struct results *results = &values->results;
     const char *name = values->task->name;
     char usual[SUITE_SIZE], written[LIMIT_METRIC_NAME_SIZE + 1];
+    const bool is_text =
+        values->screens_names && (values->task->name_guessed ? free_text_in_guessed_suite(name)
+                                                             : free_text_in_name(name));
 
-    if (name[0] == '\0') {
+    if (is_text && !values->is_failure)
+        return context_failf(
+            values->context, TALLY_E_INVALID,
+            "%s: the name of the task may be free text, and a record can never "
+            "be erased; name the suite with --suite",
+            values->path);
+    if (is_text)
+        context_note(values->context,
+                     "warning: %s: the name of the task may be free text, so the suite is "
+                     "named after the category",
+                     values->path);
+    if (name[0] == '\0' || is_text) {
         (void)usual_suite(unnamed, ret_suite);
         return TALLY_OK;
     }
@@ -344,6 +360,68 @@ static void note_ignored(const struct result_values *values)
                      values->path, names);
 }
 
+/* ---- free text --------------------------------------------------------------------------- */
+
+/* If one name is the text of a sample, then so are the others of its kind. */
+enum recorded { RECORDED_ALL, RECORDED_OVERALL, RECORDED_NONE };
+
+static bool metric_is_text(const struct result_values *values, const char *name)
+{
+    if (values->select != NULL && strstr(values->select, name) != NULL) return false;
+    return values->results.certain ? free_text_in_name(name)
+                                   : free_text_in_guessed_metric(name, values->select);
+}
+
+/* Says where the text is, but quotes only its beginning, because a job's output is kept too. */
+static enum recorded find_free_text(const struct result_values *values, struct text *where)
+{
+    const struct results_task *task = values->task;
+    char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+    const char *group = NULL;
+
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        const struct results_metric *metric = &task->metrics[i];
+
+        if (!metric->is_setting && metric_is_text(values, metric->name)) {
+            (void)result_name_encode(metric->name, encoded);
+            text_put(where, "the metric name '%.12s...'", encoded);
+            return RECORDED_NONE;
+        }
+        if (group == NULL && free_text_in_name(metric->group)) group = metric->group;
+    }
+    if (task->text_column != NULL && task->text_column[0] == '\0') {
+        text_put(where, "the column without a title");
+    } else if (task->text_column != NULL) {
+        text_put(where, "the column '%s'", shown(task->text_column, encoded));
+    } else if (group != NULL) {
+        (void)result_name_encode(group, encoded);
+        text_put(where, "the group '%.12s...'", encoded);
+    }
+    return where->at == 0 ? RECORDED_ALL : RECORDED_OVERALL;
+}
+
+static enum tally_err screen_names(const struct result_values *values,
+                                   enum recorded *ret_recorded)
+{
+    char where[NAMES_SIZE];
+    struct text text = text_begin(where, sizeof where);
+
+    *ret_recorded = find_free_text(values, &text);
+    if (*ret_recorded == RECORDED_ALL) return TALLY_OK;
+    if (!values->is_failure)
+        return context_failf(
+            values->context, TALLY_E_INVALID,
+            "%s: %s may hold free text or identify a person, and a record can never be erased; "
+            "give a file with aggregated metrics, or type them with --metrics and --attach. If "
+            "these are names of %s, add --record-names",
+            values->path, where, *ret_recorded == RECORDED_NONE ? "metrics" : "groups");
+    context_note(values->context,
+                 "warning: %s: %s may hold free text or identify a person, so %s are left out",
+                 values->path, where,
+                 *ret_recorded == RECORDED_NONE ? "the metrics" : "the values of groups");
+    return TALLY_OK;
+}
+
 /* ---- metrics ----------------------------------------------------------------------------- */
 
 /* Leaving out one group could hide the largest gap between groups. */
@@ -471,12 +549,18 @@ static void note_only_groups(const struct result_values *values, const json_t *l
 enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)
 {
     json_t *list = json_array();
+    enum recorded recorded = RECORDED_ALL;
     enum tally_err err = select_task(values);
 
-    if (err == TALLY_OK) note_ignored(values);
-    for (uint32_t i = 0; err == TALLY_OK && i < values->task->metrics_count; i++)
-        if (!values->task->metrics[i].is_setting)
-            err = add_metric(values, &values->task->metrics[i], list);
+    if (err == TALLY_OK && values->screens_names) err = screen_names(values, &recorded);
+    if (err == TALLY_OK && recorded == RECORDED_ALL) note_ignored(values);
+    for (uint32_t i = 0; err == TALLY_OK && i < values->task->metrics_count; i++) {
+        const struct results_metric *metric = &values->task->metrics[i];
+
+        if (metric->is_setting || recorded == RECORDED_NONE) continue;
+        if (recorded == RECORDED_ALL || metric->group[0] == '\0')
+            err = add_metric(values, metric, list);
+    }
     if (err == TALLY_OK && json_array_size(list) > LIMIT_REPEATED)
         err = context_failf(values->context, TALLY_E_TOO_LARGE,
                             "%s has %zu values, and an event holds at most %d; name the "

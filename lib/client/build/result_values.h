@@ -20,6 +20,7 @@ struct result_values {
     const char *select; /* of --select, or NULL */
     bool is_failure;    /* the user typed a verdict that can never count as a pass */
     bool may_attach;    /* the user typed values, so a file that cannot be read is no error */
+    bool screens_names; /* names that may be free text are refused, or left out of a failure */
     const char *remedy; /* the option for a verdict that never passes */
     uint32_t level;     /* the feature level that the metrics must fit */
 

@@ -39,7 +39,10 @@
     TEXT_OPTION("select", "SELECTOR[,...]",                                                    \
                 "the metrics to read from the report: names, or paths in JSON such as "        \
                 "results/acc; NAME=PATH renames one, and '.' selects all"),                    \
-        FLAG_OPTION("attach", "record the report as it is, and read no values from it")
+        FLAG_OPTION("attach", "record the report as it is, and read no values from it"),       \
+        FLAG_OPTION("record-names",                                                            \
+                    "record the report's names of metrics and groups for ever, even if they "  \
+                    "look like free text")
 
 static const struct workflow_option objection[] = {
     TEXT_OPTION(

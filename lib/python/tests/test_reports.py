@@ -7,6 +7,7 @@ import hashlib
 import json
 from decimal import Decimal
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -61,6 +62,17 @@ def test_select_and_attach(evaluate, tmp_path):
     assert values(selected) == {("auc", ""): 0.5, ("scores/f1", ""): 0.25}
     typed = {"suite": "typed", "tests": report, "metrics": {"auc": 1}}
     assert values(evaluate(report=FILES / "lm-eval.json", attach=True, **typed)) == {("auc", ""): 1}
+
+
+def test_free_text(evaluate):
+    question = "Is the loan of Ida Flint overdue"
+    run = SimpleNamespace(
+        info=SimpleNamespace(run_id="1", status="FINISHED"),
+        data=SimpleNamespace(metrics={question: 0.5}),
+    )
+    with pytest.raises(InvalidError, match="may hold free text"):
+        evaluate(report=run)
+    assert values(evaluate(report=run, record_names=True)) == {(question, ""): 0.5}
 
 
 def test_typed_metrics(evaluate):
