@@ -92,6 +92,28 @@ def folders_bring_nothing_back() -> None:
     check(is_stored("again"), "the option supplied nothing")
 
 
+def one_file_is_exempt() -> None:
+    good(Path(SOURCE, "cluster/sample-adapter"), "mixed")
+    Path("mixed/README.md").write_text("password: opensesame1\n")
+    Path("mixed/token.txt").write_text("opensesame2\n")
+    Path("mixed/train.yaml").write_text(f"hub: {SECRET}\n")
+    line = "register --key=alice --model=scorer --version=12 --base=tiny-llama mixed --documents=one"
+    exempt = "--store-anyway=README.md,token.*"
+    tally(f"{line} --store-anyway=READ.md", INVALID, "--store-anyway: 'READ.md' matches no file")
+    said = tally(f"{line} {exempt}", says="train.yaml is withheld").text
+    check(said.count("withheld") == 1, said)
+    tally("documents add mixed --documents=two", MISMATCH, "--store-anyway")
+    tally(f"documents add mixed --documents=two {exempt}")
+    for store in ("one", "two"):
+        stored = b"".join(path.read_bytes() for path in Path(store).glob("s*/??/*"))
+        check(stored.count(b"opensesame") == 2 and not is_stored(store), f"{store} has other texts")
+    # A later release may find no credential in files that the registration withheld.
+    Path("mixed/notes.txt").write_text("another artifact")
+    tally(line.replace("=12", "=13"), says="README.md is withheld")
+    tally("documents add mixed --documents=three --store-credentials", says="the texts")
+    check(not is_stored("three"), "a withheld text came back")
+
+
 def the_api_refuses_too(client: Client) -> None:
     good("openssl", "genpkey", "-algorithm", "ed25519", "-out", "own.pem")
     key = base64.b64decode(good("openssl", "pkey", "-in", "own.pem", "-pubout").out.split("\n")[1])[-32:].hex()
@@ -148,6 +170,7 @@ def main() -> None:
         stops_are_masked()
         withheld_files_stop_no_backup()
         folders_bring_nothing_back()
+        one_file_is_exempt()
         with serve("--tokens=tokens", "--documents=documents", "--upload-quota=1", "--enrolled-keys") as address:
             the_api_refuses_too(Client(address, bearer))
             a_scoped_key_supplies_its_folder(address)

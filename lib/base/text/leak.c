@@ -1,309 +1,366 @@
-/* The scan looks at each word once, and at no more than VALUE_MAX bytes of a value after it. */
+/* Applies the scanner to a text and to its decoded forms, and maps what it finds back.
+ *
+ * A text is scanned as it is, and again after each round of removing escapes. Each run of
+ * base64 or hexadecimal digits in the last form is then decoded and treated as a text. No form
+ * is longer than its source, and the rounds are limited, so the time is linear. */
 #include "base/text/leak.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/count.h"
+#include "base/text/leak_scan.h"
 #include "base/text/text.h"
 
-#define HEX     "0123456789abcdef"
-#define UPPER   "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define LETTERS UPPER "abcdefghijklmnopqrstuvwxyz"
-#define ALNUM   LETTERS "0123456789"
-#define WORD    ALNUM "_-"
-#define QUOTES  "\\\"'`" /* with the backslash that escapes one in JSON */
-#define BLANKS  " \t\r\n"
-#define LINKS   BLANKS QUOTES ":=,>|"
-
-enum { TOKEN_MIN = 20, VALUE_MAX = 128 };
-
-/* A token is one of the prefixes, followed by at least `min` characters of the alphabet. */
-static const struct {
-    const char *prefixes, *alphabet;
-    size_t min;
-    const char *kind;
-} tokens[] = {
-    {"hf_ api_org_ ", ALNUM, 30, "a Hugging Face token"},
-    {"ghp_ gho_ ghu_ ghs_ ghr_ ", ALNUM, 36, "a GitHub token"},
-    {"github_pat_ ", WORD, 60, "a GitHub token"},
-    {"glpat- gldt- glrt- glptt- glcbt- ", WORD ".", 20, "a GitLab token"},
-    {"AKIA ASIA ", UPPER "0123456789", 16, "an AWS access key"},
-    {"AIza ya29. ", WORD, 35, "a Google key"},
-    {"sk-proj- sk-svcacct- sk-admin- sk-ant- sk-or-v1- ", WORD, 32, "an API key"},
-    {"sk- sk_live_ rk_live_ ", ALNUM, 20, "an API key"},
-    {"gsk_ xai- pplx- r8_ ", ALNUM, 37, "an API key"},
-    {"nvapi- lsv2_pt_ lsv2_sk_ wandb_v1_ ", WORD, 43, "an API key"},
-    {"dapi ", HEX, 32, "a Databricks token"},
-    {"xoxb- xoxp- xoxe- xapp- hooks.slack.com/services/ ", WORD "/", 32, "a Slack token"},
-    {"pypi-AgE dckr_pat_ dckr_oat_ ", WORD, 27, "a token of a package registry"},
-    {"npm_ ", ALNUM, 36, "a token of a package registry"},
-    {"hvs. hvb. ", WORD, 90, "a Vault token"},
-    {"eyJhbGci eyJ0eXAi eyJraWQi ", WORD ".", 80, "a JSON Web Token"},
-    {"tally_ ", HEX, 64, "a Tally token"},
-    {"tally_key. ", WORD "+/=.", 64, "a Tally token"},
-    /* The last four are base64 for the beginnings of Tally's key file and of keys in PEM. */
-    {"AGE-SECRET-KEY-1 dGFsbHkta2V5IHYx LS0tLS1CRUdJTiBQUklWQVRF LS0tLS1CRUdJTiBFQyBQUklW "
-     "LS0tLS1CRUdJTiBSU0EgUFJJ ",
-     ALNUM "+/=", 40, "a private key"},
+enum {
+    ESCAPE_ROUNDS = 3, /* as for a URL in JSON in UTF-16 */
+    RUN_ROUNDS = 2,    /* as for a Docker login in a Kubernetes Secret */
+    RUN_MIN = 20,      /* digits; fewer hold no credential */
+    WRAP_MIN = 60,     /* digits in a full line of a wrapped run */
+    PROBE_SIZE = 64,   /* digits that show whether a run encodes text */
 };
 
-/* Part of a text. In the lists that these functions take, each word ends with a space. */
-struct span {
-    const char *at;
+static const char unchecked[] = "more data than can be checked";
+
+/* One form of a text. */
+struct form {
+    const char *text; /* a NUL follows it */
     size_t size;
+    bool *secret;                  /* receives true for each byte of a credential */
+    bool finds_all;                /* otherwise the search ends at the first credential */
+    int escape_rounds, run_rounds; /* that led to this form */
 };
 
-static struct span span_until(const char *at, const char *ends)
+static const char *search(const struct form *form);
+
+/* ---- escapes ----------------------------------------------------------------------------- */
+
+enum { NO_CHARACTER = 0, NOT_ASCII = 0x80 };
+
+/* A character as it is written. The scanner does not tell non-ASCII characters apart. */
+struct written {
+    size_t size;
+    uint8_t character;
+};
+
+static int hex_value(char digit)
+{
+    if (!isxdigit((unsigned char)digit)) return -1;
+    return digit <= '9' ? digit - '0' : tolower((unsigned char)digit) - 'a' + 10;
+}
+
+static struct written read_code(const char *at, size_t prefix, size_t digits)
+{
+    uint32_t code = 0;
+
+    for (size_t i = prefix; i < prefix + digits; i++) {
+        if (hex_value(at[i]) < 0) return (struct written){1, (uint8_t)*at};
+        code = code * 16 + (uint32_t)hex_value(at[i]);
+    }
+    return (struct written){prefix + digits, (uint8_t)(code < NOT_ASCII ? code : NOT_ASCII)};
+}
+
+/* The escapes of JSON, YAML, Python, shells and Markdown. */
+static struct written read_backslash(const char *at)
+{
+    if (text_begins(at, "\\n\",")) { /* a notebook has a string for each line */
+        const size_t size = 4 + strspn(at + 4, " \t\r\n");
+
+        if (at[size] == '"') return (struct written){size + 1, '\n'};
+    }
+    switch (at[1]) {
+    case 'x':
+        return read_code(at, 2, 2);
+    case 'u':
+        return read_code(at, 2, 4);
+    case 'U':
+        return read_code(at, 2, 8);
+    case 'n':
+        return (struct written){2, '\n'};
+    case 'r':
+        return (struct written){2, '\r'};
+    case 'e':
+        return (struct written){2, '\033'};
+    case 'b':
+    case 'f':
+    case 't':
+    case ' ':
+        return (struct written){2, ' '};
+    case '\r':
+    case '\n':
+        return (struct written){1 + strspn(at + 1, " \t\r\n"), NO_CHARACTER};
+    default:
+        break;
+    }
+    if (ispunct((unsigned char)at[1])) return (struct written){2, (uint8_t)at[1]};
+    return (struct written){1, '\\'};
+}
+
+/* The character references of HTML and XML. */
+static struct written read_reference(const char *at)
+{
+    static const struct {
+        const char *name;
+        uint8_t character;
+    } named[] = {{"&amp;", '&'}, {"&quot;", '"'}, {"&apos;", '\''},
+                 {"&lt;", '<'},  {"&gt;", '>'},   {"&nbsp;", ' '}};
+
+    for (size_t i = 0; i < COUNT(named); i++)
+        if (text_begins(at, named[i].name))
+            return (struct written){strlen(named[i].name), named[i].character};
+    if (at[1] == '#') {
+        char *end = NULL;
+        const unsigned long code =
+            at[2] == 'x' ? strtoul(at + 3, &end, 16) : strtoul(at + 2, &end, 10);
+
+        if (*end == ';' && code < NOT_ASCII)
+            return (struct written){(size_t)(end - at) + 1, (uint8_t)code};
+    }
+    return (struct written){1, '&'};
+}
+
+/* A NUL reads as no character, which turns the ASCII in UTF-16 and UTF-32 into plain text. */
+static struct written read_character(const char *at)
+{
+    if (*at == '\\') return read_backslash(at);
+    if (*at == '%') return read_code(at, 1, 2);
+    if (*at == '&') return read_reference(at);
+    if (*at == '\033' && at[1] == '[') { /* a colour in a terminal's output */
+        const size_t size = 2 + strspn(at + 2, "0123456789;");
+
+        if (at[size] == 'm') return (struct written){size + 1, NO_CHARACTER};
+    }
+    return (struct written){1, (uint8_t)*at};
+}
+
+static size_t unescape(const struct form *form, char *to)
 {
     size_t size = 0;
 
-    while (size < VALUE_MAX && strchr(ends, at[size]) == NULL) size++;
-    return (struct span){at, size};
-}
+    for (size_t at = 0; at < form->size;) {
+        const struct written written = read_character(form->text + at);
 
-enum place { WHOLE, AT_END, ANYWHERE };
-
-static bool has_one_of(struct span text, enum place place, const char *words)
-{
-    for (size_t size; *words != '\0'; words += size + 1) {
-        size = (size_t)(strchr(words, ' ') - words);
-        if (size > text.size || (place == WHOLE && size < text.size)) continue;
-        for (size_t i = place == AT_END ? text.size - size : 0; i + size <= text.size; i++)
-            if (tolower((unsigned char)text.at[i]) == words[0] &&
-                strncasecmp(text.at + i, words, size) == 0)
-                return true;
+        if (written.character != NO_CHARACTER) to[size++] = (char)written.character;
+        at += written.size;
     }
-    return false;
+    to[size] = '\0';
+    return size;
 }
 
-/* Does the value stand for a credential that is elsewhere? */
-static bool is_placeholder(struct span value)
+/* Marks the bytes from which unescape() made the secret bytes of `inner`. */
+static void mark_escaped(const struct form *form, const struct form *inner)
 {
-    return value.size == 0 || strchr("$<{[(*", value.at[0]) != NULL ||
-           (value.at[0] == '%' && !isdigit((unsigned char)value.at[1])) ||
-           has_one_of(value, WHOLE,
-                      "password passwd passphrase pass pwd token xxx xxxx xxxxx string "
-                      "required optional hidden !vault !secret token-abc123 ") ||
-           has_one_of(value, ANYWHERE,
-                      "xxxxxx *** ... ${ {{ :// example your changeme placeholder os.environ "
-                      "dummy arn:aws sha256: " LEAK_MARKER " ");
-}
+    for (size_t at = 0, position = 0; position < inner->size;) {
+        const struct written written = read_character(form->text + at);
 
-/* Does it have a long run of letters and digits, whose kinds alternate more than in a name? */
-static bool is_random(struct span value)
-{
-    size_t changes = 0, run = 1, longest = 0;
-
-    for (size_t i = 1; i < value.size; i++) {
-        const unsigned char last = (unsigned char)value.at[i - 1];
-        const unsigned char next = (unsigned char)value.at[i];
-
-        run = isalnum(next) ? run + 1 : 0;
-        if (run > longest) longest = run;
-        if (run > 1 && (!isdigit(last) != !isdigit(next) || (islower(last) && isupper(next))))
-            changes++;
+        if (inner->secret[position]) memset(form->secret + at, true, written.size);
+        if (written.character != NO_CHARACTER) position++;
+        at += written.size;
     }
-    return longest >= 10 && changes >= 3 && changes * 7 >= value.size;
 }
 
-/* ---- the kinds of credentials ------------------------------------------------------------ */
+/* ---- base64 and hexadecimal -------------------------------------------------------------- */
 
-/* Each function returns the kind of the credential that `word` begins or announces, or NULL. */
-
-static const char *find_token(struct span word, struct span *ret_value)
+/* Unlike base64.h, this takes both alphabets, line breaks, and runs without their ends. */
+static int base64_value(char digit)
 {
-    if (word.size < TOKEN_MIN && word.at[word.size] != '.') return NULL;
-    for (size_t i = 0; i < COUNT(tokens); i++)
-        for (const char *at = tokens[i].prefixes; *at != '\0'; at = strchr(at, ' ') + 1) {
-            if (at[0] != word.at[0] || strncmp(at, word.at, strcspn(at, " ")) != 0) continue;
-            const char *body = word.at + strcspn(at, " ");
-            size_t size = 0;
+    if (digit >= 'a' && digit <= 'z') return digit - 'a' + 26;
+    if (digit >= 'A' && digit <= 'Z') return digit - 'A';
+    if (digit >= '0' && digit <= '9') return digit - '0' + 52;
+    if (digit == '+' || digit == '-') return 62;
+    return digit == '/' || digit == '_' ? 63 : -1;
+}
 
-            while (size < tokens[i].min && body[size] && strchr(tokens[i].alphabet, body[size]))
-                size++;
-            if (size < tokens[i].min || is_placeholder((struct span){body, size})) continue;
-            size = strspn(body, tokens[i].alphabet);
-            *ret_value = (struct span){word.at, (size_t)(body - word.at) + size};
-            ret_value->size += strspn(body + size, WORD);
-            return tokens[i].kind;
+/* Copies the digits of the run at `text`, without line breaks. Returns the size of the run. */
+static size_t copy_run(const char *text, char *to)
+{
+    for (size_t size = 0;;) {
+        const size_t line = size;
+
+        while (base64_value(text[size]) >= 0) *to++ = text[size++];
+        *to = '\0';
+        if (size - line < WRAP_MIN || (text[size] != '\r' && text[size] != '\n')) return size;
+        const size_t next = size + strspn(text + size, " \t\r\n");
+
+        if (base64_value(text[next]) < 0) return size;
+        size = next;
+    }
+}
+
+/* Returns the number of bytes. `to` may be `digits`, or lie before it. */
+static size_t decode(const char *digits, size_t count, bool is_hex, char *to)
+{
+    const uint32_t width = is_hex ? 4 : 6;
+    uint32_t bits = 0, pending = 0;
+    size_t size = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const int value = is_hex ? hex_value(digits[i]) : base64_value(digits[i]);
+
+        bits = (bits & 0xff) << width | (uint32_t)value;
+        pending += width;
+        if (pending < 8) continue;
+        pending -= 8;
+        to[size++] = (char)(bits >> pending & 0xff);
+    }
+    return size;
+}
+
+/* Probes the middle of a run, because words before and after it can look like its digits. */
+static bool encodes_text(const char *digits, size_t count, bool is_hex)
+{
+    const size_t probed = count / 2 < PROBE_SIZE ? count / 2 : PROBE_SIZE;
+    char probe[PROBE_SIZE];
+    const size_t size = decode(digits + (count - probed) / 8 * 4, probed, is_hex, probe);
+
+    for (size_t i = 0; i < size; i++) {
+        const uint8_t byte = (uint8_t)probe[i];
+
+        if (byte < ' ' && byte != '\0' && byte != '\033' && !isspace(byte)) return false;
+        /* In UTF-8, a continuation byte never follows ASCII, and always a leading byte. */
+        if (i > 0 && ((byte & 0xc0) == 0x80 ? (uint8_t)probe[i - 1] < 0x80
+                                            : (uint8_t)probe[i - 1] >= 0xc0))
+            return false;
+    }
+    return true;
+}
+
+/* Decodes a string of digits in place. Returns the size, or 0 if it does not encode text. */
+static size_t decode_run(char *digits)
+{
+    const size_t count = strlen(digits);
+    const bool is_hex = strspn(digits, "0123456789abcdefABCDEF") == count;
+
+    for (size_t skipped = 0; skipped < (is_hex ? 1 : 4); skipped++) {
+        if (!encodes_text(digits + skipped, count - skipped, is_hex)) continue;
+        const size_t size = decode(digits + skipped, count - skipped, is_hex, digits);
+
+        digits[size] = '\0';
+        return size;
+    }
+    return 0;
+}
+
+/* ---- the search -------------------------------------------------------------------------- */
+
+/* These mark credentials in form->secret, and return the kind of the first one, or NULL. */
+
+static const char *search_plain(const struct form *form)
+{
+    const struct bytes text = bytes_of(form->text, form->size);
+    const char *first = NULL;
+
+    for (size_t at = 0; first == NULL || form->finds_all;) {
+        struct bytes secret;
+        const char *kind = leak_scan(text, at, &secret);
+
+        if (kind == NULL) break;
+        if (first == NULL) first = kind;
+        at = (size_t)(secret.data - text.data);
+        memset(form->secret + at, true, secret.size);
+        at += secret.size;
+    }
+    return first;
+}
+
+/* The whole of a run with a credential is secret. `space` is as large as the text. */
+static const char *search_runs(const struct form *form, char *space)
+{
+    const char *first = NULL;
+
+    for (size_t at = 0; at < form->size && (first == NULL || form->finds_all);) {
+        const size_t size = copy_run(form->text + at, space);
+        const struct form inner = {.text = space,
+                                   .size = size < RUN_MIN ? 0 : decode_run(space),
+                                   .secret = form->secret + at,
+                                   .run_rounds = form->run_rounds + 1};
+        const char *kind = inner.size == 0 ? NULL : search(&inner);
+
+        if (kind != NULL) memset(form->secret + at, true, size);
+        if (first == NULL) first = kind;
+        at += size + 1;
+    }
+    return first;
+}
+
+static const char *search_decoded(const struct form *form)
+{
+    char *space = malloc(form->size + 1);
+    struct form inner = *form;
+    const char *kind = NULL;
+
+    inner.text = space;
+    inner.secret = calloc(form->size + 1, sizeof *inner.secret);
+    inner.escape_rounds++;
+    if (space == NULL || inner.secret == NULL) {
+        memset(form->secret, true, form->size);
+        kind = unchecked;
+    } else {
+        if (form->escape_rounds < ESCAPE_ROUNDS) inner.size = unescape(form, space);
+        if (inner.size < form->size) {
+            kind = search(&inner);
+            if (kind != NULL) mark_escaped(form, &inner);
+        } else if (form->run_rounds < RUN_ROUNDS) {
+            kind = search_runs(form, space);
         }
-    return NULL;
-}
-
-/* `before` is the character before the word. */
-static const char *find_private_key(struct span word, char before, struct span *ret_value)
-{
-    if (before == '\n' && text_begins(word.at, "seed ") && strspn(word.at + 5, HEX) == 64) {
-        *ret_value = (struct span){word.at + 5, 64};
-        return "a private key";
     }
-    if (before != '-' || !text_begins(word.at, "BEGIN ")) return NULL;
-    const struct span label = span_until(word.at, "-");
-    const char *body = label.at + label.size + strspn(label.at + label.size, "-");
-    const char *key = body + strspn(body, BLANKS "\\nr"); /* the line breaks may be escaped */
-
-    if (memmem(label.at, label.size, " PRIVATE KEY", 12) == NULL ||
-        strspn(body, BLANKS "\\") == 0 ||
-        (*key != '\0' && is_placeholder(span_until(key, BLANKS))))
-        return NULL;
-    const char *end = strstr(body, "-----END");
-    *ret_value = (struct span){body, end == NULL ? strlen(body) : (size_t)(end - body)};
-    return "a private key";
+    free(inner.secret);
+    free(space);
+    return kind;
 }
 
-static const char *find_url(struct span word, struct span *ret_value)
+static const char *search(const struct form *form)
 {
-    const char *after = word.at + word.size;
+    const char *plain = search_plain(form);
+    const char *decoded = plain == NULL || form->finds_all ? search_decoded(form) : NULL;
 
-    if (!text_begins(after, "://") && !text_begins(after, ":\\/\\/")) return NULL;
-    const char *user = after + 1 + strspn(after + 1, "\\/");
-    const size_t size = strcspn(user, BLANKS "/\\\"`");
-    const char *host = memrchr(user, '@', size);
-
-    if (host == NULL || text_begins(host, "@sha256")) return NULL; /* an image's digest */
-    const char *colon = memchr(user, ':', (size_t)(host - user));
-    if (colon != NULL) {
-        *ret_value = (struct span){colon + 1, (size_t)(host - colon) - 1};
-        if (!is_placeholder(*ret_value) && !has_one_of(*ret_value, WHOLE, "x-oauth-basic "))
-            return "a password in a URL";
-    }
-    *ret_value = (struct span){user, strspn(user, ALNUM)};
-    return ret_value->size >= 32 && is_random(*ret_value) ? "a token in a URL" : NULL;
-}
-
-/* Returns where the value of a setting begins, with its quote; or NULL if `at` assigns none. */
-static const char *skip_assignment(const char *at, bool is_flag)
-{
-    const char *sign = at + strspn(at, QUOTES "] \t");
-
-    if (text_begins(sign, ": str =")) sign += 6;
-    if (*sign == ':' || *sign == '=' || (is_flag && text_begins(sign, ", \"")))
-        return sign + 1 + strspn(sign + 1, " \t");
-    return is_flag && *at == ' ' ? at + 1 : NULL;
-}
-
-/* People choose passwords and some keys. A token must look random: models have tokens too. */
-static const char *find_setting(struct span name, char before, struct span *ret_value)
-{
-    const bool is_scheme = has_one_of(name, WHOLE, "bearer basic token login ");
-    const char *at = skip_assignment(name.at + name.size, before == '-' || is_scheme);
-
-    if (at == NULL || has_one_of(name, AT_END,
-                                 "eos_token bos_token pad_token page_token "
-                                 "existingsecret "))
-        return NULL;
-    const bool is_password = has_one_of(name, AT_END, "password passwd passphrase ");
-    const bool is_key = has_one_of(name, AT_END,
-                                   "secret apikey api_key api-key secretkey secret_key "
-                                   "secret-key accesskey access_key access-key master_key ");
-    if (!is_password && !is_key && !is_scheme &&
-        !has_one_of(name, AT_END,
-                    "token authorization _pass pwd accountkey account_key subscription-key "
-                    "private_key wandb_key openai_key ") &&
-        !(strchr("?&(", before) != NULL && has_one_of(name, AT_END, "sig signature key ")))
-        return NULL;
-    const size_t quotes = strspn(at, QUOTES);
-    const struct span value = *ret_value =
-        span_until(at + quotes, quotes > 0 ? BLANKS QUOTES : BLANKS QUOTES ",;&()[]{}<>");
-    const char *end = value.at + value.size;
-
-    if (value.size < 6 || is_placeholder(value)) return NULL;
-    if (strchr(quotes > 0 ? " " : "([", *end) != NULL && *end != '\0') return NULL;
-    /* Without quotes, a word is a variable, except in NAME=value and --name=value. */
-    const bool literal =
-        quotes > 0 || (at[-1] == '=' && (before == '-' || !islower((unsigned char)*name.at)));
-    const bool is_name = span_until(value.at, "0123456789!#$%&*+=?@^~").size >= value.size;
-    const bool is_word = span_until(value.at, "_./").size >= value.size;
-    const bool chosen =
-        is_name ? is_password && literal && is_word && islower((unsigned char)*value.at) &&
-                      !has_one_of(value, ANYWHERE, "pass - ")
-                : (is_password || (is_key && value.size >= 8)) && !strchr("/.~", *value.at) &&
-                      (literal || is_word) &&
-                      (is_password || span_until(value.at, LETTERS).size < value.size);
-
-    if (!chosen && (value.size < (is_name && !literal ? 24 : 12) || !is_random(value)))
-        return NULL;
-    if (value.size == VALUE_MAX) ret_value->size += strcspn(end, BLANKS QUOTES);
-    return is_password ? "a password" : "the value of a secret setting";
-}
-
-/* A random key may also be the next argument, on the next line, or in a member `value`. */
-static const char *find_nearby(struct span name, struct span *ret_value)
-{
-    const char *at = name.at + name.size + strspn(name.at + name.size, LINKS);
-
-    if (text_begins(at, "value")) at += 5 + strspn(at + 5, LINKS);
-    *ret_value = span_until(at, LINKS "<()");
-    const bool found =
-        ret_value->size >= TOKEN_MIN && is_random(*ret_value) &&
-        has_one_of(name, AT_END, "apikey api_key secret_key access_token auth_token ");
-    return found && !is_placeholder(*ret_value) ? "the value of a secret setting" : NULL;
-}
-
-/* ---- the scan ---------------------------------------------------------------------------- */
-
-static const char *scan(const char *at, const char *end, struct span *ret_value)
-{
-    for (char before = '\n'; at < end; before = *at++) {
-        struct span word = {at, 0};
-
-        if (at[0] == '\\' && (at[1] == 'n' || at[1] == 'r' || at[1] == 't')) at++;
-        if (at > word.at || !isalnum((unsigned char)*at)) continue;
-        while (isalnum((unsigned char)at[1]) || at[1] == '_' || at[1] == '-') at++;
-        word.size = (size_t)(at - word.at) + 1;
-        const char *kind = find_token(word, ret_value);
-
-        if (kind == NULL) kind = find_private_key(word, before, ret_value);
-        if (kind == NULL && at[1] == ':') kind = find_url(word, ret_value);
-        if (kind == NULL) kind = find_setting(word, before, ret_value);
-        if (kind == NULL && word.size >= 6) kind = find_nearby(word, ret_value);
-        if (kind != NULL) return kind;
-    }
-    return NULL;
-}
-
-static bool find_in(const char *text, size_t size, struct leak *ret_leak)
-{
-    struct span value = {text, 0};
-
-    *ret_leak = (struct leak){scan(text, text + size, &value), 1};
-    for (; ret_leak->kind != NULL && text < value.at; text++) ret_leak->line += *text == '\n';
-    return ret_leak->kind != NULL;
+    return plain != NULL ? plain : decoded;
 }
 
 bool leak_find(struct bytes text, struct leak *ret_leak)
 {
-    if (find_in((const char *)text.data, text.size, ret_leak)) return true;
-    if (text.size == 0 || memchr(text.data, '\0', text.size) == NULL) return false;
-    /* Without its NULs, the ASCII in UTF-16 of either byte order is plain text. */
-    char *narrow = malloc(text.size);
-    size_t size = 0;
+    bool *secret = calloc(text.size + 1, sizeof *secret);
+    const struct form form = {
+        .text = (const char *)text.data, .size = text.size, .secret = secret};
 
-    ret_leak->kind = "more data than can be checked";
-    if (narrow == NULL) return true;
-    for (size_t i = 0; i < text.size; i++)
-        if (text.data[i] != '\0') narrow[size++] = (char)text.data[i];
-    narrow[size] = '\0';
-    const bool found = find_in(narrow, size, ret_leak);
-    free(narrow);
-    return found;
+    *ret_leak = (struct leak){unchecked, 1};
+    if (secret == NULL) return true;
+    ret_leak->kind = text.size == 0 ? NULL : search(&form);
+    for (size_t i = 0; ret_leak->kind != NULL && i < text.size && !secret[i]; i++)
+        ret_leak->line += text.data[i] == '\n';
+    free(secret);
+    return ret_leak->kind != NULL;
+}
+
+/* Returns the end of the marker, which is no longer than the secret. */
+static char *put_marker(char *to, size_t secret_size)
+{
+    const char *marker = secret_size >= strlen(LEAK_MARKER) ? LEAK_MARKER : "********";
+
+    return mempcpy(to, marker, strnlen(marker, secret_size));
 }
 
 const char *leak_mask(char *text)
 {
-    const char *from = text, *end = text + strlen(text), *first = NULL, *kind;
-    struct span value;
+    const size_t size = strlen(text);
+    bool *secret = calloc(size + 1, sizeof *secret);
+    char *to = text;
 
-    for (; (kind = scan(from, end, &value)) != NULL; from = value.at + value.size) {
-        const char *marker = value.size >= strlen(LEAK_MARKER) ? LEAK_MARKER : "********";
-
-        memmove(text, from, (size_t)(value.at - from));
-        text = mempcpy(text + (value.at - from), marker, strnlen(marker, value.size));
-        if (first == NULL) first = kind;
+    if (secret == NULL) {
+        *put_marker(text, size) = '\0';
+        return unchecked;
     }
-    memmove(text, from, (size_t)(end - from) + 1);
-    return first;
+    const char *kind =
+        search(&(struct form){.text = text, .size = size, .secret = secret, .finds_all = true});
+
+    for (size_t at = 0; at <= size; at++) {
+        const size_t from = at;
+
+        while (secret[at]) at++;
+        to = put_marker(to, at - from);
+        *to++ = text[at];
+    }
+    free(secret);
+    return kind;
 }

@@ -237,8 +237,9 @@ static const struct workflow rows[] = {
      .type = EVENT_BASE_MODEL_REGISTERED,
      .found = "files_root",
      .filled = "name",
-     .more =
-         OPTIONS(TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT)),
+     .more = OPTIONS(
+         TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
+         TEXT_OPTION(CONTENTS_EXEMPT, CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_EXEMPT_TEXT)),
      .find = find_name,
      .next = "tally register MODEL/VERSION --base={subject} ADAPTER_DIR",
      .summary = "register a base model by its manifest root",

@@ -1,4 +1,5 @@
 #include "client/build/workflow_documents.h"
+#include "client/build/register/contents.h"
 
 #include <jansson.h>
 #include <string.h>
@@ -228,6 +229,8 @@ enum tally_err workflow_screen_staged(struct workflow_run *run)
 
         /* Contents, a remote caller's uploads and a stop's comment are checked elsewhere. */
         if (at->need == NEED_OPTIONAL || document->data == NULL ||
+            (strcmp(at->name, MODEL_CARD_KIND) == 0 &&
+             context_flag(context, CONTENTS_EXEMPT)) ||
             (context->remote != NULL && !document->id.salted) ||
             (at->need == NEED_ONLY_COPY &&
              event_is_stop(&(struct event){.type = run->row->type})) ||

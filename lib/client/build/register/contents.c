@@ -51,8 +51,7 @@ static enum content_state stated_state(const struct json_t *object)
 
 /* ---- the model card -------------------------------------------------------------------- */
 
-/* The file that is the model card, or NULL. */
-static const struct tally_manifest_file *model_card_find(const struct tally_manifest *manifest)
+const struct tally_manifest_file *model_card_find(const struct tally_manifest *manifest)
 {
     for (size_t i = 0; i < manifest->files_count; i++)
         if (strcasecmp(manifest->files[i].path, "README.md") == 0) return &manifest->files[i];
@@ -507,6 +506,7 @@ struct taking {
     const struct tally_manifest *manifest;
     struct bytes list;                      /* of the manifest's files */
     bool *withheld;                         /* for each file of the manifest */
+    bool *exempt;                           /* likewise: from the check for credentials */
     const struct tally_manifest_file *card; /* the file that is the model card, or NULL */
     json_t *texts;                          /* path -> its entry */
     uint64_t texts_size;
@@ -538,10 +538,10 @@ static void note_names(const struct taking *taking, const struct names *names,
 
 /* ---- storing: withheld files ------------------------------------------------------------- */
 
-/* Marks the files that match, and their copies under other names. False: none matches. */
-static bool withhold(struct taking *taking, char *pattern)
+/* Marks the files that match, and perhaps their copies. Returns false if none matches. */
+static bool mark_files(const struct tally_manifest *manifest, char *pattern, bool with_copies,
+                       bool *marks)
 {
-    const struct tally_manifest *manifest = taking->manifest;
     const size_t size = strlen(pattern);
     bool found = false;
 
@@ -554,40 +554,58 @@ static bool withhold(struct taking *taking, char *pattern)
             fnmatch(pattern, file->path, FNM_LEADING_DIR) != 0)
             continue;
         found = true;
-        if (taking->withheld[i]) continue;
-        for (size_t k = 0; k < manifest->files_count; k++)
-            if (hash_equal(&manifest->files[k].digest, &file->digest))
-                taking->withheld[k] = true;
+        if (marks[i]) continue;
+        marks[i] = true;
+        for (size_t k = 0; with_copies && k < manifest->files_count; k++)
+            if (hash_equal(&manifest->files[k].digest, &file->digest)) marks[k] = true;
     }
     return found;
 }
 
-/* A misspelt pattern is an error, because it would disclose the file that it was meant for. */
-static enum tally_err take_patterns(struct taking *taking)
+/* A misspelt pattern is an error, because it would disclose or hide the file that it means. */
+static enum tally_err mark_option(const struct taking *taking, const char *option,
+                                  bool with_copies, bool *marks)
 {
     const struct command_context *context = taking->run->context;
-    const char *at = context_text(context, "withhold");
+    const char *at = context_text(context, option);
     char pattern[MANIFEST_PATH_MAX + 1];
 
-    taking->withheld =
-        arena_zalloc(taking->run->arena, taking->manifest->files_count, sizeof(bool));
-    if (taking->withheld == NULL) return context_fail(context, TALLY_E_NO_MEMORY, NULL);
     while (text_part(&at, pattern, sizeof pattern))
-        if (!withhold(taking, pattern))
+        if (!mark_files(taking->manifest, pattern, with_copies, marks))
             return context_failf(context, TALLY_E_INVALID,
-                                 "--withhold: '%.200s' matches no file of the artifact; give "
+                                 "--%s: '%.200s' matches no file of the artifact; give "
                                  "a path inside its folder, such as prompts/system.txt",
-                                 pattern);
-    for (size_t i = 0; i < taking->manifest->files_count; i++)
-        if (taking->withheld[i]) add_name(&taking->kept_out, taking->manifest->files[i].path);
+                                 option, pattern);
     return TALLY_OK;
 }
 
-static bool has_credential(const struct taking *taking, const void *text, uint64_t size,
-                           struct leak *ret_leak)
+static enum tally_err take_patterns(struct taking *taking)
 {
-    return !context_flag(taking->run->context, LEAK_OPTION) &&
-           leak_find(bytes_of(text, (size_t)size), ret_leak);
+    const struct command_context *context = taking->run->context;
+    const size_t count = taking->manifest->files_count;
+
+    taking->withheld = arena_zalloc(taking->run->arena, count, sizeof(bool));
+    taking->exempt = arena_zalloc(taking->run->arena, count, sizeof(bool));
+    if (taking->withheld == NULL || taking->exempt == NULL)
+        return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = mark_option(taking, "withhold", true, taking->withheld);
+
+    if (err == TALLY_OK) err = mark_option(taking, CONTENTS_EXEMPT, false, taking->exempt);
+    for (size_t i = 0; i < count; i++)
+        if (taking->withheld[i]) add_name(&taking->kept_out, taking->manifest->files[i].path);
+    return err;
+}
+
+static bool is_exempt(const struct taking *taking, const struct tally_manifest_file *file)
+{
+    return taking->exempt[file - taking->manifest->files] ||
+           context_flag(taking->run->context, LEAK_OPTION);
+}
+
+static bool has_credential(const struct taking *taking, const struct tally_manifest_file *file,
+                           const void *text, uint64_t size, struct leak *ret_leak)
+{
+    return !is_exempt(taking, file) && leak_find(bytes_of(text, (size_t)size), ret_leak);
 }
 
 /* Tells the author, and returns the entry. Earlier releases read it as any withheld file. */
@@ -598,8 +616,8 @@ static json_t *withhold_credential(const struct taking *taking, const char *path
 
     add_name(&name, path);
     context_note(taking->run->context,
-                 "warning: %s is withheld from the review, because %s %s; --" LEAK_OPTION
-                 " stores it anyway",
+                 "warning: %s is withheld from the review, because %s %s; if it is harmless, "
+                 "name it in --" CONTENTS_EXEMPT,
                  name.text, place, kind);
     return json_pack("{s:s, s:s}", "state", content_state_word(CONTENT_WITHHELD), "reason",
                      content_state_word(CONTENT_CREDENTIAL));
@@ -653,7 +671,7 @@ static enum tally_err take_card(struct taking *taking)
     }
     enum tally_err err = load_file(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
-    if (!has_credential(taking, card.data, card.size, &leak)) { /* see take_text() */
+    if (!has_credential(taking, file, card.data, card.size, &leak)) { /* see take_text() */
         err = workflow_commit_derived(
             run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), taking->list, false);
         taking->card = file;
@@ -722,17 +740,16 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
         err = context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
     } else if (text.data == NULL) {
         add_name(&taking->absent, file->path);
-    } else if (has_credential(taking, text.data, text.size, &leak) ||
+    } else if (has_credential(taking, file, text.data, text.size, &leak) ||
                (encoding != NULL && text_begins(encoding, "UTF-16") &&
-                has_credential(taking, decoded, strlen(decoded), &leak))) {
+                has_credential(taking, file, decoded, strlen(decoded), &leak))) {
         (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
         err = workflow_put(taking->run, taking->texts, file->path,
                            withhold_credential(taking, file->path, line, leak.kind));
     } else if (encoding == NULL) {
         add_name(&taking->not_text, file->path);
         err = set_state(taking, file->path, CONTENT_BINARY);
-    } else if (texts_holds_credentials(file->path) &&
-               !context_flag(taking->run->context, LEAK_OPTION)) {
+    } else if (texts_holds_credentials(file->path) && !is_exempt(taking, file)) {
         err = workflow_put(taking->run, taking->texts, file->path,
                            withhold_credential(taking, file->path, "its name is that of",
                                                "a file for credentials"));
@@ -791,18 +808,19 @@ static enum tally_err take_texts(struct taking *taking)
 /* ---- storing: tensors -------------------------------------------------------------------- */
 
 /* Withholds a header's metadata if they have a credential. Returns false without memory. */
-static bool screen_metadata(const struct taking *taking, const char *path, json_t *header)
+static bool screen_metadata(const struct taking *taking, const struct tally_manifest_file *file,
+                            json_t *header)
 {
     const json_t *metadata = json_object_get(header, "metadata");
     char *text = metadata == NULL ? NULL : json_dumps(metadata, JSON_COMPACT);
     struct leak leak;
 
     if (text == NULL) return metadata == NULL;
-    const bool found = has_credential(taking, text, strlen(text), &leak);
+    const bool found = has_credential(taking, file, text, strlen(text), &leak);
     free(text);
     return !found ||
            (json_object_del(header, "metadata") == 0 &&
-            json_object_update_new(header, withhold_credential(taking, path,
+            json_object_update_new(header, withhold_credential(taking, file->path,
                                                                "its metadata appear to contain",
                                                                leak.kind)) == 0);
 }
@@ -823,7 +841,7 @@ static json_t *headers_of(struct taking *taking, struct tensors *tensors)
             good = json_object_set_new(file->header, "state",
                                        json_string(content_state_word(CONTENT_WITHHELD))) == 0;
         }
-        good = good && screen_metadata(taking, path, file->header);
+        good = good && screen_metadata(taking, &taking->manifest->files[i], file->header);
         /* The metadata of a safetensors file usually name only its framework. */
         const json_t *metadata = json_object_get(file->header, "metadata");
         if (json_object_size(metadata) >

@@ -113,6 +113,8 @@ enum content_state contents_tensors(struct contents *contents,
 #define CONTENTS_WITHHOLD_TEXT                                                                 \
     "files whose text is kept out of the document store, as paths inside DIR in which * "      \
     "matches anything"
+#define CONTENTS_EXEMPT      "store-anyway"
+#define CONTENTS_EXEMPT_TEXT "files of DIR to store even if they appear to contain a credential"
 
 /* Stage the documents of run->manifest, except for the files of the option "withhold" and those
  * with a credential, and say in notes what they hold and what they lack. `tally documents add`
@@ -136,6 +138,8 @@ char *contents_json(struct json_t *files);
 #define MODEL_CARD_FILES "file_list"
 enum { MODEL_CARD_SIZE_MAX = 1024 * 1024 }; /* of each document */
 
+/* The file that is the model card, or NULL. */
+const struct tally_manifest_file *model_card_find(const struct tally_manifest *manifest);
 /* Does the file list prove that `card` is the README.md of the artifact with this root? */
 bool model_card_is_proven(const struct document *card, const struct document *files,
                           const struct tally_hash *manifest_root, struct arena *arena);

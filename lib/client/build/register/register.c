@@ -788,6 +788,7 @@ static const struct workflow_option options[] = {
     {"kind", .argument = "KIND", .text = "adapter, full, merge, quantised or distilled"},
     {"any-files", .flag = true, .text = "accept an incomplete folder; has no effect over HTTP"},
     {"withhold", .argument = CONTENTS_WITHHOLD_ARGUMENT, .text = CONTENTS_WITHHOLD_TEXT},
+    {CONTENTS_EXEMPT, .argument = CONTENTS_WITHHOLD_ARGUMENT, .text = CONTENTS_EXEMPT_TEXT},
     {.name = ""},
 };
 const struct workflow workflow_register = {

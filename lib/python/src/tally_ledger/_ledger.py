@@ -417,6 +417,7 @@ class Ledger:
 
         Its small text files, such as prompts, go into the document store for the review. To keep
         some out, pass their paths or patterns, as in `withhold=["prompts/*"]`.
+        `store_anyway=["README.md"]` exempts a file from the check for credentials.
 
         Args:
             folder: The folder that contains the artifact, one .gguf file, "ollama:NAME", or a
@@ -492,7 +493,8 @@ class Ledger:
                 and the policy's thresholds decide.
             metrics: The measured values, if there is no result file.
             more: Other options. `select=["results/acc"]` names the metrics to read from the
-                report, and `attach=True` reads none.
+                report, and `attach=True` reads none. `record_names=True` records names of
+                metrics and groups that look like free text.
         """
         with as_file(report) as path:
             return self._command(

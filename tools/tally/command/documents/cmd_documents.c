@@ -104,12 +104,27 @@ static enum tally_err add_file(struct adding *adding, bool salted)
     return err;
 }
 
-/* The ledger does not say which texts were left out, so each set of the first texts is
- * tried as those that were withheld, that were not uploaded, and that alone were uploaded. */
-static bool find_texts(const struct document *usual, const struct tally_hash *wanted,
-                       struct document *ret_found)
+static void put_credential(json_t *files, const char *path)
 {
-    enum { WITHHELD, ABSENT, UPLOADED, WAYS, SETS = 1 << 12, BYTES_MAX = 128 << 20 };
+    out_put_pack(files, path, "{s:s, s:s}", "state", "withheld", "reason", "credential");
+}
+
+/* The ledger does not say which texts were left out, so each set of the first texts is
+ * tried as those that were withheld, that were not uploaded, and that alone were uploaded.
+ * Another release may also have seen a credential in them, or in the model card, whose path is
+ * then `card`. Otherwise that is NULL. */
+static bool find_texts(const struct document *usual, const char *card,
+                       const struct tally_hash *wanted, struct document *ret_found)
+{
+    enum {
+        WITHHELD,
+        ABSENT,
+        UPLOADED,
+        CREDENTIAL,
+        WAYS,
+        SETS = 1 << 12,
+        BYTES_MAX = 192 << 20
+    };
     json_t *json = json_loads((const char *)usual->data, 0, NULL), *entry;
     bool found = false;
 
@@ -123,10 +138,13 @@ static bool find_texts(const struct document *usual, const struct tally_hash *wa
             if (texts_rank(path) == TEXT_BINARY) continue;
             if (set % 2 == 1 && way == WITHHELD)
                 out_put_pack(files, path, "{s:s}", "state", "withheld");
+            else if (set % 2 == 1 && way == CREDENTIAL)
+                put_credential(files, path);
             else if (set % 2 == 1 ? way == ABSENT : way == UPLOADED)
                 (void)json_object_del(files, path);
             set /= 2;
         }
+        if (way == CREDENTIAL && card != NULL) put_credential(files, card);
         char *text = contents_json(files);
         document_free(ret_found);
         found = text != NULL &&
@@ -145,6 +163,7 @@ static enum tally_err put_staged(struct adding *adding, const struct inventory_e
                                  const struct workflow_run *run)
 {
     const struct document *texts = NULL;
+    const char *card = NULL; /* its path, if the registration did not store it */
     struct document found = {0};
     enum tally_err err = TALLY_OK;
     bool derived = false; /* the registration's salts can be computed */
@@ -153,19 +172,21 @@ static enum tally_err put_staged(struct adding *adding, const struct inventory_e
         const struct document *made = &at->document;
 
         if (hash_equal(&made->id.hash, &entry->id.hash)) return put(adding, entry, made);
-        if (inventory_find(adding->inventory, &made->id) != NULL) derived = true;
+        if (inventory_find(adding->inventory, &made->id) != NULL)
+            derived = true;
+        else if (strcmp(at->name, MODEL_CARD_KIND) == 0)
+            card = model_card_find(&run->manifest)->path;
         if (strcmp(at->name, CONTENTS_TEXTS) == 0 && strcmp(at->name, entry->role) == 0)
             texts = made;
     }
-    if (derived && texts != NULL && find_texts(texts, &entry->id.hash, &found)) {
+    if (derived && texts != NULL && find_texts(texts, card, &entry->id.hash, &found)) {
         err = put(adding, entry, &found);
     } else if (documents_verify(adding->store, &entry->id, NULL) != TALLY_OK) {
         adding->lacking++;
-        cli_note(
-            adding->cli, "cannot make the %s of %s: %s", entry->role, entry->subject,
-            derived
-                ? "the registration chose other files; repeat its --withhold or --" LEAK_OPTION
-                : "an earlier release gave it a random salt, which only a backup has");
+        cli_note(adding->cli, "cannot make the %s of %s: %s", entry->role, entry->subject,
+                 derived ? "the registration chose other files; repeat its --withhold, "
+                           "--" CONTENTS_EXEMPT " or --" LEAK_OPTION
+                         : "an earlier release gave it a random salt, which only a backup has");
     }
     document_free(&found);
     return err;
@@ -501,6 +522,8 @@ const struct cli_command command_documents_check = {
 
 static const struct cli_option add_options[] = {
     OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, "as when the folder was registered"),
+    OPTION_TEXT(CONTENTS_EXEMPT, CONTENTS_WITHHOLD_ARGUMENT,
+                "as when the folder was registered"),
     STORE_CREDENTIALS, SHARED_OPTIONS};
 static const struct cli_exit add_exits[] = {
     {TALLY_E_INVALID, "a file appears to contain a credential"},

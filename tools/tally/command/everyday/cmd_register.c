@@ -54,6 +54,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG("any-files",
                 "register DIR even if files appear to be missing; a registration is permanent"),
     OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
+    OPTION_TEXT(CONTENTS_EXEMPT, CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_EXEMPT_TEXT),
     WORKFLOW_ONCE,
     CLI_DOCUMENTS,
     STORE_CREDENTIALS,
