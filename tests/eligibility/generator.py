@@ -453,7 +453,12 @@ class Generator(ApplicationRegistrations):
     def change_policy(self) -> None:
         start = self.model.now + self.pick((1, 2 * DAY, 12 * DAY)) if self.chance(0.4) else 0
         policy = self.draw_policy(self.random, self.model.level)
+        may_replace = self.model.level > 6
+        if may_replace and self.model.pending and self.chance(0.4):
+            policy = self.model.policy  # a cancellation
         self.do("policy publish", "policy/generated", policy=policy, time=start)
+        if may_replace and start and self.chance(0.5):
+            self.change_policy()
 
     def incident(self) -> None:
         if self.chance(0.3):

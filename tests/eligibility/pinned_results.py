@@ -118,6 +118,20 @@ def ended_request_keeps_no_result(script: Script) -> None:
     deny(script, "request", A1, listed=(listed,), **PRODUCTION)
 
 
+def cancelled_policy_ends_no_request(script: Script) -> None:
+    """The replaced policies would need a result, and neither takes effect."""
+    script.set_up()
+    promotion = vote(script, A1)
+    for policy, start in (ABSOLUTE, START + DAY), (RELATIVE, START + 3 * DAY):
+        script.administer("policy publish", "policy/generated", policy=policy, time=start)
+    script.do("wait", "", time=START + 2 * DAY)
+    for policy, start in (Policy(), 0), (ABSOLUTE, START + 3 * DAY), (Policy(), START + 4 * DAY):
+        script.administer("policy publish", "policy/generated", policy=policy, time=start)
+    script.do("wait", "", time=START + 5 * DAY)
+    script.do("promote", A1, **promotion)
+    script.expect(LIVE, "")
+
+
 def other_tests_do_not_hide_a_miss(script: Script) -> None:
     """The miss and its baseline are both archived, after an approval that did not compare them."""
     candidate(script)
@@ -298,6 +312,7 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
     (7, RELATIVE, passes_do_not_restore_a_vote),
     (7, Policy(), ended_request_keeps_no_result),
+    (7, Policy(), cancelled_policy_ends_no_request),
     (7, RELATIVE, other_tests_do_not_hide_a_miss),
     (7, RELATIVE, compromised_passes_do_not_hide_a_miss),
     (7, RELATIVE, full_archive_keeps_a_miss),

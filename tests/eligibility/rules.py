@@ -98,7 +98,7 @@ class Rules(Approvals):
         return step.target < (step.id if is_valid else self.compromised.get(person, step.id))
 
     def allows_policy_publish(self, step: Step) -> bool:
-        return self.pending is None and step.time <= self.now + 30 * DAY
+        return (self.pending is None or self.level > 6) and step.time <= self.now + 30 * DAY
 
     def is_live(self, step: Step) -> bool:
         return step.subject not in self.ended

@@ -102,6 +102,7 @@ class State:
         self.expiries: dict[tuple[str, str, str], int] = {}  # of the role that a person has with a scope
         self.past_roles: list[tuple[int, Roles]] = []  # the roles after each loss of one, and the newest step
         self.pending: Step | None = None  # a policy that is not in force yet
+        self.pending_cancels = False  # it replaced a pending policy with the one in force
         self.by_recipe = False  # the promotion that is being decided is automatic, at level 6
         self.published = 0  # the step that published the policy in force
         self.code: dict[int, Subject] = {}  # by the step of its registration
@@ -154,7 +155,9 @@ class State:
             if expiry <= self.now:
                 self.remove_role(person, role, scope)
         if self.pending and self.pending.policy and self.pending.time <= self.now:
-            self.policy, self.published, self.pending = self.pending.policy, self.pending.id, None
+            if not self.pending_cancels:
+                self.policy, self.published = self.pending.policy, self.pending.id
+            self.pending = None
 
     def remove_role(self, person: str, role: str, scope: str) -> None:
         self.expiries.pop((person, role, scope), None)
@@ -262,6 +265,7 @@ class State:
         elif command == "cluster upgrade":
             self.set_level(step.level)
         elif step.policy:
+            self.pending_cancels = self.pending is not None and step.policy == self.policy
             self.pending = step
             self.advance(self.now)
 

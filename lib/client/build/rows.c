@@ -215,9 +215,11 @@ static const struct workflow rows[] = {
      .text = "--policy must be the name in the policy file. Validate the file first with "
              "'tally policy check' and 'tally policy test'. The first policy must be signed by "
              "two admins, or by the only admin; the policy in force decides who must sign "
-             "later ones. Publishing the policy that is already in force records nothing. "
-             "Without --file, the command publishes the built-in policy of that name, in the "
-             "edition for the ledger's feature level.",
+             "later ones. Without --file, the command publishes the built-in policy of that "
+             "name, in the edition for the ledger's feature level.\n\n"
+             "From feature level 7 on, the policy replaces one that is not in force yet, and "
+             "only its own --delay counts. To cancel such a pending policy, publish the policy "
+             "in force again. If none is pending, that records nothing.",
      .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
 
     /* ---- Operate a cluster ---- */

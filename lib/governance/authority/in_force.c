@@ -83,34 +83,47 @@ enum tally_err in_force_stand_in(const struct entries *entries,
 {
     enum { BACK_MAX = 64 };
     bool compromised = compromises->from != 0;
-    enum tally_err err = TALLY_OK;
+    uint64_t first = 1; /* that was not replaced */
 
-    for (int i = 0; i < BACK_MAX && compromised && *version > 1 && err == TALLY_OK; i++) {
-        err = in_force_compromise(entries, compromises, *version, &compromised);
-        if (compromised) *version -= 1;
+    for (int i = 0; i < BACK_MAX && compromised && *version > first; i++) {
+        struct policy_note note;
+        enum tally_err err = policy_note_get(entries, *version, &note);
+
+        if (err == TALLY_OK)
+            err = compromise_check_record(entries, compromises, note.index, &compromised);
+        if (err != TALLY_OK) return err;
+        first = 1 + note.replaced_at_start;
+        if (compromised && *version > first) *version -= 1 + note.replaced;
     }
     /* The last BACK_MAX versions are all compromised. */
-    if (compromised && *version > 1) *version = 1;
-    return err;
+    if (compromised && *version > first) *version = first;
+    return TALLY_OK;
 }
 
-/* The version in force at this time, ignoring compromised keys. */
-static uint64_t newest_at(const struct governance *governance, uint64_t time_ms)
+enum tally_err in_force_scheduled(const struct entries *entries,
+                                  const struct governance *governance, uint64_t time_ms,
+                                  uint64_t *ret_version)
 {
-    const bool waits = governance->newest > 0 && time_ms < governance->effective_ms;
+    struct policy_note note = {.replaced = 0};
+    enum tally_err err = TALLY_OK;
 
-    return governance->newest - (waits ? 1 : 0);
+    *ret_version = governance->newest;
+    if (governance->newest == 0 || time_ms >= governance->effective_ms) return TALLY_OK;
+    if (governance->level >= LEVEL_AGEING)
+        err = policy_note_get(entries, governance->newest, &note);
+    *ret_version -= 1 + note.replaced;
+    return err;
 }
 
 enum tally_err in_force_find(const struct entries *entries, const struct governance *governance,
                              uint64_t time_ms, struct in_force *in_force)
 {
     const struct compromises compromises = {.from = governance->compromised_from};
-    uint64_t version = newest_at(governance, time_ms);
-    enum tally_err err = TALLY_OK;
+    uint64_t version = 0;
+    enum tally_err err = in_force_scheduled(entries, governance, time_ms, &version);
 
     /* The result is cached until the version changes or another compromise is reported. */
-    if (compromises.from != 0) {
+    if (err == TALLY_OK && compromises.from != 0) {
         if (in_force->asked != version ||
             in_force->asked_key_compromises != governance->key_compromises) {
             in_force->asked = in_force->answer = version;
@@ -130,7 +143,8 @@ enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
     struct compromises compromises = {0};
     enum tally_err err = governance_get(entries, &governance);
 
-    *ret_version = newest_at(&governance, time_ms);
+    *ret_version = 0;
+    if (err == TALLY_OK) err = in_force_scheduled(entries, &governance, time_ms, ret_version);
     compromises.from = governance.compromised_from;
     compromises.may_be_listed = governance.level >= LEVEL_AGEING;
     return err == TALLY_OK ? in_force_stand_in(entries, &compromises, ret_version) : err;

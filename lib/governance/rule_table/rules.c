@@ -124,7 +124,8 @@ static const struct rule_info rules[] = {
      .unless = {RULE_POLICY_MALFORMED}},
     {RULE_POLICY_PENDING, "policy_pending", PRECONDITION,
      .text = "the newest policy is not in force yet",
-     .remedy = "wait until it is in force, then publish the next one"},
+     .remedy = "wait until it is in force, or upgrade to feature level 7, at which the next "
+               "policy replaces it"},
     {RULE_POLICY_DELAY, "policy_delay", PRECONDITION,
      .text = "delay_ms is longer than 30 days"},
     {RULE_POLICY_ADMINS, "policy_admins", PRECONDITION,

@@ -88,6 +88,12 @@ static void code_note(struct codec *codec, void *value)
     VALUE_NUMBER(codec, note->index, 8);
     value_hash(codec, &note->digest);
     VALUE_NUMBER(codec, note->keep_withdrawn_ms, 8);
+    if (codec->reads) note->replaced = note->replaced_at_start = note->unchanged_for = 0;
+    if (!value_continues(codec, note->replaced != 0 || note->replaced_at_start != 0)) return;
+    VALUE_NUMBER(codec, note->replaced, 8);
+    VALUE_NUMBER(codec, note->replaced_at_start, 8);
+    VALUE_NUMBER(codec, note->unchanged_for, 8);
+    value_check(codec, note->replaced != 0 || note->replaced_at_start != 0);
 }
 
 enum tally_err policy_put(const struct entries *entries, uint64_t version,

@@ -9,7 +9,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/text/duration.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
@@ -291,6 +293,32 @@ static bool is_environment_kind(const char *name)
     return false;
 }
 
+static void tell_replaced_policy(struct remarks *remarks)
+{
+    const struct governance *governance = &remarks->facts->governance;
+    const struct in_force *in_force = &remarks->govern->policy;
+    const uint64_t delay_ms = remarks->event->policy_published.delay_ms;
+    struct tally_hash digest;
+
+    if (governance->level < LEVEL_AGEING ||
+        governance->effective_ms <= remarks->govern->time_ms)
+        return;
+    policy_digest(remarks->event->policy_published.policy, &digest);
+    if (in_force->version != 0 && hash_equal(&digest, &in_force->digest))
+        remarks_add(remarks,
+                    "the event cancels the pending version %llu of the policy; the rules in "
+                    "force stay the same",
+                    (unsigned long long)governance->newest);
+    else
+        remarks_add(remarks,
+                    "the event replaces the pending version %llu of the policy, which never "
+                    "takes effect; the new version takes effect %s%s",
+                    (unsigned long long)governance->newest,
+                    delay_ms == 0 ? "at once, because it has no delay"
+                                  : DURATION_TEXT(delay_ms),
+                    delay_ms == 0 ? "" : " after this event");
+}
+
 static enum tally_err check_policy(struct remarks *remarks)
 {
     struct policy policy;
@@ -298,6 +326,7 @@ static enum tally_err check_policy(struct remarks *remarks)
     enum tally_err err = policy_decode(remarks->event->policy_published.policy,
                                        remarks->before.arena, &policy, remarks->before.diag);
 
+    tell_replaced_policy(remarks);
     for (uint32_t i = 0; err == TALLY_OK && i < policy.environments_count; i++)
         if (!is_environment_kind(policy.environments[i]))
             err = check_name_in(remarks, "the policy's environments", "environment",

@@ -235,6 +235,49 @@ START_TEST(a_buried_policy)
 }
 END_TEST
 
+static uint64_t deciding_policy(void)
+{
+    const struct fixture_spec note = trust_run_note();
+
+    return ledger_run_event(&run, &note, NULL)->policy_version;
+}
+
+/* The bits of _i choose which of four policies are replaced, and from which one on the admin's
+ * key is compromised. Some runs bury them under more versions than the fallback examines. */
+START_TEST(a_replaced_policy_never_decides)
+{
+    const uint64_t count = _i % 21 == 1 ? 70 : 5, first_forged = 1 + (uint64_t)_i / 16;
+    uint64_t in_force = 0, fallback = 0, since = 0;
+
+    ledger_run_close(&run);
+    ledger_run_open_level(&run, LEVEL_AGEING);
+    const struct bytes policy = policy_run_compile(
+        &run, "name: test\nroles: [admin]\nrules: [{id: 1300, permit: anybody}]\n");
+
+    for (uint64_t version = 1; version <= count; version++) {
+        struct fixture_spec spec =
+            policy_run_spec(&run, version, policy, version == 1 ? NULL : &policy);
+
+        spec.delay_ms = 1000;
+        if (version == first_forged) since = ledger_size(run.ledger);
+        if (in_force == 0) trust_run(&run, ADMIN, ALONE, spec, RULE_POLICY_ADMINS);
+        trust_run(&run, ADMIN, EVERYONE, spec, 0);
+        const uint64_t effective_ms = ledger_time_ms(run.ledger) + spec.delay_ms;
+
+        run.chain.time_ms = effective_ms - 1;
+        ck_assert_uint_eq(deciding_policy(), in_force);
+        if (version <= 4 && (_i >> (version - 1) & 1) != 0) continue;
+        run.chain.time_ms = effective_ms;
+        in_force = version;
+        if ((version < first_forged && count < 64) || fallback == 0) fallback = version;
+        ck_assert_uint_eq(deciding_policy(), in_force);
+    }
+    alone(trust_run_compromised(&run, ADMIN, ADMIN, since), 0);
+    ck_assert_uint_eq(deciding_policy(), fallback);
+    ledger_run_audit(&run);
+}
+END_TEST
+
 /* Root keys do what admins do; they are no authors, and nobody's cosigners. */
 START_TEST(limits)
 {
@@ -469,6 +512,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, the_way_back);
     tcase_add_test(tc, a_crowded_way_back);
     tcase_add_test(tc, a_buried_policy);
+    tcase_add_loop_test(tc, a_replaced_policy_never_decides, 0, 16 * 5);
     tcase_add_test(tc, limits);
     tcase_add_test(tc, kept_by_mistake);
     tcase_add_loop_test(tc, every_type, 0, 2);

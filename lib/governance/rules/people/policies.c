@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/policy/policy_gate.h"
@@ -100,6 +101,10 @@ static enum tally_err gather_publish(const struct event *event, struct facts *fa
         governance->newest > 0 && facts->govern->time_ms < governance->effective_ms;
     publish->late = event->policy_published.delay_ms > delay_max_ms;
     publish->first = governance->newest == 0;
+    if (governance->level >= LEVEL_AGEING) { /* the event replaces a pending policy */
+        publish->pending = false;
+        publish->first = facts->in_force->version == 0;
+    }
     err = policy_decode(event->policy_published.policy, facts->entries->arena, &policy, NULL);
     if (err == TALLY_E_NO_MEMORY) return err;
     publish->valid = err == TALLY_OK && policy_level(&policy) <= governance->level;
@@ -246,6 +251,29 @@ void policies_decide(const struct decide_governed *governed, struct failures *fa
 
 /* ---- state changes ---- */
 
+/* Complete the note of the next version with the versions that never take effect. */
+static enum tally_err note_replaced(const struct facts *facts, struct policy_note *note)
+{
+    const struct in_force *in_force = facts->in_force;
+    struct policy_note current;
+    uint64_t previous = 0;
+    enum tally_err err = in_force_scheduled(facts->entries, &facts->governance,
+                                            facts->govern->time_ms, &previous);
+
+    if (err != TALLY_OK) return err;
+    note->replaced = facts->governance.newest - previous;
+    if (previous == 0) {
+        note->replaced_at_start = note->replaced;
+        return TALLY_OK;
+    }
+    err = policy_note_get(facts->entries, in_force->version, &current);
+    if (err != TALLY_OK) return err;
+    note->replaced_at_start = current.replaced_at_start;
+    if (note->replaced > 0 && hash_equal(&note->digest, &in_force->digest))
+        note->unchanged_for = note->index - current.index + current.unchanged_for;
+    return TALLY_OK;
+}
+
 enum tally_err policies_change(const struct event *event, struct facts *facts)
 {
     const struct entries *entries = facts->entries;
@@ -256,14 +284,16 @@ enum tally_err policies_change(const struct event *event, struct facts *facts)
 
     ASSERT(err == TALLY_OK || err == TALLY_E_NO_MEMORY); /* the decision already decoded it */
     if (err != TALLY_OK) return err;
+    struct policy_note note = {.index = facts->govern->index,
+                               .keep_withdrawn_ms = policy.keep_withdrawn_ms};
+
+    policy_digest(encoded, &note.digest);
+    if (governance->level >= LEVEL_AGEING) err = note_replaced(facts, &note);
+    if (err != TALLY_OK) return err;
     governance->newest++;
     governance->previous = governance->digest;
-    policy_digest(encoded, &governance->digest);
+    governance->digest = note.digest;
     governance->effective_ms = facts->govern->time_ms + event->policy_published.delay_ms;
-    err = policy_put(entries, governance->newest,
-                     &(struct policy_note){.index = facts->govern->index,
-                                           .digest = governance->digest,
-                                           .keep_withdrawn_ms = policy.keep_withdrawn_ms},
-                     encoded);
+    err = policy_put(entries, governance->newest, &note, encoded);
     return err == TALLY_OK ? governance_put(entries, governance) : err;
 }

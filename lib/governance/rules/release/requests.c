@@ -230,15 +230,17 @@ enum tally_err requests_end(const struct govern *govern, uint32_t level, const c
         err = is_superseded(&govern->entries, level, version, request, position.index,
                             &superseded);
     /* A policy that was published after the request invalidates it, even if it has the same
-     * content as an older one. */
+     * content as an older one, unless it only cancelled a pending policy. */
     if (err == TALLY_OK && found && govern->policy.version > 0)
         err = policy_note_get(&govern->entries, govern->policy.version, &published);
     if (superseded)
         *ret_end = REQUEST_END_SUPERSEDED;
     else if (request->expires_ms != 0 && govern->time_ms >= request->expires_ms)
         *ret_end = REQUEST_END_EXPIRED;
+    else if (published.index - published.unchanged_for > position.index)
+        *ret_end = REQUEST_END_POLICY;
     else
-        *ret_end = published.index > position.index ? REQUEST_END_POLICY : REQUEST_END_NONE;
+        *ret_end = REQUEST_END_NONE;
     return err;
 }
 

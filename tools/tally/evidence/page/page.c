@@ -56,6 +56,24 @@ const struct page_event *page_policy(const struct page *page, uint64_t version)
     return NULL;
 }
 
+/* A policy that is pending, or was replaced while it was, has never been in force. */
+static void learn_notice(struct page *page, struct page_event *to)
+{
+    static const struct page_words replaced = {
+        EVENT_POLICY_PUBLISHED, PAGE_PEOPLE, "published", "publish",
+        "version {version} of the policy, which was replaced before it took effect"};
+
+    if (to->item->event.policy_published.delay_ms > page->pack->time_ms - to->time_ms)
+        to->publishes = false;
+    for (struct page_event *earlier = page->events; earlier < to; earlier++) {
+        if (earlier->type != EVENT_POLICY_PUBLISHED || !earlier->allowed ||
+            earlier->item->event.policy_published.delay_ms <= to->time_ms - earlier->time_ms)
+            continue;
+        earlier->publishes = false;
+        earlier->words = &replaced;
+    }
+}
+
 static void learn_policy(struct page *page, struct page_event *to)
 {
     const struct event *event = &to->item->event;
@@ -73,6 +91,7 @@ static void learn_policy(struct page *page, struct page_event *to)
     hash_sha256(encoded.data, encoded.size, &digest);
     if (to->publishes)
         out_put(page->policies, OUT_HEX(digest.bytes), out_json_number(to->index));
+    if (!founds && page->pack->edition >= 5) learn_notice(page, to);
     page->err = policy_decode(encoded, page->arena, policy, NULL);
 }
 

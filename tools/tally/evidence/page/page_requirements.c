@@ -10,8 +10,9 @@ enum { NUMBERS_MAX = 8 };
 static bool is_of(const struct page_requirement *row, const struct page_event *event)
 {
     for (uint32_t i = 0; i < PAGE_TYPES_MAX && row->types[i] != 0; i++)
-        if ((event->type == row->types[i] && event->allowed) ||
-            (event->publishes && row->types[i] == EVENT_POLICY_PUBLISHED))
+        if (row->types[i] == EVENT_POLICY_PUBLISHED
+                ? event->publishes
+                : event->type == row->types[i] && event->allowed)
             return true;
     return false;
 }

@@ -179,7 +179,7 @@ static const struct page_event *policy_in_force(const struct page *page)
     for (uint32_t i = page->pack->count; i-- > 0;) {
         const struct page_event *event = &page->events[i];
 
-        if (event->policy != NULL && !page_is_compromised(page, &event->item->record) &&
+        if (event->publishes && !page_is_compromised(page, &event->item->record) &&
             (event->type == EVENT_LEDGER_GENESIS ||
              event->item->event.policy_published.delay_ms <=
                  page->pack->time_ms - event->time_ms))

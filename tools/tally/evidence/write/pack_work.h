@@ -44,12 +44,13 @@ struct pack_work {
     uint64_t certain;         /* records so far that a version's pack is certain to contain */
     text_set environments;    /* the names of all of them */
     uint64_t *upgrades;       /* a list of the records that set the feature level */
-    /* The records of the newest policy, which may not be in force yet, and of the one before
-     * it; 0 is the genesis. */
+    /* The records of the newest policy, which may not be in force yet, and of the last one
+     * before it that took effect; 0 is the genesis. */
     uint64_t policies[2];
-    text_set expanded;    /* subjects whose describing records were selected */
-    uint16_t *marks;      /* for each record of the log; see pack_choice.c */
-    uint64_t *recoveries; /* the indexes of recoveries and their acknowledgements */
+    uint64_t policy_effective_ms; /* of the newest */
+    text_set expanded;            /* subjects whose describing records were selected */
+    uint16_t *marks;              /* for each record of the log; see pack_choice.c */
+    uint64_t *recoveries;         /* the indexes of recoveries and their acknowledgements */
     uint64_t changes[PACK_CHANGES_MAX]; /* the model's latest change requests */
     uint32_t upgrades_count, recoveries_count, changes_count;
     bool changes_used;               /* another version was registered after them */

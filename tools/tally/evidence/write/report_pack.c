@@ -94,6 +94,15 @@ static void learn_incident(struct pack_work *work, const struct event *event)
     *about = allocated(arena_strdup(arena, event->incident.about));
 }
 
+/* A policy that is replaced while it is pending never takes effect. */
+static void learn_policy(struct pack_work *work, const struct replay_item *item)
+{
+    if (item->record.time_ms >= work->policy_effective_ms)
+        work->policies[1] = work->policies[0];
+    work->policies[0] = item->record.index;
+    work->policy_effective_ms = item->record.time_ms + item->event.policy_published.delay_ms;
+}
+
 static enum tally_err learn_record(struct pack_work *work, const struct replay_item *item)
 {
     if (!report_allowed(item)) return TALLY_OK;
@@ -114,10 +123,8 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         (void)text_set_add(work->report->arena, &work->environments,
                            strchr(item->event.subject, '/') + 1);
-    if (item->event.type == EVENT_POLICY_PUBLISHED && work->report->subject != NULL) {
-        work->policies[1] = work->policies[0];
-        work->policies[0] = item->record.index;
-    }
+    if (item->event.type == EVENT_POLICY_PUBLISHED && work->report->subject != NULL)
+        learn_policy(work, item);
     if (item->event.type == EVENT_LEDGER_UPGRADED)
         return ARENA_APPEND(work->report->arena, work->upgrades, work->upgrades_count,
                             item->record.index);
