@@ -403,6 +403,13 @@ static void put_recipe(struct work *work, const struct config_maps *maps,
     view->recipe_approvals_count = maps->count;
 }
 
+static bool has_field(const struct policy_view *view, const char *name)
+{
+    for (uint32_t i = 0; i < view->fields_count; i++)
+        if (strcmp(view->fields[i].name, name) == 0) return true;
+    return false;
+}
+
 static void put_lists(struct work *work, const struct raw_case *raw, struct policy_view *view)
 {
     struct policy_approval *approvals =
@@ -426,6 +433,8 @@ static void put_lists(struct work *work, const struct raw_case *raw, struct poli
     view->results = results;
     view->fields = fields;
     view->fields_count = raw->fields.count;
+    view->keeps_tier = view->event == policy_event_of(EVENT_MODEL_UPDATED) &&
+                       has_field(view, "owner") && !has_field(view, "risk_tier");
     put_licences(work, &raw->licences, view);
     if (config_result(work->config) == TALLY_OK && policy_view_valid(view))
         policy_apply_limits(work->policy, view, results);

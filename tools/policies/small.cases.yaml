@@ -90,6 +90,8 @@ cases:
      failed: [high_tier_tested_by_another]}
   - {case: "a tier is lowered by who it holds up", event: model.updated, subject: model/scorer, tier: high, actor: ada,
      requester: [ada], approvals: [{by: ada, age: 0s}], expect: denied, failed: [tier_changed_by_another]}
+  - {case: "a model gets another owner", event: model.updated, subject: model/scorer, tier: high, actor: ada,
+     fields: [{name: owner, text: principal/bo}], expect: allowed}
 
   # ---- the inputs of a version ----------------------------------------------------------------
   - {case: "promoted, and the consent to its data was withdrawn", from: production, data: consent_withdrawn,

@@ -278,7 +278,9 @@ static const struct workflow rows[] = {
     {.name = "model update",
      .type = EVENT_MODEL_UPDATED,
      .summary = "change the owner or the risk tier of a model",
-     .text = "An omitted option keeps its current value.",
+     .text = "An omitted option keeps its current value. The built-in policies need a second "
+             "signer to change a tier, and below feature level 7 also to change the owner of a "
+             "model of medium or high risk.",
      .example = "--model=credit-scorer --owner=p9a1"},
     {.name = "model archive",
      .type = EVENT_MODEL_ARCHIVED,

@@ -304,12 +304,42 @@ static uint64_t environments_of(const struct policy *policy, const struct policy
     return named | policy_environment_bit(policy, view->environment_kind);
 }
 
+static bool excludes_owners(const struct policy *policy)
+{
+    uint32_t excluded = 0;
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++) {
+            const struct policy_clause *clause = &policy->rules[i].clauses[k];
+
+            if (clause->type == POLICY_CLAUSE_APPROVALS) excluded |= clause->approvals.exclude;
+            if (clause->type == POLICY_CLAUSE_RECIPE) excluded |= clause->recipe.exclude;
+        }
+    }
+    return (excluded >> POLICY_EXCLUDE_OWNER & 1) != 0;
+}
+
+/* Does this rule for model.updated only demand consent to a change of tier? If owners may not
+ * vote, it also keeps an owner from giving a model away in order to vote for it. */
+static bool guards_only_tier(const struct policy *policy, const struct policy_rule *rule)
+{
+    const uint64_t *events = rule->match.events;
+
+    if (rule->effect != POLICY_EFFECT_REQUIRE || rule->match.tier_max == 0 ||
+        __builtin_popcountll(events[0]) + __builtin_popcountll(events[1]) != 1)
+        return false;
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type != POLICY_CLAUSE_APPROVALS) return false;
+    return !excludes_owners(policy);
+}
+
 bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                     const struct policy_view *view)
 {
     const struct policy_match *match = &rule->match;
 
     if (!policy_names_event(match, view->event)) return false;
+    if (view->keeps_tier && guards_only_tier(policy, rule)) return false;
     if (match->tier_max != 0 &&
         !fact_matches(rule, view, FACT_TIER,
                       view->tier >= match->tier_min && view->tier <= match->tier_max))

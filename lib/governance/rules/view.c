@@ -678,6 +678,10 @@ static void put_tier(struct view_maker *maker, enum event_subject_kind kind)
     if (maker->event->type == EVENT_MODEL_UPDATED &&
         maker->event->model.tier > (uint32_t)view->tier)
         view->tier = (enum policy_tier)maker->event->model.tier; /* the stricter of the two */
+    view->keeps_tier =
+        maker->event->type == EVENT_MODEL_UPDATED &&
+        maker->facts->governance.level >= LEVEL_AGEING &&
+        (maker->event->model.tier == 0 || maker->event->model.tier == maker->model.tier);
     if (view->tier == 0 && !has_none) view->unknown |= FACT_TIER;
 }
 

@@ -1,8 +1,11 @@
 /* Policies through apply: who may publish one, when it is in force, and what it then decides.
  * The rules one by one are in test_decide_policy.c. */
 #include <check.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "formats/event/level.h"
 #include "formats/record/record.h"
 #include "governance/policy/policy.h"
 #include "governance/rule_table/rules.h"
@@ -419,6 +422,44 @@ START_TEST(default_policy)
 }
 END_TEST
 
+#define UPDATES "events: [model.updated], "
+#define TIERS   "tiers: [low, medium, high], "
+#define CONSENT "approvals: {role: [gardener], count: 1}"
+
+static const struct {
+    const char *rule;
+    uint32_t level;
+    bool guards_owner;
+} update_rules[] = {
+    {"require: r, " UPDATES TIERS "clauses: [" CONSENT "]", LEVEL_AGEING, false},
+    {"require: r, " UPDATES TIERS "clauses: [" CONSENT "]", LEVEL_APPLICATIONS, true},
+    {"require: r, " UPDATES "clauses: [" CONSENT "]", LEVEL_AGEING, true},
+    {"require: r, " UPDATES TIERS "clauses: [" CONSENT ", actor_role: [author]]", LEVEL_AGEING,
+     true},
+    {"require: r, events: [model.updated, model.archived], " TIERS "clauses: [" CONSENT "]",
+     LEVEL_AGEING, true},
+    {"require: r, " UPDATES TIERS
+     "clauses: [approvals: {role: [gardener], count: 1, exclude: [owner]}]",
+     LEVEL_AGEING, true},
+    {UPDATES TIERS "forbid: r", LEVEL_AGEING, true},
+};
+
+START_TEST(change_of_owner)
+{
+    char yaml[2048];
+
+    ledger_run_close(&run);
+    ledger_run_open_level(&run, update_rules[_i].level);
+    (void)snprintf(yaml, sizeof yaml,
+                   RULES "  - {id: 1400, " UPDATES TIERS "permit: p}\n  - {id: 1401, %s}\n",
+                   update_rules[_i].rule);
+    publish(yaml);
+    expect(about(EVENT_MODEL_CREATED, NULL), FIXTURE_AUTHOR, 0);
+    expect(about(EVENT_MODEL_UPDATED, NULL), FIXTURE_AUTHOR,
+           update_rules[_i].guards_owner ? 1401 : 0);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("ledger_policy");
@@ -438,6 +479,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, units);
     tcase_add_test(tc, incidents);
     tcase_add_test(tc, default_policy);
+    tcase_add_loop_test(tc, change_of_owner, 0, COUNT(update_rules));
     suite_add_tcase(suite, tc);
     return suite;
 }
