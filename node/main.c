@@ -14,6 +14,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/os/home.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
 #include "base/trap.h"
@@ -358,6 +359,25 @@ static int command(const char *name, const struct options *options)
     return wrong_usage("unknown command", name);
 }
 
+/* Expand "~" in the options that are paths. Returns 0 or the exit status. */
+static int expand_paths(struct options *options)
+{
+    char **const paths[] = {&options->out, &options->genesis, &options->key, &options->data,
+                            &options->config};
+
+    for (size_t i = 0; i < COUNT(paths); i++) {
+        struct tally_diag diag = {""};
+        char *expanded = NULL;
+
+        if (*paths[i] == NULL) continue;
+        if (home_expand(*paths[i], false, &expanded, &diag) != TALLY_OK)
+            return wrong_usage(*paths[i], diag.text);
+        free(*paths[i]);
+        *paths[i] = expanded;
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     struct options options = {0};
@@ -397,7 +417,8 @@ int main(int argc, char **argv)
     } else if (name == NULL || (poptPeekArg(context) != NULL && strcmp(name, "help") != 0)) {
         status = wrong_usage("expected exactly one command", poptPeekArg(context));
     } else {
-        status = command(name, &options);
+        status = expand_paths(&options);
+        if (status == 0) status = command(name, &options);
     }
     for (size_t i = 0; i < COUNT(table); i++)
         if (table[i].argInfo == POPT_ARG_STRING) free(*(char **)table[i].arg);

@@ -190,6 +190,16 @@ def test_the_program_imports_a_list(site, cluster):
     assert (refusal.status, "secret" in refusal.err) == (1, False)
 
 
+@pytest.mark.parametrize("documents", [[], ["--documents=~/papers"]])
+def test_a_tilde_means_the_home_folder(site, tmp_path, monkeypatch, documents):
+    site.add(f"{site.team}/1")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("TALLY_DOCUMENTS", "~/other" if documents else "~/papers")
+    site.run("--from=~/tree", "--owner=author", "--risk-tier=low", "--apply", *documents)
+    assert (tmp_path / "papers").is_dir()
+    assert not Path("~").exists()
+
+
 def test_a_plan_that_was_edited_meanwhile_is_not_overwritten(site):
     site.add("one")
     site.run(site.source)

@@ -2,7 +2,7 @@
  *
  * A run finds the command by its one or two words, parses the options against its table,
  * fills absent ones from their environment variables, and calls the command. By then every
- * required option is present and every number is in its range.
+ * required option is present, every number is in its range, and "~" in a path is expanded.
  *
  * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
  * word or variable, and shortens values that may be a seed in every message, so that no key
@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "base/os/home.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/leak.h"
@@ -195,7 +196,7 @@ static int take_option(struct cli *cli, size_t position, const char *name, const
 /* The values of options, and the arguments. */
 struct texts {
     size_t count;
-    char *items[WORDS_MAX + CLI_OPTIONS_MAX];
+    char *items[WORDS_MAX + 2 * CLI_OPTIONS_MAX];
     char subject[2 * LIMIT_SUBJECT_SIZE]; /* made from the argument MODEL/VERSION */
 };
 
@@ -208,6 +209,14 @@ static const char *keep_text(struct texts *texts, enum cli_type type, char *text
     return text;
 }
 
+/* libtally reads the certificate's variables in every client that a command opens, so an option
+ * sets its variable. No other thread exists yet. Returns false if no memory is left. */
+static bool share_certificate(const char *variable, const char *value)
+{
+    return variable == NULL || !text_begins(variable, "TALLY_CERT") ||
+           setenv(variable, value, 1) == 0;
+}
+
 /* Read absent options from their environment variables. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_variables(struct cli *cli, struct texts *texts)
 {
@@ -218,11 +227,7 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
         const enum cli_type type = cli->command->options[i].type;
 
         ASSERT(variable == NULL || type == CLI_TEXT || type == CLI_URLS);
-        /* libtally reads the certificate's variables in every client that a command opens, so
-         * an option on the command line sets its variable. No other thread exists yet. */
-        if (given != NULL && variable != NULL && text_begins(variable, "TALLY_CERT") &&
-            setenv(variable, given, 1) != 0)
-            return TALLY_E_NO_MEMORY;
+        if (given != NULL && !share_certificate(variable, given)) return TALLY_E_NO_MEMORY;
         if (given != NULL || value == NULL) continue;
         if (text_same(variable, "TALLY_KEY") && cli_any(cli, "as-root")) continue;
         char *copy = strdup(value);
@@ -254,6 +259,43 @@ static int check_variables(struct cli *cli)
     return 0;
 }
 
+/* `form` is the name of an option's value in help, such as "DIR|URL". */
+static bool takes_path(const char *form)
+{
+    static const char paths[] = "DIR EVENT FILE PEM POLICY PROGRAM RECIPE SOURCE TO WHO YAML";
+
+    while (form != NULL && *form != '\0') {
+        const size_t size = strspn(form, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+
+        if (size > 0 && text_word_in(paths, form, size)) return true;
+        form += size > 0 ? size : 1;
+    }
+    return false;
+}
+
+/* Returns 0, CLI_USAGE or TALLY_E_NO_MEMORY. */
+static int expand_paths(struct cli *cli, struct texts *texts)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        const struct cli_option *option = &cli->command->options[i];
+        const char *value = cli->options[i].value;
+        struct tally_diag diag = {""};
+        char *path = NULL;
+
+        if (value == NULL || !takes_path(option->argument)) continue;
+        const enum tally_err err =
+            home_expand(value, strchr(option->argument, ',') != NULL, &path, &diag);
+
+        if (err == TALLY_E_INVALID)
+            return usage(cli, "--%s=%s: %s", option->name, value, diag.text);
+        if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+        cli->options[i].value = keep_text(texts, CLI_TEXT, path);
+        if (strcmp(path, value) != 0 && !share_certificate(option->variable, path))
+            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    }
+    return 0;
+}
+
 static int check_complete(struct cli *cli, struct texts *texts)
 {
     const struct cli_command *command = cli->command;
@@ -278,7 +320,7 @@ static int check_complete(struct cli *cli, struct texts *texts)
     }
     if (cli->arguments_count < cli_arity(command->arguments).min)
         return usage(cli, "the argument %s is missing", command->arguments);
-    return complete ? 0 : refer_to_help(cli);
+    return complete ? expand_paths(cli, texts) : refer_to_help(cli);
 }
 
 /* Take the first argument as --version, --subject, or --model and --version, if it can mean

@@ -780,7 +780,9 @@ void cli_markdown(const char *variables, FILE *out)
         "option may appear only once. If an option has an environment variable, the variable "
         "supplies the value when the option is absent, even if the option is required. Results "
         "go to standard output, and errors and notes go to standard error. Every command exits "
-        "with status 0 on success and 64 if the command line is invalid.");
+        "with status 0 on success and 64 if the command line is invalid.\n"
+        "In an option that takes a path, and in its variable, a leading ~/ means the home "
+        "folder. This holds for each path of a list, and never for a text such as a comment.");
     (void)fputs("- [Common options](#common-options)\n- [Variables](#variables)\n", out);
     for (size_t n = 0; n < COUNT(sections); n++) {
         if (sections[n].title == NULL) continue;

@@ -8,6 +8,7 @@ from __future__ import annotations
 import argparse
 import json
 import logging
+import os
 import shlex
 import signal
 import sys
@@ -56,12 +57,14 @@ def _parser() -> argparse.ArgumentParser:
     )
     add = parser.add_argument
     add("plan", metavar="PLAN", type=Path)
-    add("--from", dest="source")
+    add("--from", dest="source", type=os.path.expanduser)
     add("--apply", action="store_true")
     add("--risk-tier", choices=TIERS)
     add("--live", type=_pairs, default={}, metavar="NAME=ENVIRONMENT[,...]")
-    for name in ("owner", "base", "withhold", "key", "cluster", *_ACCESS):
-        add("--" + name.replace("_", "-"))
+    for name in ("owner", "withhold", "cluster"):
+        add("--" + name)
+    for name in ("base", "key", *_ACCESS):
+        add("--" + name.replace("_", "-"), type=os.path.expanduser)
     add("--json", action="store_true")
     return parser
 

@@ -128,8 +128,11 @@ def _parser() -> argparse.ArgumentParser:
     )
     add = parser.add_argument
     add("--registry-store-uri", required=True, metavar="URI", help="as for `mlflow server`")
-    add("--backend-store-uri", metavar="URI", help="as for the server (default: the registry)")
-    add("--artifacts-destination", metavar="URI", help="as for the server, if it proxies artifacts")
+    for name, text in (
+        ("--backend-store-uri", "as for the server (default: the registry)"),
+        ("--artifacts-destination", "as for the server, if it proxies artifacts"),
+    ):
+        add(name, metavar="URI", type=os.path.expanduser, help=text)
     add("--user", help="act on behalf of this user in TALLY_USERS, if there is no delegation")
     add("--model", action="append", default=[], help="import only this model; may be repeated")
     tiers = ("low", "medium", "high")
