@@ -409,6 +409,45 @@ def files():
     tally("request --key=alice --version=a/1", status=USAGE, says="--environment")
 
 
+def described_rows() -> None:
+    """No command signs a row of which any cell describes something else."""
+    add("told/1")
+    root = re.findall("[0-9a-f]{64}", tally("adapter root folders/told/1").out)[0]
+    tally("correct --key=bob --with=carol --subject=base/tiny-llama --licence=MIT --file=policy.yaml")
+    right = {
+        "version": "told/1", "environment": "production", "Manifest Root": f"'{root}", "source": "s3://b/told",
+        "location": "", "status": "recorded", "model": "Told", "base": "hub/tiny", "owner": "principal/alice",
+        "risk-tier": "LOW", "licence": "mit", "name": "",
+    }  # fmt: skip
+    base = dict.fromkeys(right, "") | {"version": "base/tiny-llama", "name": "hub/tiny"}
+    no_root = {"Manifest Root": ""}
+    wrong = [
+        ({"Manifest Root": root[::-1]}, "has other files"),
+        (no_root | {"source": "adapter"}, "has other files"),
+        (no_root | {"source": "", "location": "adapter"}, "has other files"),
+        (no_root, "cannot be read here"),
+        *(({"status": status}, status) for status in ("incomplete", "changed", "failed")),
+        *(({name: "high"}, "differs") for name in ("model", "base", "owner", "risk-tier", "licence")),
+    ]
+
+    def plan(*changes: dict[str, str]) -> None:
+        rows = [right.keys(), base.values(), *((right | change).values() for change in changes)]
+        Path("list.csv").write_text("".join(",".join(row) + "\n" for row in rows))
+
+    for command, who in ("request", "alice"), ("approve", "bob"), ("promote", "carol"):
+        before = size()
+        for change, why in wrong:
+            plan(change, {})
+            included = [] if command == "promote" else ["--include=told/1"]
+            (row,) = listed(command, who, *included, status=DENIED)["rows"]
+            check(row["state"] == "left out" and why in row["why"], (command, change, row))
+        check(size() == before, f"{command} recorded a row that differs")
+        plan({}, no_root | {"source": "folders/told/1", "owner": "Alice Smith"})
+        (row,) = (approve() if command == "approve" else listed(command, who))["rows"]
+        uncompared = [note for note in row["notes"] if "not compared" in note]
+        check(row["state"] == "recorded" and len(uncompared) == 1 and "owner" in uncompared[0], row)
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
@@ -422,6 +461,7 @@ def main():
             )
             require_evaluations()
             withdrawn_approvals()
+            described_rows()
             one_version()
             main_path()
             several_environments()

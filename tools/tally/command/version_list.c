@@ -2,7 +2,8 @@
  *
  * Each row gets the event and the dry run that the command would make for that version alone.
  * The events are then signed as one batch, and the ledger decides each by itself. A row that
- * the ledger shows to be done gets no event, so the command can be repeated at any time.
+ * the ledger shows to be done gets no event, so the command can be repeated at any time. Nor
+ * does a row whose other cells describe something else than the ledger has under its name.
  *
  * An approver first sees the table. A row's `digest` covers its request and its warnings, and
  * she confirms those digests. The rows are examined again before she signs, and one whose
@@ -28,6 +29,7 @@
 #include "client/build/workflow_documents.h"
 #include "client/read/demands.h"
 #include "client/sign_batch.h"
+#include "command/list_columns.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -46,6 +48,8 @@ static const char *const state_words[STATES] = {"ready",    "recorded", "unchang
 struct row {
     const char *version, *environment; /* as the table shows them */
     char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct table_row *lines; /* of the file that name this version and environment */
+    uint32_t lines_count;
     bool included; /* --include names it */
     bool is_new;   /* its event opens a request */
     bool is_head;  /* its event is expected to become the version's head */
@@ -60,6 +64,7 @@ struct list {
     struct cli *cli;
     const struct workflow *workflow;
     struct submit submit;
+    struct table table;
     MAP_OF(struct row) rows;
     struct history_policy policy;
     struct arena *scratch;           /* of one row */
@@ -99,8 +104,11 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
         const char *key = arena_printf(cli->arena, "%s %s", subject, name);
         struct row *row = key == NULL ? NULL : MAP_PUT(cli->arena, &list->rows, key);
 
-        if (row == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-        *row = (struct row){.version = version, .environment = name};
+        if (row == NULL ||
+            ARENA_APPEND(cli->arena, row->lines, row->lines_count, *line) != TALLY_OK)
+            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        row->version = version;
+        row->environment = name;
         memcpy(row->subject, subject, sizeof subject);
         if (list->rows.map.count > ROWS_MAX)
             return cli_failf(cli, TALLY_E_TOO_LARGE,
@@ -123,6 +131,7 @@ static enum tally_err read_rows(struct list *list)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = csv_parse(file, cli->arena, &table, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    list->table = table;
     for (uint32_t i = 0; table.count > 0 && i < table.rows[0].count; i++) {
         const char *name = table.rows[0].cells[i];
 
@@ -189,6 +198,23 @@ static void hear(void *context, enum tally_err err, const char *text)
         out_append(row->facts, "needs", json_string(text + strlen(required)));
     else
         out_append(row->facts, "notes", json_string(text));
+}
+
+/* Leaves out a row unless each of its lines describes the version that the ledger has. */
+static enum tally_err compare_lines(struct list *list, struct row *row, struct tally_diag *diag)
+{
+    struct list_line line = {
+        .path = cli_text(list->cli, "list"), .table = &list->table, .version = row->subject};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; err == TALLY_OK && i < row->lines_count; i++) {
+        line.row = &row->lines[i];
+        err = list_columns_compare(cluster_of(list->submit.client), &line, list->scratch,
+                                   row->facts, diag);
+    }
+    if (err != TALLY_E_MISMATCH) return err;
+    settle(row, LEFT_OUT, diag->text);
+    return TALLY_OK;
 }
 
 /* Leaves out a row without an approval or a request if it was promoted before. The withdrawal
@@ -403,8 +429,9 @@ static enum tally_err examine(struct list *list, struct row *row)
     row->facts = cli_keep(list->cli, json_pack("{s:s, s:s}", "version", row->subject,
                                                "environment", row->environment));
     enum tally_err err =
-        row->facts == NULL ? TALLY_E_NO_MEMORY : read_standing(list, row, &diag);
+        row->facts == NULL ? TALLY_E_NO_MEMORY : compare_lines(list, row, &diag);
 
+    if (err == TALLY_OK && row->state == READY) err = read_standing(list, row, &diag);
     if (err == TALLY_OK && row->state == READY && votes) err = read_review(list, row, &diag);
     if (err == TALLY_OK && row->state == READY && votes) take_digest(row);
     if (err != TALLY_OK) settle(row, FAILED, diag.text);

@@ -1,0 +1,29 @@
+/* list_columns - Compares the cells of a --list file with the version that their row names.
+ *
+ * The ledger may use a row's name for something else than the row describes. The columns are
+ * those of 'tally import'; docs/reference/rules.md lists them. The registrations are unverified
+ * responses. One thread. */
+#ifndef COMMAND_LIST_COLUMNS_H
+#define COMMAND_LIST_COLUMNS_H
+
+#include "artifact/results/csv.h"
+#include "client/read/cluster.h"
+
+struct json_t;
+
+struct list_line {
+    const char *path; /* of the file */
+    const struct table *table;
+    const struct table_row *row;
+    const char *version; /* the subject that the row names */
+};
+
+/* Each cell that cannot be compared adds a text to the member "notes" of `facts`. The arena is
+ * for temporary data. Errors: TALLY_E_MISMATCH (the row describes something else, as the diag
+ * explains), TALLY_E_NOT_FOUND (the version is not registered), those of history_read(). */
+TALLY_NODISCARD enum tally_err list_columns_compare(struct cluster cluster,
+                                                    const struct list_line *line,
+                                                    struct arena *arena, struct json_t *facts,
+                                                    struct tally_diag *diag);
+
+#endif
