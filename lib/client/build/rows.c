@@ -285,7 +285,8 @@ static const struct workflow rows[] = {
     {.name = "model archive",
      .type = EVENT_MODEL_ARCHIVED,
      .summary = "archive a model, so that nothing new can be registered under it",
-     .text = "This cannot be undone.",
+     .text = "This cannot be undone. An approved version still gets a yes where it has served. "
+             "The command lists these versions, and 'tally withdraw --approval' stops each.",
      .example = "--model=credit-scorer --cause=replaced --successor=credit-scorer-2"},
     {.name = "change request",
      .type = EVENT_CHANGE_REQUESTED,

@@ -623,6 +623,8 @@ static enum tally_err judge_outcome(struct remarks *remarks)
     case EVENT_VERSION_RETIRED:
     case EVENT_DATASET_QUARANTINED:
         return remarks_of_stop(remarks);
+    case EVENT_MODEL_ARCHIVED:
+        return remarks_of_archive(remarks);
     case EVENT_INCIDENT_OPENED:
         return remarks_of_incident(remarks);
     case EVENT_BREAKGLASS_REVIEWED:

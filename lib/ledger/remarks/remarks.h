@@ -76,6 +76,8 @@ void remarks_of_consents(struct remarks *remarks, const struct overlay *overlay)
 TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
+/* The versions that still get a yes after their model is archived (archive.c). */
+TALLY_NODISCARD enum tally_err remarks_of_archive(struct remarks *remarks);
 /* An incident whose time does not select what served at its endpoint (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_incident(struct remarks *remarks);
 /* What remains of an emergency that its review does not find justified (answers.c). */
