@@ -326,8 +326,11 @@ static void take_digest(struct row *row)
 
 static void deny(struct list *list, struct row *row, const struct tally_outcome *outcome)
 {
+    const char *overtaken =
+        denial_overtaken(list->submit.client, list->scratch, &row->event, outcome);
     char decision[OUTPUT_MESSAGE_SIZE];
 
+    if (overtaken != NULL) hear(row, TALLY_OK, overtaken);
     settle(row, DENIED,
            denial_decision(list->submit.client, list->scratch, &row->event, outcome, decision,
                            sizeof decision));

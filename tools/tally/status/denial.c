@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
+#include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
@@ -90,6 +91,37 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
         return "other people must approve: with 'tally approve' if there is a request, and "
                "otherwise by co-signing the event (--with=FILE.pub)";
     return NULL;
+}
+
+/* Does the rule fail for a promotion that merely comes after another one? */
+static bool fails_latecomer(const struct policy_rule *rule, uint16_t id)
+{
+    if (rule != NULL) return policy_asks_approvals(rule);
+    return id == RULE_REQUEST_OVER || id == RULE_STAGE_OTHER || id == RULE_HEAD_MISMATCH;
+}
+
+const char *denial_overtaken(struct tally_client *client, struct arena *arena,
+                             const struct event *event, const struct tally_outcome *outcome)
+{
+    if (outcome->allowed || event == NULL || event->type != EVENT_STAGE_TRANSITIONED)
+        return NULL;
+    const struct tally_check_query query = {.version = event->subject,
+                                            .environment = event->environment};
+    const struct tally_check_result *check = NULL;
+    bool is_open = !hash_is_zero(&event->transition.request);
+    const char *text = NULL;
+
+    for (size_t i = 0; i < outcome->failed_rules_count; i++)
+        if (outcome->failed_rules[i] == RULE_REQUEST_OVER) is_open = false;
+    if (is_open || cluster_calls->check(client, &query, &check, NULL) != TALLY_OK) return NULL;
+    if (check->answer == TALLY_OK)
+        text =
+            arena_printf(arena,
+                         "%s is already approved for %s (record %llu), so nothing more is "
+                         "needed unless you want to renew that approval",
+                         event->subject, event->environment, (unsigned long long)check->index);
+    cluster_calls->free_result(check);
+    return text;
 }
 
 /* Formats a decision with the policy's names for its rules, and the event's subjects. `event`
@@ -180,6 +212,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
                  const struct event *event, const struct tally_outcome *outcome)
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
+    const char *overtaken = denial_overtaken(client, arena, event, outcome);
     char text[POLICY_TEXT_SIZE];
 
     for (size_t i = 0; i < outcome->failed_rules_count; i++) {
@@ -187,6 +220,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
         const struct policy_rule *rule = rule_of(&policy, id);
         const char *remedy = remedy_of(rule, id);
 
+        if (overtaken != NULL && fails_latecomer(rule, id)) continue;
         if (rule != NULL)
             output_note(output, "%s (%u): %s", rule->name, id,
                         rule_text(&policy.policy, rule, text));
@@ -197,6 +231,7 @@ void denial_tell(struct output *output, struct tally_client *client, struct aren
         JSON_EACH (details, item) output_note(output, "%s", json_string_value(item));
         json_decref(details);
     }
+    if (overtaken != NULL) output_note(output, "%s", overtaken);
     if (policy.is_any && outcome->index > 0)
         output_note(output,
                     "'tally policy explain --index=%llu' shows the facts behind the decision",
@@ -207,18 +242,21 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                            const struct event *event, const struct tally_outcome *outcome)
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
+    const char *overtaken = denial_overtaken(client, arena, event, outcome);
     json_t *list = json_array();
     char text[POLICY_TEXT_SIZE];
 
     for (size_t i = 0; i < outcome->failed_rules_count; i++) {
         const uint16_t id = outcome->failed_rules[i];
         const struct policy_rule *rule = rule_of(&policy, id);
+        const char *remedy =
+            overtaken != NULL && fails_latecomer(rule, id) ? overtaken : remedy_of(rule, id);
 
         out_push_pack(list, "{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
                       rule == NULL ? rule_name(id) : rule->name, "text",
                       rule == NULL ? builtin_text(event, id, text)
                                    : rule_text(&policy.policy, rule, text),
-                      "remedy", remedy_of(rule, id), "details",
+                      "remedy", remedy, "details",
                       details_of(client, event, outcome, rule, id));
     }
     return list;

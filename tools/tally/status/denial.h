@@ -17,6 +17,10 @@ struct json_t;
 const char *denial_decision(struct tally_client *client, struct arena *arena,
                             const struct event *event, const struct tally_outcome *outcome,
                             char *to, size_t size);
+/* If a promotion is denied without an open request, and the version gets a yes, another
+ * promotion came first. Return a sentence in the arena that says so, or else NULL. */
+const char *denial_overtaken(struct tally_client *client, struct arena *arena,
+                             const struct event *event, const struct tally_outcome *outcome);
 /* The cache of denial_recorded(), which formats the decisions of consecutive records and
  * fetches a policy again only when the version changes. */
 struct denial_names {

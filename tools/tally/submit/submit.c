@@ -139,8 +139,10 @@ static enum tally_err refuse_precondition(struct submit *submit,
     output_note(output, "the event was not recorded, because it would be %s",
                 denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                                 decision, sizeof decision));
-    if (resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
-        resumed_fails(submit, outcome, RULE_HEAD_MISMATCH)) {
+    if ((resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
+         resumed_fails(submit, outcome, RULE_HEAD_MISMATCH)) &&
+        denial_overtaken(submit->client, submit->arena, &submit->pending.event, outcome) ==
+            NULL) {
         output_note(output,
                     "the event in %s is out of date; delete that file, review what has "
                     "changed, and create the event again",

@@ -571,9 +571,10 @@ static enum tally_err promote_unasked(struct workflow_run *run)
     if (row->votes_needed > 0 && !workflow_has(run, "recipe"))
         context_note(
             run->context,
-            "no request is open for this version, but the policy requires %u approval%s; "
-            "open one with 'tally request'",
-            row->votes_needed, row->votes_needed == 1 ? "" : "s");
+            "no request is open for this version, but the policy requires %u approval%s%s",
+            row->votes_needed, row->votes_needed == 1 ? "" : "s",
+            is_none(row->transition) ? "; open one with 'tally request'"
+                                     : " of a new request to renew the earlier promotion");
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
 }
 

@@ -92,9 +92,27 @@ def command(
             )
         except DeniedError as denial:
             if not attempts.go_on(denial):
+                if remedy := _overtaken(ledger, event, denial):
+                    raise DeniedError(denial.why, remedy, denial.rules, denial.receipt) from None
                 raise
             event = renewed(event, ledger._stage(name, folder, options)[0], denial)
     return earlier_receipt(ledger, event["recorded"], event["event_hash"])
+
+
+def _overtaken(ledger: Ledger, event: Event, denial: DeniedError) -> str:
+    """Return the remedy for a promotion that came after another one, or else ""."""
+    promotion = event.get("stage_transitioned")
+    if not promotion or (promotion.get("request") and "request_over" not in denial.rules):
+        return ""
+    version, environment = event["subject"], promotion["environment"]
+    renewal = "" if promotion.get("request") or not denial.remedy else f": {denial.remedy}"
+    with contextlib.suppress(TallyError):
+        if ledger.check(version=version, environment=environment):
+            return (
+                f"{version} is already approved for {environment}, so nothing more is needed "
+                f"unless you want to renew that approval{renewal}"
+            )
+    return ""
 
 
 def refuse_once(options: Mapping[str, Option], what: str) -> None:
