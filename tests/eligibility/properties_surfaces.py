@@ -215,6 +215,9 @@ def compare_catalog(trial: Trial, version: str) -> None:
                 raise trial.violation("list differs", f"{commands.check(question)}\n  check: {reason}\n  list: {state}")
             if row["version"] == version:
                 require_equal(trial, "show", question, shown[environment]["answer"])
+                causes = {reason or "", *(each["type"] for each in shown[environment]["answer"]["warnings"])} - {""}
+                if not causes <= {step["cause"] for step in shown[environment].get("steps", [])}:
+                    raise trial.violation("show lacks a next step", str(shown[environment]))
                 if not state.items() <= shown[environment].items() or (reason and "next" not in shown[environment]):
                     raise trial.violation("show differs from list", f"{shown[environment]}\n  list: {state}")
 

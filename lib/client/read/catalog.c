@@ -338,7 +338,7 @@ static enum tally_err read_answers(const struct catalog *catalog, const char *en
 
 /* ---- the result ---- */
 
-const json_t *catalog_refused_place(const json_t *state)
+static const json_t *refused_place(const json_t *state)
 {
     JSON_EACH (json_object_get(state, "serving"), place)
         if (!out_true_in(place, "may_run")) return place;
@@ -363,7 +363,7 @@ static void sum_up(const struct catalog *catalog)
 
             if (out_true_in(state, "may_run"))
                 out_append(sum, "approved", json_string(version));
-            if (catalog_refused_place(state) != NULL)
+            if (refused_place(state) != NULL)
                 out_append(sum, "must_stop", json_string(version));
         }
     }

@@ -26,9 +26,6 @@ TALLY_NODISCARD enum tally_err catalog_add_reviews(struct cluster cluster, const
 TALLY_NODISCARD enum tally_err catalog_put_answer(struct json_t *state,
                                                   const struct tally_answer *answer);
 
-/* Returns the first element of a state's `serving` that may not run, or NULL. */
-const struct json_t *catalog_refused_place(const struct json_t *state);
-
 /* The arguments of "%.*s%s" that print the subject of a version as MODEL/VERSION. */
 #define CATALOG_SHORT(version)                                                                 \
     (int)strcspn((version) + strlen("model/"), "/"), (version) + strlen("model/"),             \

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 
@@ -23,9 +24,6 @@ static const struct policy_clause *clause_of(const struct policy *policy, const 
 static const char *command_for(const struct policy_clause *clause)
 {
     switch (clause->type) {
-    case POLICY_CLAUSE_EVIDENCE:
-        if (clause->evidence.kind == POLICY_EVIDENCE_RISK) return "assess";
-        return clause->evidence.kind < POLICY_EVIDENCE_RISK ? "evaluate" : "attest";
     case POLICY_CLAUSE_BASE_OK: /* only another version can have other inputs */
     case POLICY_CLAUSE_DATA_OK:
     case POLICY_CLAUSE_LICENCES:
@@ -40,7 +38,7 @@ static const char *command_for(const struct policy_clause *clause)
 }
 
 static enum tally_err take(const struct tally_approval *item, const struct policy *policy,
-                           struct demands *demands)
+                           struct arena *arena, struct demands *demands)
 {
     int status = 0;
 
@@ -58,7 +56,11 @@ static enum tally_err take(const struct tally_approval *item, const struct polic
         if (clause == NULL || clause->type != POLICY_CLAUSE_APPROVALS)
             status |= json_array_append(demands->besides_votes, text);
         status |= json_array_append_new(demands->all, text);
-        if (clause != NULL && demands->command == NULL) demands->command = command_for(clause);
+        if (clause == NULL && text_begins(demand->text, "no finding against"))
+            demands->finding = arena_strdup(arena, demand->lacks);
+        if (clause == NULL || demands->command != NULL || demands->evidence != NULL) continue;
+        if (clause->type == POLICY_CLAUSE_EVIDENCE) demands->evidence = &clause->evidence;
+        demands->command = command_for(clause);
     }
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
@@ -79,7 +81,7 @@ enum tally_err demands_read(struct cluster cluster, const struct tally_approvals
     for (; i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0'; i++)
         ret_demands->stuck = arena_strdup(arena, result->approvals[i].stuck);
     err = i < result->approvals_count
-              ? take(&result->approvals[i], &policy->policy, ret_demands)
+              ? take(&result->approvals[i], &policy->policy, arena, ret_demands)
               : fail(diag, TALLY_E_MALFORMED, "the node's response lacks the requirements");
     cluster.calls->free_result(result);
     return err;

@@ -9,7 +9,11 @@ struct demands {
     bool is_open, was_promoted;
     uint32_t votes_missing, votes_missing_then; /* as in struct tally_approval */
     const char *stuck;   /* why a request cannot be completed, in the arena; or NULL */
-    const char *command; /* that must come before the votes; or NULL */
+    const char *finding; /* the text of one that blocks the approval, in the arena; or NULL */
+    /* What must come first, before the votes: a result that the policy requires, or another
+     * command. At least one of them is NULL. */
+    const struct policy_evidence_need *evidence;
+    const char *command;
     /* The unmet requirements as lists of "REQUIREMENT: SHORTFALL": all, and those that votes do
      * not meet. Release both with json_decref(), also after an error. */
     struct json_t *all, *besides_votes;

@@ -198,6 +198,7 @@ START_TEST(a_lineage_goes_on_after_the_upgrade)
     cli_must_say("has 202 of at most 256 inputs");
     ck_assert_int_eq(cli_run("show --cluster=u m/0"), 0);
     cli_must_print("has 202 of at most 256 inputs");
+    cli_must_print("  next     tally register --model=m --version=VERSION --base=BASE ");
     team_denied("ann", "lineage_limit", RUN "--run=m/r --trained-on=rows256");
     upgrade();
     approve("--trained-on=rows256 --merges=m/0");

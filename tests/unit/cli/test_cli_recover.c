@@ -527,6 +527,12 @@ START_TEST(override_knows_the_level_before_a_recovery)
                                               : "yes unacknowledged_recovery rejected");
     team_do("ria+rob", "override --subject=model/m/version/1 --file=report");
     team_answer("a", "yes unacknowledged_recovery");
+    ck_assert_int_eq(cli_run("show m/1 --environment=production --cluster=u"), 0);
+    const char *next = strstr(cli_run_out, "cluster acknowledge --");
+
+    ck_assert_ptr_nonnull(next);
+    team_do("admin", "%.*s", (int)strcspn(next, "\n"), next);
+    team_answer("a", "yes");
     team_close();
 }
 END_TEST

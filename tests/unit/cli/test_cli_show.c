@@ -1,5 +1,5 @@
-/* Goal: 'tally list' and 'tally show' give the state of a version, and each next step of 'tally
- * show' runs as it is printed. Method: commands against a real ledger in memory. */
+/* Goal: 'tally list' and 'tally show' give the state of a version, and the steps of an approval
+ * run as they are printed. Method: commands against a real ledger in memory. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -68,7 +68,7 @@ START_TEST(evidence_comes_before_a_request)
     team_do("ann+val", "model update --model=m --risk-tier=high");
     must_show("show m/1", "high risk");
     cli_must_print("  needs    ");
-    follow(NULL, "help ");
+    cli_must_print("  next     tally evaluate m/1 --category=fairness ");
     team_close();
 }
 END_TEST

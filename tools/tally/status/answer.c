@@ -4,7 +4,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
@@ -13,6 +12,7 @@
 #include "formats/event/hosted.h"
 #include "governance/proof/status_members.h"
 #include "output/out.h"
+#include "status/remedies.h"
 
 static const struct answer_extras no_extras;
 
@@ -206,61 +206,6 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         out_line(output, i == 0 && !automatic ? "votes" : "", "%s", result->approvers[i]);
 }
 
-static const char do_not_serve[] =
-    "do not serve the artifact; 'tally report live' lists where it is running";
-static const char roll_back[] =
-    "do not serve the artifact, and roll back if it is live; 'tally "
-    "report live' lists where it is running";
-
-/* The remedy for each negative answer. The first matching row is used. A row without a reason
- * matches every answer with its code, including answers from older nodes. */
-static const struct {
-    enum tally_err code;
-    const char *reason, *text;
-} advice[] = {
-    {TALLY_E_ABSENT, NULL,
-     "check that this is the right directory; to register it as a version, run 'tally "
-     "register'"},
-    {TALLY_E_NOT_APPROVED, "retired",
-     "use another version, or register the artifact as a new version with 'tally register'"},
-    {TALLY_E_NOT_APPROVED, "approval_expired",
-     "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again"},
-    {TALLY_E_NOT_APPROVED, "model_archived",
-     "an archived model cannot be newly deployed; use a version of another model"},
-    {TALLY_E_NOT_APPROVED, "wrong_behaviour",
-     "register the folder as a new version with 'tally register', and have that approved"},
-    {TALLY_E_NOT_APPROVED, "other_base",
-     "load the base model that the answer names; a different base requires a new version and a "
-     "new approval"},
-    {TALLY_E_NOT_APPROVED, NULL,
-     "an approval needs 'tally request', 'tally approve' and then 'tally promote'; 'tally "
-     "pending' shows open requests"},
-    {TALLY_E_FAILED, "evidence_retracted",
-     "record a newer passing result of the same suite with 'tally evaluate'; from feature "
-     "level 5 on, an author cannot replace what someone else retracted"},
-    {TALLY_E_FAILED, NULL,
-     "to clear the failure, record a newer passing result of the same suite on the same tests "
-     "with 'tally evaluate'; from feature level 5 on, an author cannot clear what someone else "
-     "found"},
-    {TALLY_E_REVOKED, NULL, do_not_serve},
-    {TALLY_E_WITHDRAWN, "data_quarantined",
-     "do not serve the artifact until the data set is released from quarantine; 'tally report "
-     "live' lists where it is running"},
-    {TALLY_E_WITHDRAWN, NULL, do_not_serve},
-    {TALLY_E_BLOCKED, NULL, roll_back},
-    {TALLY_E_IN_DOUBT, NULL, roll_back},
-    {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
-};
-
-const char *answer_remedy(const struct tally_answer *answer)
-{
-    for (size_t i = 0; i < COUNT(advice); i++)
-        if (advice[i].code == answer->check.answer &&
-            (advice[i].reason == NULL || strcmp(advice[i].reason, answer->reason) == 0))
-            return advice[i].text;
-    return NULL;
-}
-
 static void advise(struct output *output, const struct tally_gate_result *found,
                    const struct answer_extras *extras)
 {
@@ -285,8 +230,8 @@ static void advise(struct output *output, const struct tally_gate_result *found,
                     "with those files, or remove the added files and restore the others; "
                     "different files require a new version and a new approval",
                     extras->compared);
-    else if (answer_remedy(answer) != NULL)
-        output_note(output, "%s", answer_remedy(answer));
+    else if (remedies_advice(answer) != NULL)
+        output_note(output, "%s", remedies_advice(answer));
 }
 
 enum tally_err answer_print(struct output *output, const struct tally_gate_result *result,

@@ -35,8 +35,6 @@ TALLY_NODISCARD enum tally_err answer_print(struct output *output,
 /* Returns the output of 'tally check --json'. `extras` may be NULL. */
 struct json_t *answer_json(const struct tally_gate_result *found,
                            const struct answer_extras *extras);
-/* Returns what to do about a negative answer, or NULL. */
-const char *answer_remedy(const struct tally_answer *answer);
 /* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
  * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
 struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);

@@ -4,16 +4,17 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "client/gate/gate.h"
 #include "client/read/catalog.h"
-#include "client/read/demands.h"
 #include "command/options.h"
 #include "governance/eligibility/provenance.h"
 #include "review/dossier.h"
 #include "review/dossier_print.h"
 #include "status/answer.h"
+#include "status/next_steps.h"
 
 struct show {
     struct cli *cli;
@@ -25,69 +26,24 @@ struct show {
     uint32_t inputs_count; /* the declared inputs of the version */
 };
 
-/* ---- what to do next ---- */
-
-/* Returns the next step for a version that no new approval can help. */
-static json_t *after_stop(const struct show *show, const char *environment, const json_t *state)
-{
-    const json_t *place = catalog_refused_place(state);
-
-    if (out_is(place, "how", "live"))
-        return json_sprintf("tally deploy retire %.*s%s --endpoint=%s",
-                            CATALOG_SHORT(show->version),
-                            text_last_segment(out_text_in(place, "at")));
-    if (place != NULL) return json_sprintf("tally status --environment=%s", environment);
-    if (out_is(state, "state", "quarantined")) return json_string("tally help release");
-    if (out_number_in(json_object_get(state, "answer"), "status") == TALLY_E_FAILED)
-        return json_string("tally help evaluate");
-    return json_sprintf("tally list %s", text_last_segment(out_text_in(show->model, "model")));
-}
-
-/* A step that needs a file or a decision of the user is given as its help, so that every `next`
- * runs as it is. */
-static enum tally_err add_next(struct show *show, const char *environment, json_t *state)
-{
-    const json_t *request = json_object_get(state, "request"),
-                 *answer = json_object_get(state, "answer");
-    const bool open = request != NULL && out_is(request, "stuck", "");
-    const bool may_run = out_true_in(state, "may_run");
-    const bool approvable = out_is(show->model, "state", "active") &&
-                            (may_run || out_is(answer, "reason", "not_approved") ||
-                             out_is(answer, "reason", "approval_expired"));
-    const struct tally_approvals_query query = {show->version, .environment = environment};
-    const char *step = "request";
-    struct demands demands = {0};
-
-    if (may_run && !(open && approvable)) return TALLY_OK;
-    const enum tally_err err = approvable
-                                   ? demands_read(show->cli->cluster, &query, &show->policy,
-                                                  show->cli->arena, &demands, &show->diag)
-                                   : TALLY_OK;
-
-    JSON_EACH (demands.all, text) out_append(state, "needs", json_incref(text));
-    json_decref(demands.all);
-    json_decref(demands.besides_votes);
-    if (err != TALLY_OK) return err;
-    if (open)
-        step = out_number_in(request, "approvals_missing") > 0 ? "approve"
-               : out_true_in(request, "unmet")                 ? "pending"
-                                                               : "promote";
-    if (!approvable)
-        out_put(state, "next", after_stop(show, environment, state));
-    else if (demands.command != NULL)
-        out_putf(state, "next", "tally help %s", demands.command);
-    else
-        out_putf(state, "next", "tally %s %.*s%s --environment=%s", step,
-                 CATALOG_SHORT(show->version), environment);
-    return TALLY_OK;
-}
-
 /* ---- reading ---- */
+
+static struct next_steps_query steps_query(struct show *show)
+{
+    return (struct next_steps_query){.cluster = show->cli->cluster,
+                                     .version = show->version,
+                                     .is_archived = out_is(show->model, "state", "archived"),
+                                     .policy = &show->policy,
+                                     .now_ms = clock_wall_ms(),
+                                     .arena = show->cli->arena,
+                                     .diag = &show->diag};
+}
 
 static enum tally_err add_answer(struct show *show, const char *environment, json_t *state)
 {
     const struct tally_question question = {
         .check = {.environment = environment, .version = show->version}};
+    const struct next_steps_query query = steps_query(show);
     struct tally_gate_result *result = NULL;
     enum tally_err err =
         gate_check(show->cli->cluster, &show->gate, &question, NULL, &result, &show->diag);
@@ -96,19 +52,21 @@ static enum tally_err add_answer(struct show *show, const char *environment, jso
     if (err == TALLY_OK) err = catalog_put_answer(state, result->answer);
     if (err == TALLY_OK && json_object_set_new(state, "answer", answer_json(result, NULL)) != 0)
         err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) err = next_steps_add(&query, environment, result->answer, state);
     tally_gate_result_free(result);
-    return err == TALLY_OK ? add_next(show, environment, state) : err;
+    return err;
 }
 
 static enum tally_err add_lineage_warning(struct show *show, json_t *row)
 {
+    const struct next_steps_query query = steps_query(show);
     char advice[PROVENANCE_ADVICE_SIZE];
     uint32_t level = 0;
     const enum tally_err err = cluster_level(show->cli->cluster, &level, &show->diag);
 
-    if (err == TALLY_OK && provenance_advice(show->inputs_count, level, advice))
-        out_putf(row, "lineage_warning", "the version %s", advice);
-    return err;
+    if (err != TALLY_OK || !provenance_advice(show->inputs_count, level, advice)) return err;
+    out_putf(row, "lineage_warning", "the version %s", advice);
+    return next_steps_add_cause(&query, "long_lineage", row);
 }
 
 static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
@@ -165,8 +123,7 @@ static void print_state(struct output *output, const char *environment, const js
                  out_text_in(request, "stuck"));
     JSON_EACH (json_object_get(state, "needs"), each)
         out_line(output, "  needs", "%s", json_string_value(each));
-    if (!out_is(state, "next", ""))
-        out_line(output, "  next", "%s", out_text_in(state, "next"));
+    next_steps_print(output, state);
 }
 
 static void print(struct cli *cli, const json_t *row)
@@ -181,6 +138,7 @@ static void print(struct cli *cli, const json_t *row)
     dossier_print_origin(cli->output, facts);
     if (!out_is(row, "lineage_warning", ""))
         cli_line(cli, "  warning", "%s", out_text_in(row, "lineage_warning"));
+    next_steps_print(cli->output, row);
     dossier_print_results(cli->output, facts, false);
     json_object_foreach(states, environment, state)
         print_state(cli->output, environment, state);
@@ -230,7 +188,9 @@ const struct cli_command command_show = {
     .description =
         "Each environment has the answer of 'tally check --version', which is marked as "
         "verified or unverified. Everything else is an unverified response from one node. The "
-        "exit status is 0 even for a no, so use 'tally check' in scripts.",
+        "exit status is 0 even for a no, so use 'tally check' in scripts.\n\n"
+        "A no, a warning and a coming expiry each have a 'next' command, and 'or' marks an "
+        "alternative. Replace the words in capitals; KEY is the key file of a second person.",
     .examples = "tally show credit-scorer/7",
     CLI_EXITS(exits),
     .run = run,

@@ -12,6 +12,7 @@
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
 #include "status/answer.h"
+#include "status/remedies.h"
 
 enum { BODY_MAX = 8 * 1024 };
 
@@ -99,7 +100,7 @@ static enum tally_err respond(struct call *call, const struct tally_gate_result 
     json_t *result =
         json_pack("{s:b, s:b, s:s, s:o, s:o*}", "allowed", verdict == TALLY_OK, "verified",
                   found->verified, "reason", answer->reason, "answer", answer_json(found, NULL),
-                  "remedy", member_words_remedy(answer_remedy(answer)));
+                  "remedy", member_words_remedy(remedies_advice(answer)));
 
     if (result == NULL ||
         (found->question->check.proof && proof.size > 0 &&
