@@ -519,8 +519,8 @@ static const struct rule_info rules[] = {
      .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
     {RULE_RETRACTION_ENDS_FINDING, "retraction_ends_finding", PRECONDITION,
      .text = "the retraction would free another subject from a finding that has not ended",
-     .remedy = "first run 'tally override' on the finding, with --for to exempt that subject "
-               "or with --entirely",
+     .remedy = "first exempt that subject with 'tally override --for=SUBJECT', or end the "
+               "finding with 'tally override --entirely'",
      .since = LEVEL_AGEING,
      .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
