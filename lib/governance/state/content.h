@@ -64,7 +64,7 @@ struct content {
      * does not store a change to one of them. */
     struct indexes references;
     struct older_findings *older; /* or NULL */
-    /* Empty unless `first` was retracted. The last is then the oldest subject with it that never
+    /* Empty unless `first` was retracted. The last is the oldest subject with it that never
      * was, or "". The older ones whose retraction is void precede it. */
     struct names successors;
 };

@@ -88,7 +88,7 @@ struct entries {
      * get() is used. */
     enum tally_err (*subject)(void *context, const struct entry_key *key, bool *ret_found,
                               struct subject_state *ret_subject_state, struct tally_diag *diag);
-    /* List the keys that begin with a prefix, in `arena`. NULL unless events are decided on these entries. */
+    /* As entry_keys(), in `arena`. NULL unless events are decided on these entries. */
     enum tally_err (*keys)(void *context, struct bytes prefix, struct arena *arena,
                            struct entry_keys *ret_keys, struct tally_diag *diag);
     void *context;

@@ -384,7 +384,7 @@ struct tally_ask_result {
      * not registered (docs/reference/effects.md). An older node sends none. */
     const char *const *remarks;
     size_t remarks_count;
-    /* The event makes or retracts a claim that changes another, approved version. The remarks name it. */
+    /* The event makes or retracts a claim that changes another, approved version. */
     bool changes_approved;
 };
 
