@@ -157,6 +157,7 @@ def test_versions_are_added_to_an_endpoint_and_removed(people, ledger, tmp_path)
     assert tally_ledger.check_proof(answer.proof, folders["left"], **strict).reason == "warning"
 
 
+@pytest.mark.usefixtures("adapter")
 def test_a_second_promotion_learns_of_the_approval(people, tmp_path):
     approved_version(people, "raced", tmp_path)
     with pytest.raises(errors.DeniedError, match="is already approved for production"):

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any
 from ._calls import waits
 from ._documents import Store
 from ._effects import Effects, refusals
+from ._gate import Gate
+from ._present import Question
 from ._receipt import Receipt, denied, prove, trusted
 from ._tally import ffi, lib
 from .errors import DeadlineError, DeniedError, InvalidError, MismatchError, QuorumError, TallyError
@@ -107,7 +109,8 @@ def _overtaken(ledger: Ledger, event: Event, denial: DeniedError) -> str:
     version, environment = event["subject"], promotion["environment"]
     renewal = "" if promotion.get("request") or not denial.remedy else f": {denial.remedy}"
     with contextlib.suppress(TallyError):
-        if ledger.check(version=version, environment=environment):
+        question = Question(strict=False, environment=environment, version=version)
+        if ledger._answer(Gate(ledger._trust), question).answer.approved:
             return (
                 f"{version} is already approved for {environment}, so nothing more is needed "
                 f"unless you want to renew that approval{renewal}"
