@@ -315,34 +315,57 @@ static enum tally_err read_licensing(const struct entries *entries,
                           registration_own(&subject->registration));
 }
 
+struct licensor {
+    const char *path; /* NULL: there is none */
+    uint64_t since;
+};
+
+/* For each key, find the subject that counts and first stated a licence for it. Lists of files
+ * are long, so the memory of each is reused for the next. */
+static enum tally_err find_licensors(const struct entries *entries,
+                                     const struct catalogue *catalogue, struct hashes keys,
+                                     struct licensor *oldest)
+{
+    struct entries scratch = *entries;
+    enum tally_err err = arena_open(0, &scratch.arena);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < catalogue->count && err == TALLY_OK; i++) {
+        const struct catalogued *each = &catalogue->items[i];
+        struct licensing other = {.since = 0};
+
+        if (each->counts) err = read_licensing(&scratch, each, &other);
+        struct hash_index licensed = hash_index_of(scratch.arena, &other.keys);
+
+        for (uint32_t k = 0; other.since != 0 && k < keys.count; k++)
+            if ((oldest[k].path == NULL || other.since < oldest[k].since) &&
+                hash_index_has(&licensed, &keys.items[k]))
+                oldest[k] = (struct licensor){each->path, other.since};
+        arena_reset(scratch.arena, 0);
+    }
+    arena_close(scratch.arena);
+    return err;
+}
+
 /* Give each content of the subject the oldest licence that counts. */
 static enum tally_err rebuild_licences(const struct entries *entries,
                                        const struct catalogue *catalogue,
                                        const struct catalogued *subject)
 {
-    static const struct stated_licence none = {.subject = "", .text = ""};
     struct licensing own;
     enum tally_err err = read_licensing(entries, subject, &own);
 
     if (err != TALLY_OK || own.since == 0) return err;
-    struct licensing *oldest = arena_zalloc(entries->arena, own.keys.count, sizeof *oldest);
+    struct licensor *oldest = arena_zalloc(entries->arena, own.keys.count, sizeof *oldest);
 
     if (oldest == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < catalogue->count && err == TALLY_OK; i++) {
-        struct licensing other = {.since = 0};
+    err = find_licensors(entries, catalogue, own.keys, oldest);
+    for (uint32_t i = 0; i < own.keys.count && err == TALLY_OK; i++) {
+        struct stated_licence licence = {.subject = "", .text = ""};
 
-        if (catalogue->items[i].counts)
-            err = read_licensing(entries, &catalogue->items[i], &other);
-        struct hash_index keys = hash_index_of(entries->arena, &other.keys);
-
-        for (uint32_t k = 0; other.since != 0 && k < own.keys.count; k++)
-            if ((oldest[k].since == 0 || other.since < oldest[k].since) &&
-                hash_index_has(&keys, &own.keys.items[k]))
-                oldest[k] = other;
+        if (oldest[i].path != NULL) err = licence_of_subject(entries, oldest[i].path, &licence);
+        if (err == TALLY_OK) err = licence_replace_first(entries, &own.keys.items[i], &licence);
     }
-    for (uint32_t k = 0; k < own.keys.count && err == TALLY_OK; k++)
-        err = licence_replace_first(entries, &own.keys.items[k],
-                                    oldest[k].since == 0 ? &none : &oldest[k].licence);
     return err;
 }
 
