@@ -135,7 +135,8 @@ class Evidence(State):
     def tier(self, version: Subject) -> int:
         ancestors, lineage = self.ancestors(version), self.lineage
         claims = [one for each in ancestors for one in lineage.claims(each.contains) if lineage.is_about(one, each)]
-        return max(*map(self.assessed_tier, ancestors), *(self.tiers[each.model] for each in ancestors + claims))
+        assessed = [*ancestors, *filter(lineage.stands_for_version, lineage.attested_inputs(version))]
+        return max(*map(self.assessed_tier, assessed), *(self.tiers[each.model] for each in ancestors + claims))
 
     def clauses(self, version: Subject, environment: str, tier: int) -> tuple[Clause, ...]:
         """Return the `evidence` clauses that the policy in force has for a promotion."""

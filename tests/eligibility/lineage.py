@@ -187,6 +187,15 @@ class Lineage:
             self.inherit(each)
         self.forget()
 
+    def stands_for_version(self, base: Subject) -> bool:
+        """Is it a base whose weights were first those of a retracted version, and that has no other origin?"""
+        for digest in base.own if base.kind == "base" else ():
+            owners = [each for each in self.subjects.values() if digest in each.own]
+            origin = next((each for each in owners if each.counts), None)
+            if owners[0].is_version and owners[0].turns and origin not in self.parents(base):
+                return True
+        return False
+
     def retracted(self) -> set[Subject]:
         """Return the subjects that do not count, with their runs."""
         return {one for each in self.subjects.values() if not each.counts for one in (each, each.run) if one}

@@ -210,6 +210,7 @@ class Model(Evidence, Monitoring):
                 if kind == "failure":
                     passes = self.clearing_passes(finding, target, version, binding)
                     is_reached = target.is_version or target in self.lineage.carriers(version)
+                    is_reached |= self.lineage.stands_for_version(target)
                     if not is_reached or self.is_cleared(finding, passes, target, version, approval):
                         continue
                     if self.reach("own pass answers a failure", self.has_own_pass(finding, target, version, approval)):

@@ -122,6 +122,19 @@ def licence_passes_to_the_next_registration(script: Script) -> None:
     script.expect(SECOND, "", "stricter_policy")
 
 
+def failed_weights_return_as_a_base(script: Script) -> None:
+    script.set_up()
+    script.do("evaluate", A1, word="failed", test=TESTS[0])
+    retract(script, A1)
+    script.do("base register", "base/again", artifact=FILES)
+    script.do("register", B1, word="adapter", artifact=Artifact("second"), names=("base/again",))
+    script.expect(SECOND, "evaluation_failed")
+    script.do("evaluate", B1, word="passed", test=TESTS[0])
+    script.approve(B1)
+    script.do("assess", A1, tier=2)
+    script.expect(SECOND, "", "stricter_tier")
+
+
 def no_way_back_into_service(script: Script) -> None:
     script.set_up()
     approvals = {A1: script.approve(A1)}
@@ -161,6 +174,7 @@ PINNED_RETRACTIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), binding_finding_must_stay_binding),
     (7, Policy(), copies_of_retracted_data),
     (6, Policy(data_licences=("mit",)), licence_passes_to_the_next_registration),
+    (7, Policy(), failed_weights_return_as_a_base),
     (7, Policy(), no_way_back_into_service),
     (7, Policy(), signers_and_later_findings),
 ]

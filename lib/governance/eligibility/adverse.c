@@ -44,6 +44,21 @@ const struct adverse_row adverse_table[ADVERSE_ROWS] = {
 };
 /* clang-format on */
 
+/* A base that has lost its origin by a retraction takes that version's place, or registering
+ * the weights as a base would shed their failures and assessments. */
+static bool stands_for_version(const struct provenance_item *item)
+{
+    for (uint32_t i = 0; item->what == ITEM_BASE && i < item->registration.own_count; i++) {
+        const struct content *content = &item->contents[i];
+
+        if (content->successors.count > 0 &&
+            event_subject_kind(content->first, NULL) == SUBJECT_VERSION &&
+            !names_have(&item->registration.inputs, content_origin(content)))
+            return true;
+    }
+    return false;
+}
+
 bool adverse_reaches(const struct inquiry *inquiry, const struct provenance *provenance,
                      const struct provenance_item *item, const struct finding *finding)
 {
@@ -57,13 +72,14 @@ bool adverse_reaches(const struct inquiry *inquiry, const struct provenance *pro
         return itself && strcmp(finding->subject, item->subject) != 0;
     switch (row->reach) {
     case REACH_ANCESTORS:
-        return itself || provenance_is_ancestor(item);
+        return itself || provenance_is_ancestor(item) ||
+               (provenance_by_makers(item) && stands_for_version(item));
     case REACH_BASES:
         return itself || (item->link == LINK_DECLARED && adverse_of_base(item, finding));
     case REACH_DECLARED:
         return item->link == LINK_DECLARED;
     case REACH_VERSIONS:
-        return item->what == ITEM_VERSION;
+        return item->what == ITEM_VERSION || stands_for_version(item);
     case REACH_ALL:
         return true;
     case REACH_NONE:
