@@ -414,6 +414,7 @@ static const struct binding_row ask_response_rows[] = {
     TEXT(ASK, why, why),
     NESTED_OR_NULL(ASK, effects, effects, EFFECTS, effects),
     TEXT_LIST(ASK, remarks, remarks, remarks_count),
+    FLAG(ASK, changes_approved, changes_approved),
     {BINDING_CUSTOM, .fault = ask_fault},
 };
 
@@ -500,6 +501,17 @@ static const struct binding_row version_input_rows[] = {
     TEXT(VERSION_INPUT, reason, reason),
 };
 
+#define RETRACTION Tally__Retraction, struct tally_retraction
+static const struct binding_row retraction_rows[] = {
+    TEXT(RETRACTION, subject, subject),
+    TEXT(RETRACTION, content_of, content_of),
+    U64(RETRACTION, index, index),
+    TEXT_LIST(RETRACTION, signers, signers, signers_count),
+    TEXT_LIST(RETRACTION, inputs, inputs, inputs_count),
+    TEXT(RETRACTION, licence, licence),
+    FLAG(RETRACTION, is_void, is_void),
+};
+
 #define JUDGED Tally__VersionResult, struct tally_version_result
 static const struct binding_row version_result_rows[] = {
     U64(JUDGED, index, index),        TEXT(JUDGED, outcome, outcome),
@@ -549,6 +561,7 @@ static const struct binding_row approvals_response_rows[] = {
     NESTED_LIST(APPROVALS, inputs, inputs, inputs_count, VERSION_INPUT, version_input),
     NESTED_LIST(APPROVALS, judged, judged, judged_count, JUDGED, version_result),
     TEXT_LIST(APPROVALS, authors, authors, authors_count),
+    NESTED_LIST(APPROVALS, retractions, retractions, retractions_count, RETRACTION, retraction),
     {BINDING_CUSTOM, .fill = fill_approvals, .take = take_approvals},
 };
 

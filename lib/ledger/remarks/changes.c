@@ -19,6 +19,7 @@ enum { VOTERS_TEXT_SIZE = 512 };
 struct search {
     struct remarks *remarks;
     struct answer_pairs pairs;
+    struct claim_search claims;
     struct approval_check before, after; /* their entries use `arena` */
     struct arena *arena;                 /* holds one stage, and is reset for the next */
     bool own;                            /* the scan is of the event's own version */
@@ -256,11 +257,13 @@ static enum tally_err examine_stage(struct search *search)
     const struct event *event = search->remarks->event;
     const struct stage *stage = &search->stage;
     const bool approved = stage->approved && stage->live == 0;
+    const bool claimed = stage->approved && claim_search_applies(search->remarks);
     const bool requested = !hash_is_zero(&stage->request) &&
                            !hash_equal(&stage->request, &search->remarks->facts->request.name);
 
-    if ((!approved && !requested) || (search->own && event->type == EVENT_STAGE_TRANSITIONED &&
-                                      strcmp(event->environment, search->environment) == 0))
+    if ((!approved && !requested && !claimed) ||
+        (search->own && event->type == EVENT_STAGE_TRANSITIONED &&
+         strcmp(event->environment, search->environment) == 0))
         return TALLY_OK;
     struct subject_state version;
     enum tally_err err =
@@ -272,6 +275,10 @@ static enum tally_err examine_stage(struct search *search)
     const bool reached =
         search->pairs.pair.touched || may_change_request(event, search->version);
 
+    /* A retraction can also change a licence, which an answer need not read. */
+    if (err == TALLY_OK && claimed &&
+        (search->pairs.pair.touched || event_retracts_registration(event)))
+        err = claim_search_compare(&search->claims, search->version, true);
     if (err == TALLY_OK && approved) err = examine_approval(search);
     return err == TALLY_OK && requested && reached ? examine_request(search) : err;
 }
@@ -343,10 +350,12 @@ static enum tally_err scan_all(struct search *search)
 enum tally_err remarks_of_changes(struct remarks *remarks, const struct overlay *overlay)
 {
     const struct govern *govern = remarks->govern;
+    const bool has_claims = claim_search_applies(remarks);
     struct search *search = arena_zalloc(remarks->before.arena, 1, sizeof *search);
 
     if (search == NULL) return TALLY_E_NO_MEMORY;
     search->remarks = remarks;
+    search->claims = (struct claim_search){.remarks = remarks, .overlay = overlay};
     search->pairs = (struct answer_pairs){.store = remarks->store,
                                           .overlay = overlay,
                                           .answer_reads = remarks->options.answer_reads,
@@ -354,15 +363,19 @@ enum tally_err remarks_of_changes(struct remarks *remarks, const struct overlay 
     enum tally_err err = arena_open(0, &search->arena);
 
     if (err == TALLY_OK) err = arena_open(0, &search->pairs.arena);
+    if (err == TALLY_OK) err = arena_open(0, &search->claims.arena);
     if (err == TALLY_OK)
         err = approval_check_open(&remarks->before, govern->index, overlay->time_ms, NULL,
                                   &search->before);
     if (err == TALLY_OK)
         err = approval_check_open(&remarks->after, govern->index + 1, overlay->time_ms, NULL,
                                   &search->after);
+    if (err == TALLY_OK && has_claims) err = claim_search_begin(&search->claims);
     if (err == TALLY_OK) err = scan_all(search);
+    if (err == TALLY_OK && has_claims) err = claim_search_end(&search->claims);
     approval_check_close(&search->after);
     approval_check_close(&search->before);
+    arena_close(search->claims.arena);
     arena_close(search->pairs.arena);
     arena_close(search->arena);
     return err;

@@ -655,6 +655,7 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
     struct overlay overlay = {.count = 0};
 
     remarks->count = 0;
+    remarks->changes_approved = false;
     arena_reset(before->arena, 0);
     struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
     enum tally_err err = view == NULL ? TALLY_E_NO_MEMORY : remarks_of_names(remarks);
@@ -710,5 +711,6 @@ enum tally_err remarks_find(struct store *store, const struct ledger_effects_opt
     if (remarks->out_of_memory) return TALLY_E_NO_MEMORY;
     result->remarks = remarks->items;
     result->remarks_count = remarks->count;
+    result->changes_approved = remarks->changes_approved;
     return TALLY_OK;
 }

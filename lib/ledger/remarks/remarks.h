@@ -48,6 +48,7 @@ struct remarks {
     struct entries after;  /* with the event */
     uint32_t count;        /* of all remarks, including those that did not fit */
     const char *items[REMARKS_MAX];
+    bool changes_approved; /* as in struct tally_ask_result */
     bool out_of_memory;
 };
 
@@ -84,5 +85,28 @@ TALLY_NODISCARD enum tally_err remarks_of_incident(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_review(struct remarks *remarks);
 /* A monitoring report within the limits that leaves a breach (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
+
+/* ---- what an event changes in the inputs, licences and tiers of others (claims.c) ---- */
+
+/* Set the first three members, and zero the others. */
+struct claim_search {
+    struct remarks *remarks;
+    const struct overlay *overlay;
+    struct arena *arena; /* holds one version, and is reset for the next */
+    MAP_OF(bool) seen;   /* the versions that were compared */
+    uint32_t changed;    /* of those */
+    bool expired;
+    enum tally_err err;
+};
+/* Does the event make or retract claims? Call the other functions only if it does. Their errors
+ * are those of remarks_of_changes(). */
+bool claim_search_applies(const struct remarks *remarks);
+/* Compare the versions that the state lists with the event's content, without a time limit. */
+TALLY_NODISCARD enum tally_err claim_search_begin(struct claim_search *search);
+/* Compare one version, unless that was done before. */
+TALLY_NODISCARD enum tally_err claim_search_compare(struct claim_search *search,
+                                                    const char *version, bool has_approval);
+/* For a retraction, compare all other versions. Then say what the remarks leave out. */
+TALLY_NODISCARD enum tally_err claim_search_end(struct claim_search *search);
 
 #endif

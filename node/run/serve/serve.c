@@ -542,6 +542,7 @@ static enum tally_err find_decision(void *context)
     response->ask.why = result.why;
     response->ask.remarks = result.remarks;
     response->ask.remarks_count = result.remarks_count;
+    response->ask.changes_approved = result.changes_approved;
     return TALLY_OK;
 }
 

@@ -320,6 +320,7 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     result->why = said.why == NULL ? "" : said.why;
     result->remarks = said.remarks;
     result->remarks_count = said.remarks_count;
+    result->changes_approved = said.changes_approved;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;

@@ -27,6 +27,7 @@
 #include "review/concerns.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "submit/confirm.h"
 #include "submit/leftover.h"
 #include "submit/submit_receipt.h"
 
@@ -195,15 +196,16 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
         output_note(submit->output, "%s", result->remarks[i]);
     json_decref(submit->notes);
     submit->notes = notes_of(result);
-    return result->slip && !submit->options.record_denial
-               ? refuse_precondition(submit, &result->outcome)
-               : TALLY_OK;
+    if (result->slip && !submit->options.record_denial)
+        return refuse_precondition(submit, &result->outcome);
+    return submit->has_key && !submit->resumed ? confirm_changes(submit->output, result)
+                                               : TALLY_OK;
 }
 
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
  * precondition would fail and --record-denial is not given. Every other outcome returns
  * TALLY_OK, because an older node does not support the request and the append itself reports
- * other problems.
+ * other problems. It also fails if a person declines the event (confirm.h).
  *
  * With options.dry_run, it prints the result and returns that of preview_status(), or the
  * reported error of the request. */

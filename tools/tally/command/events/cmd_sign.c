@@ -7,6 +7,7 @@
 #include "governance/policy/policy_text.h"
 #include "report/report.h"
 #include "status/effects.h"
+#include "submit/confirm.h"
 #include "submit/pending.h"
 #include "submit/recovery_build.h"
 
@@ -43,7 +44,7 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
         err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     (void)fflush(cli->output->out);
-    if (!cli_flag(cli, "dry-run")) return TALLY_OK;
+    if (!cli_flag(cli, "dry-run")) return confirm_changes(cli->output, preview->result);
     if (cli->output->json) {
         out_put(object, "dry_run", json_true());
         err = out_json(cli->output, json_incref(object));
@@ -261,8 +262,9 @@ const struct cli_command command_sign = {
                    "rules, with long clauses shortened, and the digest, which you can compare "
                    "with that of 'tally policy compile'. "
                    "If it can reach a node, it also prints the decision that the "
-                   "event would get and its effects on what is serving. It does not ask for "
-                   "confirmation, so run it with --dry-run first.",
+                   "event would get and its effects on what is serving. It asks for "
+                   "confirmation only at a terminal, for a registration or a retraction that "
+                   "changes an approved version, so run it with --dry-run first.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
     CLI_EXITS(exits),
     .arena_size_max = ARENA_SIZE_MAX,

@@ -76,7 +76,8 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},
-    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
+    {TALLY_E_SIGNERS, "signatures are missing, so pass FILE.pending to the next signer; or you "
+                      "declined to change another, approved version"},
 };
 const struct cli_command command_register = {
     .name = "register",
