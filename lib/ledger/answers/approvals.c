@@ -16,6 +16,7 @@
 #include "ledger/views/judged_results.h"
 #include "ledger/views/recipes.h"
 #include "ledger/views/records.h"
+#include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
 
 enum {
@@ -381,6 +382,8 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
         err = put_results(asking, version, registration_results(&registration), result);
     if (err == TALLY_OK)
         err = version_inputs_put(entries, version, asking->checker.govern.time_ms, result);
+    if (err == TALLY_OK)
+        err = retracted_copies_put(asking->store, entries, asking->scratch, version, result);
     if (err == TALLY_OK)
         err = asking->checker.governance.level >= LEVEL_EVIDENCE
                   ? add_current(asking, version)

@@ -299,6 +299,7 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
+    if (!registration_counts(registration)) return TALLY_OK;
     impact->serving_count += user.serving;
     return ARENA_APPEND(impact->arena, impact->users, impact->count, user);
 }
@@ -401,6 +402,7 @@ static json_t *input_step(const struct provenance_item *user,
     if (user->what == ITEM_DATA) how = how_derived_from;
     if (user->what == ITEM_BASE) how = how_same_weights; /* it was a version first */
     if (!names_have(&user->registration.inputs, input->subject)) how = how_inherited;
+    if (!registration_counts(&user->registration)) how.text = "has a retracted claim to use";
     return step(user->subject, how, input->subject);
 }
 

@@ -27,6 +27,7 @@
 #include "governance/state/results.h"
 #include "governance/state/subject.h"
 #include "ledger/views/judged_results.h"
+#include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
 #include "report/needs.h"
 #include "report/report.h"
@@ -378,14 +379,18 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
 static enum tally_err bundle_row(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement = {.miss = ""};
-    const enum tally_err err =
+    struct registration registration = {.index = 0};
+    enum tally_err err =
         report_allowed(item)
             ? judgement_of(report_entries(report), &item->event, item->record.index, &judgement)
             : TALLY_OK;
 
+    if (err == TALLY_OK && report_allowed(item) && event_own_artifact(&item->event) != NULL)
+        err = registration_get(report_entries(report), item->event.subject, &registration);
     if (err != TALLY_OK) return err;
     json_t *row = report_event(report, item);
-    (void)json_object_set_new(row, "part", json_string(bundle_part(&item->event)));
+    out_set_text(row, "part",
+                 registration_counts(&registration) ? bundle_part(&item->event) : "retracted");
     (void)json_object_set_new(row, "missed_threshold", json_string(judgement.miss));
     return report_add(report, row);
 }
@@ -448,6 +453,19 @@ static enum tally_err add_located(struct inquiry *inquiry,
     return err;
 }
 
+static enum tally_err add_retracted(const struct entries *entries, const char *version,
+                                    struct bundle *bundle)
+{
+    struct retracted_copies copies;
+    const enum tally_err err = retracted_copies_find(entries, version, &copies);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < copies.count; i++) {
+        add_record(bundle, copies.items[i].registration.index);
+        add_record(bundle, copies.items[i].registration.retracted_index);
+    }
+    return err;
+}
+
 /* Adds the version's model, and what the ledger's state attributes to the version. */
 static enum tally_err add_from_state(struct report *report, struct bundle *bundle)
 {
@@ -460,6 +478,7 @@ static enum tally_err add_from_state(struct report *report, struct bundle *bundl
     if (err == TALLY_OK && governance.level >= LEVEL_EVIDENCE)
         err = add_results(entries, provenance.items, bundle);
     if (err == TALLY_OK) err = add_inputs(entries, &provenance, bundle);
+    if (err == TALLY_OK) err = add_retracted(entries, report->subject, bundle);
     if (err == TALLY_OK && provenance.items->registration.hosted != NULL) {
         struct inquiry inquiry = inquiry_of(entries, &governance, report_moment(report));
 

@@ -5,6 +5,7 @@
 
 #include "base/allocated.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 
@@ -47,7 +48,7 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
 
     end_serving(uses, item,
                 activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
-    item.version = version == NULL ? "" : *version;
+    item.version = version == NULL || *version == NULL ? "" : *version;
     return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
@@ -72,6 +73,43 @@ static void learn_name(struct pack_in_use *uses, const char *key, const char *na
     if (*known == NULL) *known = allocated(arena_strdup(uses->arena, name));
 }
 
+static void learn_version(struct pack_in_use *uses, const struct event *event)
+{
+    const char **root = allocated(MAP_PUT(uses->arena, &uses->roots, event->subject));
+
+    *root = allocated(arena_strdup(
+        uses->arena, OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes)));
+    learn_name(uses, *root, event->subject);
+}
+
+/* The artifact of a retracted version stands for the next version that has it. That also holds
+ * for its earlier activations, unless the retracted version was once approved. */
+static void learn_retraction(struct pack_in_use *uses, const char *version)
+{
+    const char **own = MAP_GET(&uses->roots, version);
+    uint64_t approved_by = 0;
+
+    if (own == NULL || *own == NULL) return;
+    const char *root = *own;
+    const char **next = allocated(MAP_PUT(uses->arena, &uses->known, root));
+
+    *own = *next = NULL;
+    MAP_EACH (&uses->roots, other)
+        if (*next == NULL && text_same(*other, root)) *next = map_key(other);
+    for (uint32_t i = 0; i < uses->count; i++) {
+        struct pack_use_record *item = &uses->items[i];
+
+        if (strcmp(item->version, version) != 0) continue;
+        if (item->place == NULL) approved_by = item->index;
+        if (approved_by != 0)
+            item->approved_by = approved_by;
+        else if (*next != NULL)
+            item->version = *next;
+        else
+            item->environment = ""; /* it served as a version of another model */
+    }
+}
+
 enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
                                  const struct event *event)
 {
@@ -83,9 +121,8 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
     if (!subject_same_top(uses->version, event->subject)) return TALLY_OK;
     if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED)
         return learn_alias(uses, index, event);
-    if (event->type == EVENT_VERSION_REGISTERED)
-        learn_name(uses, OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes),
-                   event->subject);
+    if (event->type == EVENT_VERSION_REGISTERED) learn_version(uses, event);
+    if (event_retracts_registration(event)) learn_retraction(uses, event->subject);
     if (event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
     return add_use(uses, (struct pack_use_record){.index = index,
                                                   .version = event->subject,

@@ -19,7 +19,8 @@ struct pack_use_record {
     const char *version, *environment;
     const char *place; /* an endpoint, or model/<name>@<alias>; NULL for an approval */
     struct tally_hash root;
-    uint64_t ended_by; /* the record that ended its serving there; 0: none did */
+    uint64_t ended_by;    /* the record that ended its serving there; 0: none did */
+    uint64_t approved_by; /* if the version was later retracted, an approval of it; or 0 */
 };
 
 /* Set `version` and `arena`, which holds everything, and zero the rest. */
@@ -29,6 +30,7 @@ struct pack_in_use {
     MAP_OF(const char *) known; /* root -> version; endpoint -> environment */
     struct pack_use_record *items;
     uint32_t count;
+    MAP_OF(const char *) roots; /* of the model's versions, oldest first; NULL once retracted */
 };
 
 /* Pass the allowed events in order. Errors: TALLY_E_NO_MEMORY. */

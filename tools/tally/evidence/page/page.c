@@ -131,6 +131,18 @@ static void learn_record(struct page *page, uint32_t position)
     if (page->pack->edition >= 2) page_learn_meaning(page, event, to);
 }
 
+/* A retracted subject names a manifest root only if no other subject has that root. */
+static void prefer_unretracted(struct page *page)
+{
+    PAGE_EACH (page, entry) {
+        const struct event *event = &entry->item->event;
+
+        if (entry->allowed && entry->retraction == NULL && event_own_artifact(event) != NULL)
+            out_set_text(page->roots, OUT_HEX(event_own_artifact(event)->manifest_root.bytes),
+                         event->subject);
+    }
+}
+
 /* ---- the records ------------------------------------------------------------------------- */
 
 void page_number(struct page *page, const char *before, uint64_t index, const char *after)
@@ -184,7 +196,7 @@ bool page_is_compromised(const struct page *page, const struct record *record)
     return false;
 }
 
-static void put_signers(struct page *page, const struct page_event *event)
+void page_signers(struct page *page, const struct page_event *event)
 {
     const struct replay_item *item = event->item;
     const struct record *record = &item->record;
@@ -252,7 +264,7 @@ static void put_record(struct page *page, const struct page_event *event)
     }
     page_details(page, item);
     page_quotes(page, event);
-    put_signers(page, event);
+    page_signers(page, event);
     page_put(page, "</div></li>\n");
 }
 
@@ -342,6 +354,7 @@ static void write_page(struct page *page)
     for (uint32_t i = 0; i < page->pack->count && page->err == TALLY_OK; i++)
         learn_record(page, i);
     if (page->err != TALLY_OK) return;
+    prefer_unretracted(page);
     page_learn_names(page);
     page_opening(page);
     page_decisions(page);

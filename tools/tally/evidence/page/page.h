@@ -210,6 +210,9 @@ struct page_event {
     bool withdrawn;        /* of a stage.transitioned: a later record withdrew this approval */
     bool corrects_licence; /* of a correction.recorded that was allowed */
     bool decides;          /* it is a decision, although not every event of its type is */
+
+    /* From edition 5 on; NULL before. */
+    const struct page_event *retraction; /* of a registration: its newest retraction */
 };
 
 struct page {
@@ -297,9 +300,13 @@ const struct event *page_referred(struct page *page, const struct event_ref *ref
  * their training. `from` may be NULL. An error is left in page->err. */
 void page_compare(struct page *page, const struct event *from, const struct event *to);
 void page_origins(struct page *page, const struct event *from, const struct event *to);
+/* Write what a registration and its run claimed, as sentences. */
+void page_claims(struct page *page, const struct page_event *registration);
 
 /* ---- page.c ---- */
 
+/* Write a paragraph that names the signers of a record. */
+void page_signers(struct page *page, const struct page_event *event);
 /* Return whether the pack reports that a key was compromised when it signed this record. */
 bool page_is_compromised(const struct page *page, const struct record *record);
 /* Return the entry of the event with this hash or index, or NULL if the pack lacks it. */

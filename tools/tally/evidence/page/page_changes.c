@@ -167,6 +167,24 @@ static void find_inputs(struct page *page, const struct event *version, struct i
     }
 }
 
+void page_claims(struct page *page, const struct page_event *registration)
+{
+    struct inputs inputs = {.version = &registration->item->event};
+
+    if (page->err != TALLY_OK) return;
+    if (registration->type == EVENT_VERSION_REGISTERED)
+        html_between(page->to, " It claimed to be a version of ",
+                     SUBJECT_TOP(registration->subject), ".");
+    add_named(page, &inputs, inputs.version, NULL);
+    for (uint32_t i = 0; i < inputs.count; i++)
+        html_between(page->to, i == 0 ? " It claimed to be made from " : ", ",
+                     inputs.items[i].subject, i + 1 == inputs.count ? "." : "");
+    page_phrase(page, registration->item, "[ It claimed the licence {licence}.]");
+    if (page->err != TALLY_E_NOT_FOUND) return;
+    page->err = TALLY_OK;
+    page_put(page, " This pack lacks a record that it names, so it may have claimed more.");
+}
+
 /* ---- the inputs of two versions ---------------------------------------------------------- */
 
 /* Returns why the newer version may still depend on an input that it does not name. */

@@ -38,6 +38,9 @@ enum page_document page_document_kind(const struct page *page,
         return PAGE_MODEL_CARD;
     if (document->file->id.salted) return PAGE_OTHER_DOCUMENT;
     switch (event->type) {
+    case EVENT_CORRECTION_RECORDED:
+        return event_retracts_registration(&event->item->event) ? PAGE_REASON
+                                                                : PAGE_OTHER_DOCUMENT;
     case EVENT_CHANGE_REQUESTED:
         return PAGE_RATIONALE;
     case EVENT_RUN_STARTED:
@@ -218,7 +221,8 @@ static void put_document(struct page *page, const struct pack_document *document
     put_title(page, document);
     html_between(page->to, "</b> in a record about ", event->subject, "");
     page_mark(page, event->index);
-    if (event->retracted) page_put(page, " <b class=denied>(retracted)</b>");
+    if (event->retracted || event->retraction != NULL)
+        page_put(page, " <b class=denied>(retracted)</b>");
     page_put(page, " \xc2\xb7 ");
     if (!pack_document_present(document)) {
         put_absence(page, document);

@@ -36,7 +36,8 @@ struct picture {
         const struct node *from, *to;
     } edges[EDGES_MAX];
     uint32_t edges_count;
-    json_t *deployed; /* endpoint and deployment -> version */
+    json_t *deployed;  /* endpoint and deployment -> version */
+    json_t *retracted; /* the set of the versions and runs whose claims were retracted */
     struct page *page;
 };
 
@@ -134,8 +135,32 @@ static void add_deployment(struct picture *picture, const struct event *event)
         add_edge(picture, version, event->subject);
 }
 
+/* The claims of a run are retracted with the last version that names it. */
+static void find_retracted(struct picture *picture)
+{
+    json_t *kept = json_object();
+
+    PAGE_EACH (picture->page, entry) {
+        char run[KEY_SIZE];
+
+        if (entry->artifact == NULL) continue;
+        (void)snprintf(run, sizeof run, "%s/run/%s", SUBJECT_TOP(entry->subject),
+                       entry->item->event.version_registered.run);
+        if (entry->retraction == NULL ||
+            page_is_compromised(picture->page, &entry->retraction->item->record)) {
+            out_put(kept, run, json_true());
+            (void)json_object_del(picture->retracted, run);
+            continue;
+        }
+        out_put(picture->retracted, entry->subject, json_true());
+        if (json_object_get(kept, run) == NULL) out_put(picture->retracted, run, json_true());
+    }
+    json_decref(kept);
+}
+
 static void add_event(struct picture *picture, const struct event *event)
 {
+    if (json_object_get(picture->retracted, event->subject) != NULL) return;
     if (event->type == EVENT_RUN_STARTED) add_origins(picture, event);
     if (event->type == EVENT_VERSION_REGISTERED) add_version(picture, event);
     if (event->type == EVENT_DEPLOYMENT_STARTED || event->type == EVENT_DEPLOYMENT_ACTIVATED ||
@@ -220,8 +245,10 @@ static void put_picture(struct picture *picture)
 
 void page_lineage(struct page *page)
 {
-    struct picture picture = {.deployed = json_object(), .page = page};
+    struct picture picture = {
+        .deployed = json_object(), .retracted = json_object(), .page = page};
 
+    find_retracted(&picture);
     /* A long lineage must not displace the pack's own version. */
     PAGE_EACH (page, event)
         if (page->pack->edition >= 5 && (event->part == PART_OWN || event->part == PART_RUN))
@@ -234,4 +261,5 @@ void page_lineage(struct page *page)
         page_put(page, "</section>\n");
     }
     json_decref(picture.deployed);
+    json_decref(picture.retracted);
 }

@@ -26,6 +26,7 @@ enum meaning {
     OVERRIDDEN_FOR_VERSION,
     LICENCE_CORRECTED,
     KIND_CORRECTED,
+    RETRACTED,
     ORDINARY,
 };
 
@@ -65,6 +66,8 @@ static const struct page_words sentences[ORDINARY] = {
                            "the licence of {subject} to {licence}"},
     [KIND_CORRECTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
                         "the kind of {subject} to {kind}"},
+    [RETRACTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "retracted", "retract",
+                   "the registration of {subject} as entered in error"},
 };
 
 static struct page_event *referred(struct page *page, const struct event *event,
@@ -84,6 +87,12 @@ static enum meaning of_correction(struct page *page, const struct event *event,
     const struct page_event *version = referred(page, event, REL_APPROVES);
     const bool current = page->level >= LEVEL_ELIGIBILITY;
 
+    if (page->pack->edition >= 5 && event_retracts_registration(event)) {
+        struct page_event *registration = referred(page, event, REL_CORRECTS);
+
+        if (to->allowed && registration != NULL) registration->retraction = to;
+        return RETRACTED;
+    }
     if (event_corrects_registration(event)) {
         to->kind = to->allowed ? event->correction_recorded.kind : 0;
         to->corrects_licence = to->allowed && to->kind == 0;

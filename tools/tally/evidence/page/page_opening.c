@@ -453,19 +453,53 @@ static void put_entry(struct page *page, enum row row, const struct page_event *
     page_put(page, "</dd>\n");
 }
 
+/* Was the pack's own version retracted? */
+static bool is_retracted(const struct page *page)
+{
+    PAGE_EACH (page, event)
+        if (event->part == PART_OWN && event->retraction != NULL) return true;
+    return false;
+}
+
 static void put_row(struct page *page, enum row row)
 {
     uint32_t left = 0;
 
     PAGE_EACH (page, event) left += row_of(page, event) == row;
     if (left == 0 && rows[row].none == NULL) return;
-    page_put(page, "<dt>%s</dt>\n", rows[row].label);
+    page_put(page, "<dt>%s</dt>\n",
+             row == ROW_INPUT && is_retracted(page) ? "Claimed inputs" : rows[row].label);
     if (left == 0) page_put(page, "<dd class=hint>%s</dd>\n", rows[row].none);
     if (rows[row].newest && left > ENTRIES_MAX)
         page_put(page, "<dd class=hint>The newest %d of %u records:</dd>\n", ENTRIES_MAX, left);
     PAGE_EACH (page, event)
         if (row_of(page, event) == row && (left-- <= ENTRIES_MAX || !rows[row].newest))
             put_entry(page, row, event);
+}
+
+/* The records do not show every way in which a retraction can depend on a compromised key, so
+ * the row does not say that a retraction is in effect. */
+static void put_retractions(struct page *page)
+{
+    uint32_t count = 0;
+
+    PAGE_EACH (page, event) {
+        if (event->retraction == NULL) continue;
+        page_put(page, "%s<dd>", count++ == 0 ? "<dt>Retracted</dt>\n" : "");
+        page_sentence(page, event->retraction->item);
+        page_mark(page, event->retraction->index);
+        if (page_shares_weights(page, event->subject))
+            page_put(page, " It has weights of this version.");
+        page_claims(page, event);
+        page_mark(page, event->index);
+        page_quotes(page, event->retraction);
+        page_signers(page, event->retraction);
+        page_put(page, "</dd>\n");
+    }
+    if (count > 0)
+        page_put(page, "<dd class=hint>The ledger cannot verify that a retracted claim was a "
+                       "mistake. A verdict ignores such a claim about the same content, unless "
+                       "the retraction depends on a compromised key.</dd>\n");
 }
 
 /* ---- the rows of an environment ---------------------------------------------------------- */
@@ -510,6 +544,7 @@ static void page_summary(struct page *page)
     } else {
         put_environment(page);
     }
+    put_retractions(page);
     page_put(page, "</dl>\n</section>\n");
 }
 

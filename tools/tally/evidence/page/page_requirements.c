@@ -24,7 +24,7 @@ static void put_numbers(struct page *page, const struct page_requirement *row)
 
     if (row->types[0] == 0) return;
     PAGE_EACH (page, event) {
-        if (!is_of(row, event)) continue;
+        if (!is_of(row, event) || event->retraction != NULL) continue;
         if (count++ >= NUMBERS_MAX) continue;
         page_number(page, count == 1 ? ": record " : ", ", event->index, "");
     }
@@ -40,7 +40,8 @@ static bool supports(const struct page *page, const struct page_documented *docu
     const enum page_document kind = page_document_kind(page, document);
     const char *asked = page->pack->question.subject;
 
-    if ((documented->kinds >> kind & 1) == 0 || event->retracted || event->refuted)
+    if ((documented->kinds >> kind & 1) == 0 || event->retracted || event->refuted ||
+        event->retraction != NULL)
         return false;
     if (kind == PAGE_NAME && pack_document_present(document))
         return json_object_get(page->people, event->subject) != NULL;

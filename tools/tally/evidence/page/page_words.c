@@ -184,6 +184,10 @@ void page_sentence(struct page *page, const struct replay_item *item)
                  info == NULL ? "something" : info->name);
         put_value(page, &values, "subject", strlen("subject"));
     }
+    const struct page_event *known = page_entry(page, &event->hash);
+
+    if (known != NULL && known->retraction != NULL)
+        page_number(page, "; record ", known->retraction->index, " retracts this registration");
     (void)fputc('.', page->to);
 }
 

@@ -75,8 +75,8 @@ static void need_artifact(void *context, const struct replay_item *item)
         needs_query(deployed->needs, query);
 }
 
-/* Selects what pack_in_use_learn() reads: the model's versions and approvals, and the changes
- * of each endpoint that has served one of them. The bundle has the model's aliases.
+/* Selects what pack_in_use_learn() reads: the model's versions, approvals and retractions, and
+ * the changes of each endpoint that has served one of them. The bundle has the model's aliases.
  * It also selects the version's monitoring reports. */
 static void need_uses(struct report *report, struct needs *needs)
 {
@@ -86,6 +86,8 @@ static void need_uses(struct report *report, struct needs *needs)
                                  .type = EVENT_STAGE_TRANSITIONED, .allowed = true};
 
     (void)snprintf(prefix, sizeof prefix, "%s/version/", SUBJECT_TOP(report->subject));
+    needs_query(needs, query);
+    query.type = EVENT_CORRECTION_RECORDED;
     needs_query(needs, query);
     query.type = EVENT_VERSION_REGISTERED;
     needs_each(needs, query, need_artifact, &deployed);

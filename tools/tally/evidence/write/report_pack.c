@@ -18,6 +18,7 @@
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/registration.h"
 #include "governance/state/subject.h"
 #include "report/needs.h"
 
@@ -249,6 +250,17 @@ static void choose_erasures(struct pack_work *work, const struct event *event)
             pack_choose(work, record);
 }
 
+/* A registration never appears without its retraction. */
+static void choose_retraction(struct pack_work *work, const char *subject)
+{
+    const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    struct registration registration;
+
+    if (pack_work_ok(work, registration_get(entries, subject, &registration)) &&
+        registration.retracted_index != 0)
+        pack_choose(work, registration.retracted_index);
+}
+
 static void choose_supporting(struct pack_work *work, uint32_t position)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -271,6 +283,7 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
     if (event->type == EVENT_VERSION_REGISTERED ? subject_run(event, subject)
                                                 : report_recipe(event, subject))
         pack_choose_subject(work, subject);
+    if (event->type == EVENT_VERSION_REGISTERED) choose_retraction(work, event->subject);
     choose_erasures(work, event);
     if (event->on_behalf_of[0] != '\0') pack_choose_subject(work, event->on_behalf_of);
     pack_choose_subject(work, event->subject);
@@ -285,6 +298,7 @@ static void choose_in_use(struct pack_work *work, const struct pack_use_record *
         found != NULL && found->place != NULL ? found : work->uses.items;
 
     if (found != NULL) pack_choose(work, found->index);
+    if (found != NULL && found->approved_by != 0) pack_choose(work, found->approved_by);
     if (found != NULL) pack_choose_subject(work, found->version);
     for (; item < approval; item++)
         if (item->ended_by != 0 && item->ended_by < approval->index &&
