@@ -192,7 +192,7 @@ set(further
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
   new_member recover_copies sites story
   # the console's other pages and its verifier,
-  console console_models console_review console_votes decide incident_page passkeys review_history verifier
+  console console_models console_review console_votes decide incident_page passkeys retract review_history verifier
   witnessed_console
   # other ways to install, which download from PyPI,
   install_llhttp wheel

@@ -107,7 +107,7 @@ tally_area(console
   TESTS "unit/test_(cli_console|console_link)" "process/test_(console|console_(demo|https|models)|witnessed_console)"
   PROGRAMS parity)
 tally_area(approvals
-  TESTS "process/test_(console_review|console_votes|review_history|long_history|decide|incident_page|officer_week|passkeys)"
+  TESTS "process/test_(console_review|console_votes|retract|review_history|long_history|decide|incident_page|officer_week|passkeys)"
   PROGRAMS parity)
 tally_area(verifier
   TESTS "conformance/verifiers_.*" "process/test_(console_changes|verifier)"

@@ -28,7 +28,7 @@ OTHER_COMMANDS = """
     register, request, approve, promote, model create, base register, dataset register, code register, change request,
     run start, run complete, run fail, attest, annotate, ask, answer, recipe propose, recipe approve,
     environment register, endpoint register, deploy start, deploy activate, alias set, observe, anchor, release,
-    dataset release, override, correct, incident update, incident close, breakglass open, breakglass review,
+    dataset release, override, correct, retract, incident update, incident close, breakglass open, breakglass review,
     documents add, documents upload, documents restore, documents purge, retention set, hold release, erase request,
     erase execute, export record, console link, keygen, key passphrase, principal register, principal update,
     principal name, principal reinstate, organisation register, key invite, key enrol, role grant, delegation grant,

@@ -215,7 +215,7 @@ def states_and_effects(person):
     person.step("form")
     person.select("#cause", "safety")
     person.click("#continue")
-    person.step("confirm", "Effects on approved or requested versions", "scorer 4 is approved for production")
+    person.step("confirm", "Effects on versions", "scorer 4 is approved for production")
     text = person.browser.ask("document.querySelector('dialog .effects').innerText")
     check("what you intend" not in text and "model/scorer" not in text, text)
     person.click("#sign")

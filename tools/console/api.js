@@ -102,6 +102,17 @@ export async function every(filter) {
   return all;
 }
 
+/**
+ * The rows that are not about a retracted subject.
+ * @param {any[]} rows @param {string} [subject] It covers all of them. @returns {Promise<any[]>}
+ */
+export async function withoutRetracted(rows, subject) {
+  if (rows.length === 0) return rows;
+  const corrections = await every({ subject, type: 'correction.recorded' });
+  const retracted = new Set(corrections.filter((row) => row.allowed && row.payload.retracts).map((row) => row.subject));
+  return rows.filter((row) => !retracted.has(row.subject));
+}
+
 // All records that match {subject, type, from}, oldest first, including every one that was acknowledged before the call.
 export async function forwards({ from = 0, ...filter }) {
   const rows = [];

@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/defaults.h"
+#include "client/read/mistakes.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
@@ -181,12 +182,24 @@ static enum tally_err check_newest(struct workflow_run *run)
                : err;
 }
 
+/* A registration must not appear to succeed after it was retracted. */
+static enum tally_err check_registration(struct workflow_run *run)
+{
+    struct history mistakes;
+    const enum tally_err err =
+        mistakes_read(run->cluster, run->subject, run->arena, &mistakes, &run->diag);
+
+    if (err == TALLY_OK && mistakes.count > 0) run->repeated = NULL;
+    return find_checked(run, err);
+}
+
 /* Clears run->repeated if the ledger must decide about the event again. */
 static enum tally_err check_repeated(struct workflow_run *run)
 {
     uint32_t level = 0;
 
     if (run->row->type == EVENT_STAGE_TRANSITIONED) return check_approval(run);
+    if (event_type_info(run->row->type)->artifact != NULL) return check_registration(run);
     if (run->row->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
     const enum tally_err err = find_level(run, &level);
 

@@ -345,6 +345,23 @@ static const json_t *refused_place(const json_t *state)
     return NULL;
 }
 
+/* A retracted version stays in the list only while it serves and must be stopped. */
+static enum tally_err hide_retracted(void *context, const struct history_event *item)
+{
+    const struct catalog *catalog = context;
+    const json_t *row = json_object_get(catalog->versions, item->event.subject);
+    const char *environment = NULL;
+    json_t *state = NULL;
+
+    if (!event_retracts_registration(&item->event)) return TALLY_OK;
+    json_object_foreach(json_object_get(row, "environments"), environment, state)
+    {
+        if (refused_place(state) != NULL) return TALLY_OK;
+    }
+    (void)json_object_del(catalog->versions, item->event.subject);
+    return TALLY_OK;
+}
+
 /* Enters each version into the row of its model. */
 static void sum_up(const struct catalog *catalog)
 {
@@ -394,6 +411,8 @@ enum tally_err catalog_read(struct cluster cluster, const char *subject,
     JSON_EACH (catalog.environments, name)
         if (err == TALLY_OK) err = read_answers(&catalog, json_string_value(name));
     if (err == TALLY_OK && with_serving) err = read_places(&catalog);
+    if (err == TALLY_OK && !of_version)
+        err = scan(&catalog, subject, EVENT_CORRECTION_RECORDED, hide_retracted);
     if (err == TALLY_OK) {
         sum_up(&catalog);
         *ret_list = json_pack("{s:b, s:O, s:o, s:o*}", "verified", 0, "environments",

@@ -71,6 +71,8 @@ static const struct step {
     STEP("ann", "retire --version=m/1 --cause=safety", FINDING),
     REVERSAL("ria+rob", "override --subject=model/m/version/1 --file=report", FINDING),
     STEP("ann", "retire --version=m/3 --cause=replaced", RECORD),
+    STEP("ria", "base register --base=mistake --hosted=openai:gpt-4o-2024-08-06", RECORD),
+    REVERSAL("ria+rob", "retract --subject=base/mistake --file=report", FINDING),
 
     STEP("ops", "incident open --incident=1 --severity=medium --kind=harm", FINDING),
     STEP("ops", "incident update --incident=1 --severity=high --status=contained", RECORD),

@@ -2,7 +2,7 @@
 import { selection } from '../sign/actions.js';
 import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '../sign/containment.js';
-import { askJson, every } from '../api.js';
+import { askJson, every, withoutRetracted } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
 import { mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js';
@@ -114,7 +114,8 @@ export function dataCard({ about, closed, id, responses, stops }) {
     ];
   }
   async function others() {
-    const names = (await every({ type: 'dataset.registered' })).filter((row) => row.allowed).map((row) => row.subject);
+    const rows = await withoutRetracted(await every({ type: 'dataset.registered' }), 'dataset');
+    const names = rows.filter((row) => row.allowed).map((row) => row.subject);
     const rest = names.filter((name) => !listed.includes(name)).sort();
     const [chosen, action] = [selection('other-data', rest.map((name) => [name, subjectName(name)])), h.span()];
     chosen.addEventListener('change', () => action.replaceChildren(chosen.value && quarantineDataButton(chosen.value, id)));

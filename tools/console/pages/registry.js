@@ -1,6 +1,6 @@
 // Reads models and versions from the console (tools/tally/server/console/models.h). The results are unverified responses;
 // a page gives each record that it shows a mark.
-import { askJson, every, newestFirst, rowOf } from '../api.js';
+import { askJson, every, newestFirst, rowOf, withoutRetracted } from '../api.js';
 import { readStatus } from './attention.js';
 
 /**
@@ -57,11 +57,15 @@ export async function newestRecords(query, count) {
 }
 
 /**
- * One page of a model's registrations. The narrower subject excludes the records about the model itself from the search.
+ * One page of a model's registrations, without the retracted ones. The narrower subject excludes the records about the
+ * model itself from the search.
  * @param {string} model @param {number} limit @param {number} [to]
  */
-export const versionsPage = (model, limit, to) =>
-  recordPage({ subject: `${model}/version`, type: 'version.registered', limit }, to);
+export async function versionsPage(model, limit, to) {
+  const subject = `${model}/version`;
+  const page = await recordPage({ subject, type: 'version.registered', limit }, to);
+  return { ...page, rows: await withoutRetracted(page.rows, subject) };
+}
 
 /**
  * The newest registrations of a model's versions: at least `count`, unless it has fewer.

@@ -19,6 +19,7 @@ import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
 import { missesCallout, runsView, setbacksCallout } from './review-history.js';
+import { retractionCallouts } from './retractions.js';
 import { renewalCard } from './review-renewal.js';
 import { timeline } from './review-timeline.js';
 import { warningList } from '../ui/state.js';
@@ -370,6 +371,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
       concerns(review, evaluations),
       missesCallout(review),
       setbacksCallout(review),
+      retractionCallouts(review.facts),
       unansweredCallout(review),
     ),
     h.div(

@@ -1,5 +1,5 @@
 // The search page: finds records by a name, a person or a hash, and artifacts by their files, which are hashed here.
-import { askJson, backwards, every, people } from '../api.js';
+import { askJson, backwards, every, people, withoutRetracted } from '../api.js';
 import { later } from '../ui/dom.js';
 import { startHashing } from '../ui/hashing.js';
 import { readChosen, readDrop, weightsName } from '../verify/manifest.js';
@@ -45,7 +45,7 @@ function subjectTable(title, rows) {
 }
 
 async function byName(text) {
-  const [persons, others] = await Promise.all([people(), registered(NAMED, text)]);
+  const [persons, others] = await Promise.all([people(), registered(NAMED, text).then(withoutRetracted)]);
   const matches = (...names) => names.some((name) => name?.toLowerCase().includes(text));
   const found = [
     ...others.filter(({ subject, payload }) => matches(subject, payload.name)),

@@ -24,6 +24,12 @@ export const valueWord = (name = '') =>
   word(name.replace(/^[A-Z]+_(?:KIND|TIER|CAUSE|STATUS|RESOLUTION|FAULT|FAILURE|VERDICT)_/, 'VALUE_'));
 
 /** @param {Row} row */
+function correctionName({ payload }) {
+  if (payload.retracts) return 'the retraction of the registration';
+  return payload.field.startsWith('set_aside') ? 'an override' : 'a correction';
+}
+
+/** @param {Row} row */
 const it = (row) => nameOf(row.concerns);
 /** A link to what an incident is about, unless that is the model or version that it concerns. @param {Row} row */
 export const otherSubject = ({ payload: { about }, concerns }) =>
@@ -129,7 +135,7 @@ const SENTENCES = {
     'recorded',
     'record',
     (row) => [
-      row.payload.field.startsWith('set_aside') ? 'an override' : 'a correction',
+      correctionName(row),
       ' for ',
       it(row),
       row.payload.licence ? ` to the licence ${inert(row.payload.licence)}` : '',

@@ -3,6 +3,7 @@
 import { releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
 import { quarantineDataButton } from '../sign/containment.js';
+import { documentOf, documentView } from '../ui/documents.js';
 import { hasUsers } from './impact.js';
 import { openIncidentButton } from '../sign/incidents.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
@@ -40,6 +41,7 @@ function badges(rows) {
   );
   const statuses = rows.filter((row) => row.type === 'base_model.status').map((row) => word(row.payload.status));
   return [
+    rows.some((row) => row.payload.retracts) && badge('warning', 'Retracted'),
     current.map(([, { tone, text }]) => badge(tone, text)),
     [...new Set(statuses)].map((text) => badge(text === 'revoked' ? 'danger' : 'warning', `Status recorded: ${text}`)),
   ];
@@ -50,6 +52,7 @@ function details(row, rows) {
   const corrected = rows.find(
     ({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind),
   );
+  const retracted = rows.find(({ payload }) => payload.retracts);
   const { name, source, revision, environment } = row.payload;
   const { licence, kind } = (corrected ?? row).payload;
   const links = (/** @type {string[] | undefined} */ subjects) => subjects?.map((one) => h.div(subjectLink(one)));
@@ -63,6 +66,8 @@ function details(row, rows) {
     ['Derived from', links(row.payload.derived_from)],
     [capitalised(row.type.split('.')[1]), [moment(row.time), ' by ', personLink(row.actor), ' ', rowMark(row)]],
     ['Corrected', corrected && [moment(corrected.time), ' by ', personLink(corrected.actor), ' ', rowMark(corrected)]],
+    ['Retracted', retracted && [moment(retracted.time), ' by ', personLink(retracted.actor), ' ', rowMark(retracted)]],
+    ['Reason', documentView(documentOf(retracted, 'reason'))],
   ]);
 }
 

@@ -16,6 +16,7 @@ import { deferred } from '../ui/paging.js';
 import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
+import { retractionCallouts } from './retractions.js';
 import { valueWord } from './sentences.js';
 import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { reasonLabel } from '../ui/state.js';
@@ -157,6 +158,7 @@ export async function versionPage(subject) {
       ],
     }),
     mustStop(states),
+    retractionCallouts(version.facts),
     missingIncidents(setbacks),
     openIncidents(setbacks, `#/${model}/incidents`),
     withSidebar(

@@ -16,8 +16,9 @@ const WAYS = new Map([
   ['observed', 'observed at'],
 ]);
 
-/** The remarks that report a change (lib/ledger/remarks/changes.c). Any other may mean that the event misses its purpose. */
-const CHANGE = /^(\S+ is approved for \S+, and |(after this event,|the event [a-z ]+) the open request of |\d+ more changes? for )/;
+/** The remarks that report a change (lib/ledger/remarks). Any other may mean that the event misses its purpose. */
+const CHANGE =
+  /^(the event changes |\S+ is approved for \S+, and |(after this event,|the event [a-z ]+) the open request of |\d+ more changes? for )/;
 
 /** @param {string} text */
 const nodeText = (text) => h.bdi(inert(plainProse(text)));
@@ -113,6 +114,6 @@ export function effectsView({ effects, remarks = [] }) {
     { class: 'effects' },
     content(effects),
     remarksView('warning', 'This event may not do what you intend', misses),
-    remarksView(stops ? 'warning' : 'info', 'Effects on approved or requested versions', changes),
+    remarksView(stops ? 'warning' : 'info', 'Effects on versions', changes),
   );
 }

@@ -36,8 +36,9 @@ const ABSENT = {
  */
 export function documentsOf(row) {
   const { digest, kind, report_digest: report, rationale_digest: rationale } = row.payload;
+  const other = row.payload.retracts ? 'reason' : 'attestation';
   const plain = [
-    [row.type === 'annotation.added' ? kind : 'attestation', digest],
+    [row.type === 'annotation.added' ? kind : other, digest],
     ['report', report],
     ['rationale', rationale],
   ];

@@ -2,7 +2,7 @@
 //
 // The router awaits loadPeople() before it builds a page, so person() is synchronous. A name is a document outside
 // the ledger that the browser does not verify, and two people can have the same one, so it always comes with the id.
-import { askJson, registrationsOf } from '../api.js';
+import { askJson, registrationsOf, withoutRetracted } from '../api.js';
 import { h } from './ui.js';
 import { hash } from './words.js';
 
@@ -73,10 +73,12 @@ export function forgetInputs() {
   inputs.clear();
 }
 
-/** The first registration of a root names it. @param {string} key */
+/** The first registration of a root names it, preferably one that is not retracted. @param {string} key */
 async function readInput(key) {
   if (!/^[0-9a-f]{64}$/.test(key)) return undefined;
-  const row = (await registrationsOf(key, INPUT_TYPES.join())).at(-1);
+  const all = await registrationsOf(key, INPUT_TYPES.join());
+  const preferred = all.length > 1 ? await withoutRetracted(all) : all;
+  const row = preferred.at(-1) ?? all.at(-1);
   return row && { subject: row.subject, name: subjectName(row.subject) };
 }
 

@@ -26,6 +26,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.stopped && 'stopped serving',
     payload.mode === 'SERVING_MODE_ADD' && !payload.replica && 'in addition to existing deployments',
     OVERRIDES.get(payload.field),
+    payload.retracts && 'retraction of the registration',
     payload.environment && `for ${payload.environment}`,
     reason,
   ];

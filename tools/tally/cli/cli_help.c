@@ -30,7 +30,7 @@ static const struct cli_section sections[] = {
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
     {"blocking", "Block or retire models and data",
      "quarantine, release, deprecate, retire, base status, dataset quarantine, "
-     "dataset release, dataset withdraw, override, correct"},
+     "dataset release, dataset withdraw, override, correct, retract"},
     {"incidents", "Handle incidents and emergencies",
      "incident open, incident update, incident close, breakglass open, breakglass close, "
      "breakglass review, notify"},

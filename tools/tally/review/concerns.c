@@ -53,6 +53,12 @@ static void add_remarks(const json_t *request, json_t **list)
 
     if (out_true_in(facts, "pickle"))
         add(list, json_string("a file can run code when it is loaded"));
+    JSON_EACH (json_object_get(facts, "retractions"), row)
+        if (!out_true_in(row, "void"))
+            add(list, json_sprintf(
+                          "the claims of %s about content of %s were retracted (record %lld)",
+                          out_text_in(row, "subject"), out_text_in(row, "content_of"),
+                          out_number_in(row, "index")));
     JSON_EACH (json_object_get(facts, "limits"), limit) add(list, json_incref(limit));
 }
 

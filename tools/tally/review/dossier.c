@@ -20,6 +20,7 @@
 #include "client/build/defaults/defaults.h"
 #include "client/read/catalog.h"
 #include "client/read/history.h"
+#include "client/read/mistakes.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"
@@ -31,6 +32,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
+#include "review/retractions.h"
 
 /* ---- templates of model cards ------------------------------------------------------------ */
 
@@ -328,6 +330,8 @@ void dossier_add_state(struct tally_client *client, struct arena *arena, json_t 
         search_without_results(cluster_of(client), subject, arena, &history, NULL);
     const char *own = err == TALLY_OK ? state_of(&history, false, arena) : NULL;
 
+    if (err == TALLY_OK && mistakes_have(&history, subject))
+        out_append(object, "state", json_string("retracted"));
     if (own != NULL && strcmp(own, "fine") != 0) out_append(object, "state", json_string(own));
     if (kind != SUBJECT_VERSION)
         out_append(object, "state",
@@ -448,6 +452,8 @@ static enum tally_err visit_new(struct walk *walk)
                      reason != NULL && reason[0] != '\0'
                          ? state_for(reason)
                          : state_of(&history, reason != NULL, walk->records.arena));
+        if (out_is(input, "state", "fine") && mistakes_have(&history, walk->from))
+            out_set_text(input, "state", "retracted");
         if (registered == NULL) continue;
         if (registered->type == EVENT_VERSION_REGISTERED) {
             walk->how = "source";
@@ -606,6 +612,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
     if (err != TALLY_OK) return err;
     err = dossier_inputs_add(work, own->registered, result);
     add_licences(result, work->dossier);
+    if (err == TALLY_OK) err = dossier_retractions_add(work->records, result, work->dossier);
     if (err == TALLY_OK) err = dossier_results_add(work, result);
     if (err == TALLY_OK && with_history) err = dossier_history_add(work, own, result);
     out_put(work->dossier, "authors", json_array());

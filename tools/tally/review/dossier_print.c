@@ -9,6 +9,7 @@
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier.h"
+#include "review/retractions.h"
 
 enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40 };
 
@@ -111,6 +112,7 @@ void dossier_print_origin(struct output *output, const json_t *facts)
         out_line(output, "  from", "%s, as its author states", out_text_in(facts, "location"));
     print_authors(output, facts);
     print_inputs(output, facts);
+    dossier_retractions_print(output, facts);
 }
 
 /* ---- results ------------------------------------------------------------------------- */

@@ -27,6 +27,7 @@
 #include "review/document_view.h"
 #include "review/dossier.h"
 #include "review/dossier_work.h"
+#include "review/retractions.h"
 
 /* ---- questions and answers --------------------------------------------------------------- */
 
@@ -647,6 +648,8 @@ static enum tally_err review_documents_add(const struct inbox *inbox, struct jso
     out_put(request, "reason", view_of(&work, asked, NOTES_REASON));
     if (facts == NULL) return work_end(&work);
     add_views(&work, asked, request);
+    if (work.err == TALLY_OK)
+        work.err = dossier_retractions_explain(records_of(inbox), inbox->store, facts);
     add_card(&work, request);
     add_comments(&work, asked, request);
     JSON_EACH (json_object_get(facts, "results"), result) {

@@ -13,6 +13,7 @@
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "client/build/register/folder.h"
+#include "client/read/mistakes.h"
 #include "crypto/hash.h"
 #include "formats/event/canon.h"
 
@@ -46,6 +47,8 @@ enum tally_err find_base_by_files(struct workflow_run *run, const char *director
     enum tally_err err = find_history(run, NULL, EVENT_BASE_MODEL_REGISTERED, &bases);
 
     ret_base[0] = '\0';
+    if (err == TALLY_OK)
+        err = find_checked(run, mistakes_remove(run->cluster, run->arena, &bases, &run->diag));
     if (err == TALLY_OK) err = folder_read(run->context, directory, NULL, &manifest);
     if (err == TALLY_OK) err = find_by_root(run->context, &bases, &manifest.root, ret_base);
     if (err == TALLY_OK && ret_base[0] == '\0' &&
@@ -81,6 +84,7 @@ struct hub_search {
     bool has_unnamed;            /* some base was registered without a hub id */
     char *base;                  /* the last that fits */
     struct text list;            /* of those with the name */
+    struct history mistakes;
 };
 
 static bool is_revision(struct bytes recorded, struct bytes wanted)
@@ -101,6 +105,7 @@ static enum tally_err visit_base(void *context, const struct history_event *item
     const struct bytes name = canon_find(payload, FIELD_OF_NAME);
     const struct bytes revision = canon_find(payload, FIELD_OF_REVISION);
 
+    if (mistakes_have(&search->mistakes, item->event.subject)) return TALLY_OK;
     if (!bytes_contain(name, "/")) search->has_unnamed = true;
     if (name.size == 0 || name.size != search->name.size ||
         strncasecmp((const char *)name.data, (const char *)search->name.data, name.size) != 0)
@@ -160,9 +165,12 @@ enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
                                 .base = ret_base,
                                 .list = text_begin(list, sizeof list)};
     enum tally_err err =
-        find_checked(run, history_scan_type(run->cluster, EVENT_BASE_MODEL_REGISTERED,
-                                            visit_base, &search, &run->diag));
+        mistakes_read(run->cluster, "base", run->arena, &search.mistakes, &run->diag);
 
+    if (err == TALLY_OK)
+        err = history_scan_type(run->cluster, EVENT_BASE_MODEL_REGISTERED, visit_base, &search,
+                                &run->diag);
+    err = find_checked(run, err);
     /* The cache's main branch may have moved since the training, so it selects no revision. */
     if (search.fitting != 1 || (search.named > 1 && search.revision.size == 0))
         ret_base[0] = '\0';

@@ -77,6 +77,9 @@ const struct history_event *find_open_data_finding(const struct history *history
 /* The field that --licence or --kind corrects; and the registration of the subject. */
 enum tally_err take_correction(struct workflow_run *run);
 enum tally_err find_corrected(struct workflow_run *run);
+/* The fields of a retraction; and the registration that it takes back. */
+enum tally_err take_mistake(struct workflow_run *run);
+enum tally_err find_mistake(struct workflow_run *run);
 
 /* ---- approvals.c ------------------------------------------------------------------------- */
 

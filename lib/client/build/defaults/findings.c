@@ -1,4 +1,5 @@
-/* Completes the events that withdraw data, correct a registration or override a finding.
+/* Completes the events that withdraw data, correct or retract a registration, or override a
+ * finding.
  *
  * Without --event, an override is offered the findings that the subject's own records leave
  * open. That is only a default: --event can name any finding, and the ledger decides. */
@@ -59,6 +60,27 @@ enum tally_err find_corrected(struct workflow_run *run)
                  "a corrected licence applies to new runs and approvals; existing approvals "
                  "stay, unless you quarantine or revoke what they were built from");
     return TALLY_OK;
+}
+
+enum tally_err take_mistake(struct workflow_run *run)
+{
+    const enum event_subject_kind kind = event_subject_kind(run->subject, NULL);
+
+    if (kind != SUBJECT_VERSION && kind != SUBJECT_BASE && kind != SUBJECT_DATASET)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--subject=%s: only model/NAME/version/VERSION, base/NAME and "
+                             "dataset/NAME can be retracted",
+                             run->subject);
+    const enum tally_err err = workflow_set(run, "field", json_string(EVENT_RETRACTION));
+
+    return err == TALLY_OK ? workflow_set(run, "retracts", json_true()) : err;
+}
+
+enum tally_err find_mistake(struct workflow_run *run)
+{
+    const enum tally_err err = find_require_level(run, LEVEL_AGEING, "'tally retract'");
+
+    return err == TALLY_OK ? find_refer(run, "REL_CORRECTS", run->subject) : err;
 }
 
 /* ---- overrides --------------------------------------------------------------------------- */

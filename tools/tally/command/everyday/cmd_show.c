@@ -7,12 +7,15 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
+#include "client/documents/documents.h"
 #include "client/gate/gate.h"
 #include "client/read/catalog.h"
 #include "command/options.h"
+#include "diff/diff.h"
 #include "governance/eligibility/provenance.h"
 #include "review/dossier.h"
 #include "review/dossier_print.h"
+#include "review/retractions.h"
 #include "status/answer.h"
 #include "status/next_steps.h"
 
@@ -69,6 +72,22 @@ static enum tally_err add_lineage_warning(struct show *show, json_t *row)
     return next_steps_add_cause(&query, "long_lineage", row);
 }
 
+/* The command works without the document store, and then prints the digest of each reason. */
+static enum tally_err add_reasons(struct cli *cli, struct show *show, json_t *facts)
+{
+    const struct records records = {cli->cluster, cli->arena, &show->diag};
+    const struct documents *store = NULL;
+    struct tally_diag diag = {""};
+    struct documents chosen;
+
+    if (json_object_get(facts, "retractions") == NULL) return TALLY_OK;
+    if (diff_choose_store(cli->cluster.client, cli->context.documents,
+                          cli_text(cli, "documents"), &chosen, &store, &diag) == TALLY_OK)
+        return dossier_retractions_explain(records, store, facts);
+    cli_note(cli, "cannot read the reasons for the retractions: %s", diag.text);
+    return TALLY_OK;
+}
+
 static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
 {
     json_t *list = NULL, *facts = NULL, *state = NULL;
@@ -81,6 +100,7 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     show->model = json_array_get(json_object_get(list, "models"), 0);
     err = dossier_read(cli->cluster.client, show->version, NULL, false, cli->arena, &facts,
                        &show->diag);
+    if (err == TALLY_OK) err = add_reasons(cli, show, facts);
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
     json_object_foreach(json_object_get(*ret_row, "environments"), environment, state)
@@ -174,6 +194,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("environment", "NAME",
                 "show only this environment (default: all environments)"),
     CLI_TRUST("trust file against which a yes is verified"),
+    CLI_DOCUMENTS,
     CLI_CLUSTER,
     CLI_CLIENT,
 };
@@ -317,7 +338,8 @@ const struct cli_command command_list = {
     .description =
         "Each environment has a column. For a model, it names the newest version that may run "
         "there, and how many others may. For a version, it has the state, and only 'approved' "
-        "means that the version may run. The output is an unverified response from one node.",
+        "means that the version may run. Retracted versions are left out. The output is an "
+        "unverified response from one node.",
     .examples = "tally list\ntally list credit-scorer",
     CLI_EXITS(list_exits),
     .run = run_list,

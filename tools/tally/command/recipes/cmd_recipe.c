@@ -4,6 +4,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
+#include "client/read/mistakes.h"
 #include "client/read/validity.h"
 #include "command/options.h"
 #include "crypto/hash.h"
@@ -72,8 +73,10 @@ static void print_roots(struct cli *cli, const char *label, enum event_type type
                         const struct tally_hash *roots, uint32_t count)
 {
     struct history inputs = {0};
-    const bool named = count > 0 && history_read(cli->cluster, NULL, type, cli->arena, &inputs,
-                                                 NULL) == TALLY_OK;
+    const bool named =
+        count > 0 &&
+        history_read(cli->cluster, NULL, type, cli->arena, &inputs, NULL) == TALLY_OK &&
+        mistakes_remove(cli->cluster, cli->arena, &inputs, NULL) == TALLY_OK;
 
     for (uint32_t i = 0; i < count; i++)
         cli_line(cli, i == 0 ? label : "", "%s%s%s", OUT_HEX(roots[i].bytes), named ? "  " : "",

@@ -82,6 +82,18 @@ SCHEMA(setback, "FactSetback", "An earlier decision against the same weights.", 
        CAUSE, TEXT("environment", "The environment of the request or the approval.", MAYBE),
        TEXT("version", "The version that it concerns, if that is another one.", MAYBE),
        PART("released", &release, "The release of this quarantine.", MAYBE));
+SCHEMA(retraction, "FactRetraction",
+       "A retracted registration with content of the version or of an input.", ACT_FIELDS,
+       NUMBER("index", "The record of the retraction."),
+       TEXT("subject", "The retracted subject, which can be the version itself."),
+       TEXT("content_of", "The version, or the input that has this content."),
+       TEXT("model", "The model that it claimed.", MAYBE),
+       TEXT("inputs", "The inputs that it claimed.", .list = true),
+       TEXT("licence", "The licence that it claimed.", MAYBE),
+       TEXT("signers", "The principals who signed the retraction.", .list = true),
+       FLAG("void", "The retraction depends on a compromised key, so the claims apply again."),
+       HASH("reason_digest", "The digest of the document with the reason."),
+       PART("reason", &document_view_schema, "That document.", MAYBE));
 SCHEMA(relative, "FactRelative", "Another version with the same weights.",
        TEXT("version", "Its subject."), HASH("manifest_root", "Its manifest root."));
 
@@ -106,6 +118,7 @@ SHARED_SCHEMA(facts_schema, "Facts", "The unverified facts about a version, for 
               LIST("runs", &suite, "The history of each suite."),
               LIST("rejections", &act, "The rejections of this version."),
               LIST("setbacks", &setback, "The decisions against its weights, oldest first."),
+              LIST("retractions", &retraction, "Retracted claims, oldest first.", MAYBE),
               LIST("same_weights", &relative, "The others that `runs` and `setbacks` cover."),
               TEXT("limits", "Which lists may be incomplete, and why.", .list = true, MAYBE));
 SHARED_SCHEMA(version_in_use_schema, "VersionInUse",

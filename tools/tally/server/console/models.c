@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/text/text.h"
 #include "client/read/catalog.h"
+#include "client/read/mistakes.h"
 #include "client/read/newest.h"
 #include "client/read/search.h"
 #include "crypto/hash.h"
@@ -53,6 +54,7 @@ struct model_scope {
     struct event_terms terms; /* of the artifacts and the names of the preloaded ones */
     struct json_t *endpoints; /* unless `has_more`, the set of those where a version was live */
     struct json_t *incidents; /* incident/<id> -> the model or version that it concerns */
+    struct json_t *mistakes;  /* the set of the retracted versions that were never approved */
     struct json_t *undecided; /* the incidents for which the records show no link */
     enum tally_err err;       /* of the first look-up that failed */
 };
@@ -63,16 +65,44 @@ static enum tally_err scope_search(const struct model_scope *scope,
     return search_each(cluster_of(scope->call->client), search, visit, &scope->call->diag);
 }
 
-static bool has_root(void *root, const struct history_event *item)
+/* No deployment was of one of these versions, although it may have had their artifact. */
+static enum tally_err read_mistakes(struct model_scope *scope)
 {
-    return hash_equal(&event_own_artifact(&item->event)->manifest_root, root);
+    const struct cluster cluster = cluster_of(scope->call->client);
+    struct history retracted;
+    enum tally_err err = mistakes_read(cluster, SUBJECT_TOP(scope->subject), scope->arena,
+                                       &retracted, &scope->call->diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < retracted.count; i++) {
+        const struct history_search approvals = {.subject = retracted.events[i].event.subject,
+                                                 .types =
+                                                     SEARCH_TYPES(EVENT_STAGE_TRANSITIONED)};
+        const struct history_event *approval = NULL;
+
+        err = search_first(cluster, &approvals, scope->arena, &approval, &scope->call->diag);
+        if (approval == NULL) out_put(scope->mistakes, approvals.subject, json_true());
+    }
+    return err;
+}
+
+struct root_search {
+    const struct tally_hash *root;
+    const json_t *mistakes;
+};
+
+static bool has_root(void *context, const struct history_event *item)
+{
+    const struct root_search *search = context;
+
+    return hash_equal(&event_own_artifact(&item->event)->manifest_root, search->root) &&
+           json_object_get(search->mistakes, item->event.subject) == NULL;
 }
 
 /* Returns the version of the model that has this artifact, or NULL. */
 static const char *model_scope_version(struct model_scope *scope, const struct tally_hash *root)
 {
     const char *key = OUT_HEX(root->bytes);
-    struct tally_hash wanted = *root;
+    struct root_search wanted = {root, scope->mistakes};
     const struct history_search versions = {.subject = SUBJECT_TOP(scope->subject),
                                             .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED),
                                             .terms = SEARCH_TERM(term_of_digest(root)),
@@ -124,6 +154,7 @@ static enum tally_err read_roots(struct model_scope *scope)
         const struct event *event = &history.events[i].event;
         const struct tally_hash *root = &event_own_artifact(event)->manifest_root;
 
+        if (json_object_get(scope->mistakes, event->subject) != NULL) continue;
         out_set_text(scope->roots, OUT_HEX(root->bytes), event->subject);
         event_terms_add(&scope->terms, scope->arena, term_of_digest(root));
         event_terms_add(&scope->terms, scope->arena, term_of_text(event->subject));
@@ -482,10 +513,12 @@ static enum tally_err read_scope(struct listing *listing, bool *ret_partial)
                                   .roots = call_keep(call, json_object()),
                                   .endpoints = call_keep(call, json_object()),
                                   .incidents = call_keep(call, json_object()),
+                                  .mistakes = call_keep(call, json_object()),
                                   .undecided = call_keep(call, json_object())};
     arena_reset(call->arena, 0); /* the history of a model has no limit */
-    enum tally_err err = read_roots(scope);
+    enum tally_err err = read_mistakes(scope);
 
+    if (err == TALLY_OK) err = read_roots(scope);
     if (err == TALLY_OK && !scope->has_more) err = read_endpoints(scope);
     if (err == TALLY_OK) err = read_incidents(scope, call);
     if (err != TALLY_OK || json_object_size(scope->undecided) == 0) return err;

@@ -16,6 +16,7 @@ enum condition {
     ALWAYS,
     IF_OVERRIDE,
     IF_CORRECTS_REGISTRATION,
+    IF_RETRACTS_REGISTRATION,
     IF_UNRESTRICTED,
     IF_FOR_A_CAUSE,
     IF_WEAKER,   /* level_of() is lower than before the event */
@@ -46,6 +47,11 @@ static const struct row {
      {NOTIFY_REVERSAL, " had a finding or a failure overridden",
       NOTIFY_BIT(FINDING) | NOTIFY_BIT(FAILURE) | NOTIFY_BIT(RECORD)},
      IF_OVERRIDE,
+     0},
+    {EVENT_CORRECTION_RECORDED,
+     {NOTIFY_REVERSAL, " had its registration retracted",
+      NOTIFY_BIT(FINDING) | NOTIFY_BIT(FAILURE) | NOTIFY_BIT(RECORD)},
+     IF_RETRACTS_REGISTRATION,
      0},
 
     {EVENT_VERSION_QUARANTINED, FINDING(" was quarantined"), ALWAYS, 0},
@@ -249,6 +255,8 @@ static bool holds(enum condition condition, const struct protections *protection
         return text_begins(event->correction_recorded.field, EVENT_OVERRIDE);
     case IF_CORRECTS_REGISTRATION:
         return event_corrects_registration(event);
+    case IF_RETRACTS_REGISTRATION:
+        return event_retracts_registration(event);
     case IF_UNRESTRICTED:
         return event->reading.authorities.size == 0;
     case IF_FOR_A_CAUSE:

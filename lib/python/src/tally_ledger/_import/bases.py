@@ -84,7 +84,8 @@ class Bases:
             row.version = same[0]
             return row
         short = names.tidy(name.rstrip("/").rpartition("/")[2])
-        taken = {subject.removeprefix("base/") for subject in (*self._rows, *self._known.bases)}
+        subjects = (*self._rows, *self._known.bases, *self._known.retracted_bases)
+        taken = {subject.removeprefix("base/") for subject in subjects}
         row.version = "base/" + names.unique(short, taken | {"none"})
         if is_remote(row.name):
             row.source = row.name

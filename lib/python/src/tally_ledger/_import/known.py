@@ -34,10 +34,17 @@ class Known:
     def __init__(self, ledger: Ledger) -> None:
         self._ledger = ledger
         self._models: dict[str, Model] = {}
+        events = [event for _, event in every(ledger, "base", Type.ANY)]
+        self.retracted_bases = {
+            event["subject"]
+            for event in events
+            if event.get("correction_recorded", {}).get("retracts")
+        }
         self.bases = {
             event["subject"]: Base(root_of(event), base.get("name", ""), base.get("revision", ""))
-            for _, event in every(ledger, "base", Type.ANY)
+            for event in events
             if (base := event.get("base_model_registered")) is not None
+            and event["subject"] not in self.retracted_bases
         }
         subjects = (event["subject"] for _, event in every(ledger, "environment", Type.ANY))
         self.environments = {subject.split("/")[1] for subject in subjects}

@@ -83,10 +83,10 @@ RESOURCE(models, "Models", "Model", "a model", "models", "credit-scorer", .kind 
 #define REASON_WORDS                                                                           \
     "revoked", "quarantined", "input_revoked", "input_quarantined", "data_quarantined",        \
         "data_withdrawn", "evaluation_failed"
-static const char *const version_states[] = {REASON_WORDS, "retired", "deprecated", "clear",
-                                             NULL};
-static const char *const input_states[] = {REASON_WORDS, "deprecated", "advisory", "clear",
-                                           NULL};
+static const char *const version_states[] = {REASON_WORDS, "retired",   "deprecated",
+                                             "clear",      "retracted", NULL};
+static const char *const input_states[] = {REASON_WORDS, "deprecated", "advisory",
+                                           "clear",      "retracted",  NULL};
 _Static_assert(REASON_RETIRED - REASON_REVOKED == 7, "REASON_WORDS has seven reasons");
 /* In the order of enum finding_kind. */
 static const char *const finding_kinds[] = {
@@ -118,7 +118,16 @@ static enum tally_err find_state(struct view *view, const char *subject,
         if (concern->finding->kind == FINDING_DEPRECATION) *ret_state = "deprecated";
         if (concern->finding->kind == FINDING_ADVISORY) *ret_state = "advisory";
     }
+    if (registration->retracted_index != 0) *ret_state = "retracted";
     return TALLY_OK;
+}
+
+/* A list has retracted items only if its filter asks for them. */
+static bool wants_state(const struct view *view, const char *state)
+{
+    if (view->is_list && view_filter(view, "state") == NULL)
+        return strcmp(state, "retracted") != 0;
+    return view_wants(view, "state", state);
 }
 
 /* Accepts a base, a data set or a version. `members` are those of its own kind. */
@@ -165,7 +174,8 @@ SCHEMA(finding, "ItemFinding", "A finding that has not ended.",
         LIST("findings", &finding, "The findings against its content or inputs, by any name.")
 #define ARTIFACT_FILTERS(states)                                                               \
     NAME_FILTER, HASH("root", "List only items with this manifest root.", .optional = true),   \
-        FILTER("state", "List only items in this state.", .words = (states))
+        FILTER("state", "List only items in this state. The default is all but retracted.",    \
+               .words = (states))
 
 /* ---- bases and data sets ---- */
 
@@ -181,7 +191,7 @@ static enum tally_err describe_input(struct view *view, const struct item *item)
     if (err != TALLY_OK || !view_wants(view, "root", OUT_HEX(registration.root.bytes)))
         return err;
     err = find_state(view, item->subject, &registration, &concerns, &state);
-    if (err != TALLY_OK || !view_wants(view, "state", state)) return err;
+    if (err != TALLY_OK || !wants_state(view, state)) return err;
     err = licence_of_subject(&view->entries, item->subject, &stated);
     if (err == TALLY_OK) err = corrected_licences(&view->entries, &stated, &licences);
     if (licences.texts.count == 1 && licences.texts.items[0][0] == '\0')
@@ -344,7 +354,7 @@ static enum tally_err describe_version(struct view *view, const struct item *ite
         err = wants_stage(view, item->subject, &registration.root, &wanted);
     if (err != TALLY_OK || !wanted) return err;
     err = find_state(view, item->subject, &registration, &concerns, &state);
-    if (err != TALLY_OK || !view_wants(view, "state", state)) return err;
+    if (err != TALLY_OK || !wants_state(view, state)) return err;
     json_t *list = json_array();
 
     err = find_stages(view, item->subject, &registration.root, list, &stage);

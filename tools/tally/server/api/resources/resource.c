@@ -395,6 +395,7 @@ enum tally_err resource_list(struct call *call)
     struct view view;
     enum tally_err err = view_open(call, &view);
 
+    view.is_list = true;
     if (err == TALLY_OK) err = list_cursor_read(call, &cursor);
     if (err == TALLY_OK) err = read_filters(&view);
     if (err == TALLY_OK) err = find_items(&view, resource, cursor.size, &items);

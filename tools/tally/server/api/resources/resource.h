@@ -22,6 +22,7 @@ struct view {
         checker;            /* on `entries`, with the present time and the policy in force */
     struct json_t *filters; /* the parameters, with subjects in their full form */
     struct json_t *item;    /* see view_accept() */
+    bool is_list;           /* the route lists items, and does not name one */
     bool invalid;           /* a part of the item could not be built, so the request fails */
     uint64_t work;          /* in reads of an entry */
 };
