@@ -14,6 +14,7 @@
 
 enum {
     VERSIONS_LISTED = REMARKS_MAX / 2,
+    FINDINGS_LISTED = 8,
     CHANGES_SIZE = 1024,
     CHANGES_FULL = 400, /* bytes after which the changes of a version are only counted */
 };
@@ -25,6 +26,7 @@ struct side {
     struct provenance provenance;
     struct input_licences licences; /* only for a retraction */
     uint8_t tier;
+    bool is_untraced;
     bool touched; /* it depends on an entry that the event writes */
 };
 
@@ -42,6 +44,8 @@ static enum tally_err read_side(const struct claim_search *search, const struct 
     if (err == TALLY_OK) err = ancestry_applied_tier(&inquiry, &concerns, &ret_side->tier);
     if (err == TALLY_OK && event_retracts_registration(search->remarks->event))
         err = input_licences_find(&entries, &concerns.provenance, &ret_side->licences);
+    ret_side->is_untraced =
+        err == TALLY_OK && ancestry_untraced(&inquiry, &concerns.provenance) != NULL;
     ret_side->touched = view.touched;
     return view.stale ? TALLY_E_BUSY : err;
 }
@@ -112,6 +116,8 @@ static void tell_changes(struct claim_search *search, const struct side *before,
         text_put(&changes.text, "its risk tier goes from %s to %s",
                  policy_word_text(POLICY_WORD_TIER, before->tier),
                  policy_word_text(POLICY_WORD_TIER, after->tier));
+    if (before->is_untraced && !after->is_untraced && begin_change(&changes))
+        text_put(&changes.text, "it no longer counts as made from unnamed sources");
     put_inputs(&changes, "loses", before, after);
     put_inputs(&changes, "gains", after, before);
     put_licences(&changes, "loses", before, after);
@@ -191,6 +197,31 @@ static enum tally_err find_keys(const struct remarks *remarks, struct hashes *re
     return err;
 }
 
+/* The rules deny a retraction only for the findings of other subjects, so its content can be
+ * registered again without an input that has one. */
+static enum tally_err tell_findings_of_inputs(struct remarks *remarks)
+{
+    struct concerns concerns = {.count = 0};
+    struct inquiry inquiry;
+    uint32_t told = 0;
+    enum tally_err err = inquiry_open(&remarks->before, remarks->govern->time_ms, &inquiry);
+
+    if (err == TALLY_OK)
+        err = concerns_find(&inquiry, remarks->event->subject, NULL, &concerns);
+    for (uint32_t i = 0; err == TALLY_OK && i < concerns.count && told < FINDINGS_LISTED; i++) {
+        const struct concern *concern = &concerns.items[i];
+
+        if (concern->item == concerns.provenance.items || concern->reason == REASON_NONE)
+            continue;
+        told++;
+        remarks_add(remarks,
+                    "a new registration of this content can escape a finding by leaving out "
+                    "%s: %s",
+                    concern->item->subject, concern_text(&inquiry, &concerns, concern));
+    }
+    return err;
+}
+
 enum tally_err claim_search_begin(struct claim_search *search)
 {
     const struct remarks *remarks = search->remarks;
@@ -198,6 +229,8 @@ enum tally_err claim_search_begin(struct claim_search *search)
     struct hashes keys;
     enum tally_err err = find_keys(remarks, &keys);
 
+    if (err == TALLY_OK && event_retracts_registration(remarks->event))
+        err = tell_findings_of_inputs(search->remarks);
     for (uint32_t i = 0; err == TALLY_OK && i < keys.count; i++) {
         struct content content;
 

@@ -9,17 +9,25 @@
 #include "ledger/read/read.h"
 #include "ledger/views/version_inputs.h"
 
-/* The first established item that contains what the registration owns, or NULL. */
+/* The first established item that contains what the registration owns or shares, or NULL. */
 static const char *find_content(const struct provenance *provenance,
                                 const struct registration *retracted)
 {
+    const struct hashes own = registration_own(retracted);
+    uint32_t compared = 0; /* the keys are numbered in the order in which they first occur */
+
     for (uint32_t i = 0; i < provenance->established_count; i++) {
         const struct provenance_item *item = &provenance->items[i];
 
         if (hash_equal(&item->registration.root, &retracted->root)) return item->subject;
-        for (uint32_t k = 0; k < retracted->own_count; k++)
-            if (hashes_have(&item->registration.keys, &retracted->keys.items[k]))
+        for (uint32_t k = 0; k < item->registration.keys.count; k++) {
+            const struct tally_hash *key = &item->registration.keys.items[k];
+
+            if (item->key_numbers[k] < compared) continue;
+            compared = item->key_numbers[k] + 1;
+            if (hashes_have(&own, key) || hashes_have(&retracted->shared, key))
                 return item->subject;
+        }
     }
     return NULL;
 }

@@ -131,6 +131,7 @@ START_TEST(the_wrong_folder_is_hidden_and_shown)
     for (size_t i = 0; i < sizeof views / sizeof *views; i++) {
         read_only(views[i]);
         cli_must_print("it claimed the input dataset/d");
+        cli_must_print("the state of dataset/d: in quarantine");
         cli_must_print("by principal/ria and principal/rob");
         cli_must_print("| " REASON);
     }
@@ -235,6 +236,22 @@ START_TEST(a_void_retraction_is_shown_as_void)
 }
 END_TEST
 
+START_TEST(the_signers_learn_of_uses_and_findings)
+{
+    open_with_mistake(LEVEL_AGEING);
+    team_adapter("alone", 2, "");
+    team_register("copy/1", "alone", "--trained-on=d");
+    team_denied("ria+rob", "it is approved for production", "retract --file=why --subject=" M1);
+    team_denied("ria+rob", "names it as an input", "retract --file=why --subject=dataset/d");
+    team_do("ria", "dataset quarantine --dataset=d --cause=quality");
+    team_denied("ria+rob", "retraction_ends_finding", "retract --file=why --subject=" M2);
+    cli_must_say(M1);
+    retract("model/copy/version/1");
+    cli_must_say("can escape a finding by leaving out dataset/d");
+    team_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_mistakes");
@@ -248,6 +265,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, the_wrong_base_leaves_no_trace_in_a_comparison, 0, 2);
     tcase_add_test(cases, a_retracted_base_is_not_found_by_its_content);
     tcase_add_test(cases, a_void_retraction_is_shown_as_void);
+    tcase_add_test(cases, the_signers_learn_of_uses_and_findings);
     suite_add_tcase(suite, cases);
     return suite;
 }

@@ -32,6 +32,7 @@ function retractionCallout(retraction, version) {
     fields([
       ['Claimed model', model && subjectLink(model)],
       ['Claimed inputs', inputs.length > 0 && inputs.map((/** @type {string} */ one) => h.div(subjectLink(one)))],
+      ['State of those inputs', retraction.input_states?.map((/** @type {string} */ one) => h.div({ class: 'no' }, inert(one)))],
       ['Claimed licence', licence && h.bdi(inert(licence))],
       ['Retracted by', signers.map((/** @type {string} */ one) => h.div(personLink(one)))],
       ['Reason', later(reasonOf(retraction))],

@@ -299,7 +299,7 @@ static enum tally_err add_if_user(struct impact *impact, const char *version)
     const struct impact_user user = {version, registration->index,
                                      is_serving(impact, version, &registration->root)};
 
-    if (!registration_counts(registration)) return TALLY_OK;
+    if (!registration_counts(registration) && !user.serving) return TALLY_OK;
     impact->serving_count += user.serving;
     return ARENA_APPEND(impact->arena, impact->users, impact->count, user);
 }

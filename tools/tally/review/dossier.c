@@ -599,6 +599,29 @@ static void add_licences(const struct tally_approvals_result *result, json_t *do
     out_put(dossier, "licences", list);
 }
 
+/* Adds to each retraction what is recorded against the inputs that were claimed. */
+static enum tally_err add_claimed_states(struct dossier_work *work)
+{
+    const struct records records = work->records;
+
+    JSON_EACH (json_object_get(work->dossier, "retractions"), row) {
+        JSON_EACH (json_object_get(row, "inputs"), input) {
+            const char *subject = json_string_value(input);
+            struct history history;
+            const enum tally_err err = search_without_results(
+                records.cluster, subject, records.arena, &history, records.diag);
+
+            if (err != TALLY_OK) return err;
+            const char *state = state_of(&history, false, records.arena);
+
+            if (state == NULL) return TALLY_E_NO_MEMORY;
+            if (strcmp(state, "fine") != 0)
+                out_append(row, "input_states", json_sprintf("%s: %s", subject, state));
+        }
+    }
+    return TALLY_OK;
+}
+
 /* Adds what the node's eligibility answer is based on, which the version's own records lack. */
 static enum tally_err read_known(struct dossier_work *work, const struct dossier_name *own,
                                  const char *environment, bool with_history)
@@ -613,6 +636,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
     err = dossier_inputs_add(work, own->registered, result);
     add_licences(result, work->dossier);
     if (err == TALLY_OK) err = dossier_retractions_add(work->records, result, work->dossier);
+    if (err == TALLY_OK) err = add_claimed_states(work);
     if (err == TALLY_OK) err = dossier_results_add(work, result);
     if (err == TALLY_OK && with_history) err = dossier_history_add(work, own, result);
     out_put(work->dossier, "authors", json_array());

@@ -123,6 +123,8 @@ static void print_retraction(struct output *output, const char *version, const j
         out_line(output, "", "it claimed to be a version of %s", out_text_in(row, "model"));
     JSON_EACH (json_object_get(row, "inputs"), input)
         out_line(output, "", "it claimed the input %s", json_string_value(input));
+    JSON_EACH (json_object_get(row, "input_states"), state)
+        out_line(output, "", "the state of %s", json_string_value(state));
     if (!out_is(row, "licence", ""))
         out_line(output, "", "it claimed the licence %s", out_text_in(row, "licence"));
     if (reason != NULL)

@@ -92,6 +92,15 @@ _Static_assert(REASON_RETIRED - REASON_REVOKED == 7, "REASON_WORDS has seven rea
 static const char *const finding_kinds[] = {
     "revocation", "quarantine", "withdrawal", "failure", "advisory", "deprecation", NULL};
 
+static bool has_own_finding(const struct concerns *concerns)
+{
+    for (uint32_t i = 0; i < concerns->count; i++)
+        if (concerns->items[i].item == concerns->provenance.items &&
+            concerns->items[i].reason != REASON_NONE)
+            return true;
+    return false;
+}
+
 /* Finds what concerns a subject, and its state. Every finding counts, as for a new approval. */
 static enum tally_err find_state(struct view *view, const char *subject,
                                  const struct registration *registration,
@@ -118,7 +127,10 @@ static enum tally_err find_state(struct view *view, const char *subject,
         if (concern->finding->kind == FINDING_DEPRECATION) *ret_state = "deprecated";
         if (concern->finding->kind == FINDING_ADVISORY) *ret_state = "advisory";
     }
-    if (registration->retracted_index != 0) *ret_state = "retracted";
+    /* An open finding takes precedence, because it still stops other subjects. */
+    if (!registration_counts(registration) &&
+        (reason == REASON_NONE || reason == REASON_RETIRED || !has_own_finding(ret_concerns)))
+        *ret_state = "retracted";
     return TALLY_OK;
 }
 
