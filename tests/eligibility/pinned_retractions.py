@@ -119,7 +119,20 @@ def licence_passes_to_the_next_registration(script: Script) -> None:
     retraction = retract(script, "dataset/first")
     approve_trained_on(script, "dataset/third")
     script.administer("key revoke", "principal/val", target=retraction)
-    script.expect(SECOND, "", "stricter_policy")
+    script.expect(SECOND, "key_compromised")
+
+
+def approval_needs_the_retraction_of_a_higher_tier(script: Script) -> None:
+    script.set_up()
+    script.do("model update", "model/b", tier=2)
+    script.register(A2, add_data(script, "unseen"))
+    script.register(B1)
+    harmless, needed = retract(script, A2), retract(script, B1, ("gail", "gus"))
+    script.approve(A1)
+    script.administer("key revoke", "principal/val", target=harmless)
+    script.expect(FIRST, "")
+    script.administer("key revoke", "principal/gus", target=needed)
+    script.expect(FIRST, "key_compromised")
 
 
 def failed_weights_return_as_a_base(script: Script) -> None:
@@ -173,6 +186,7 @@ PINNED_RETRACTIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), exemption_does_not_cover_a_derived_version),
     (7, Policy(), binding_finding_must_stay_binding),
     (7, Policy(), copies_of_retracted_data),
+    (7, Policy(), approval_needs_the_retraction_of_a_higher_tier),
     (6, Policy(data_licences=("mit",)), licence_passes_to_the_next_registration),
     (7, Policy(), failed_weights_return_as_a_base),
     (7, Policy(), no_way_back_into_service),

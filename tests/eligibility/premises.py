@@ -114,10 +114,25 @@ class Premises(Retractions):
                 if not all(accepts(lists[kind], each) for each in former):
                     yield last
 
+    def needed_retractions(self, step: Step, version: Subject) -> Iterator[Record]:
+        items = [version, *self.lineage.attested_inputs(version)]
+        for subject, newest in {each.subject: each for each in self.all("retract")}.items():
+            assert subject
+            reached = (each for each in items if subject.index < each.index or (each.is_version and subject.is_version))
+            content = subject.own | subject.files
+            if subject.counts or not any(content & (each.contains | each.files) for each in reached):
+                continue
+            is_riskier = subject.is_version and (
+                self.tier(subject) > self.tier(version) or (self.is_untraced(subject) and not self.is_untraced(version))
+            )
+            if is_riskier or (self.is_production(step.environment) and not self.is_licensed(subject)):
+                yield newest
+
     def approval(self, record: Record) -> Approval:
         approval = super().approval(record)
         if self.records.get(record.step.id) is record and record.step.id in self.circumstances:
             record.chain += self.needed_corrections(record.step, self.lineage.subjects[record.step.subject])
+            record.chain += self.needed_retractions(record.step, self.lineage.subjects[record.step.subject])
         return approval
 
     # ---- The same promotion under the policy in force ----

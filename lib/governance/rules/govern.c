@@ -11,6 +11,7 @@
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/requests.h"
+#include "governance/rules/retraction/dependence.h"
 #include "governance/state/finding.h"
 #include "governance/state/reading.h"
 
@@ -114,6 +115,7 @@ static enum tally_err gather_modules(const struct batch *batch, const struct eve
     if (err == TALLY_OK) err = policies_gather(event, facts);
     if (err == TALLY_OK) err = recipes_gather_match(event, facts);
     if (err == TALLY_OK) err = approval_premises_gather(event, facts);
+    if (err == TALLY_OK) err = retraction_dependence_gather(event, facts);
     if (err == TALLY_OK) err = approval_terms_gather(event, facts);
     if (err == TALLY_OK) err = findings_gather(event, facts);
     return err == TALLY_OK ? endings_gather(event, facts) : err;
@@ -237,6 +239,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = subjects_change(event, facts);
     if (err == TALLY_OK) err = artifacts_change(event, facts);
     if (err == TALLY_OK) err = retractions_change(event, facts);
+    if (err == TALLY_OK) err = retraction_dependence_change(event, facts);
     if (err == TALLY_OK) err = versions_in_use_change(event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(event, facts);
     if (err == TALLY_OK) err = delegations_change(event, facts);
