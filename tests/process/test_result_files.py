@@ -488,6 +488,8 @@ def free_text() -> None:
     for file in (
         *declared_places("Native Hawaiian or Other Pacific Islander"),
         "customer_segment,country name,r\nSmall Business,St. Lucia,0.4\n?,New Zealand,0.5",
+        "attribute_name,attribute_value,tpr\nrace,Native American,0.9\nage_cat,Greater than 45,0.8",
+        "age_cat,r\nLess than 25,0.4\nGreater than 45,0.5",
         "Exact Match,Type I error,mAP@0.5,F1 (macro),Avg. latency in ms\n1,1,1,1,1",
     ):
         check(values(draft(saved(file))), file)

@@ -178,7 +178,7 @@ static struct bytes head_of(const char *title)
     while (rest.size > 0) {
         const struct bytes word = take_word(&rest);
 
-        if (word.size > 0 && !is_among("id name no number code", word)) head = word;
+        if (word.size > 0 && !is_among("id name no number code value cat", word)) head = word;
     }
     return head;
 }
