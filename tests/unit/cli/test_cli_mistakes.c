@@ -218,6 +218,20 @@ START_TEST(a_retracted_base_is_not_found_by_its_content)
 }
 END_TEST
 
+START_TEST(a_retracted_version_is_not_led_to_end_a_finding)
+{
+    open_with_mistake(LEVEL_AGEING);
+    retract(M2);
+    team_do("ria", "dataset quarantine --dataset=d --cause=quality");
+    retract("dataset/d");
+    read_only("show --cluster=u m/2");
+    cli_must_print("the input dataset/d was retracted");
+    cli_must_print("tally list m");
+    must_lack(cli_run_out, "tally dataset release");
+    team_close();
+}
+END_TEST
+
 START_TEST(a_void_retraction_is_shown_as_void)
 {
     open_with_mistake(LEVEL_AGEING);
@@ -264,6 +278,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, the_wrong_folder_is_hidden_and_shown);
     tcase_add_loop_test(cases, the_wrong_base_leaves_no_trace_in_a_comparison, 0, 2);
     tcase_add_test(cases, a_retracted_base_is_not_found_by_its_content);
+    tcase_add_test(cases, a_retracted_version_is_not_led_to_end_a_finding);
     tcase_add_test(cases, a_void_retraction_is_shown_as_void);
     tcase_add_test(cases, the_signers_learn_of_uses_and_findings);
     suite_add_tcase(suite, cases);

@@ -107,6 +107,8 @@ static void print_retraction(struct output *output, const char *version, const j
 
     if (out_is(row, "subject", version))
         out_line(output, "  claim", "the registration of this version was retracted");
+    else if (out_is(row, "subject", out_text_in(row, "content_of")))
+        out_line(output, "  claim", "the input %s was retracted", out_text_in(row, "subject"));
     else
         out_line(output, "  claim", "%s, which has content of %s, was retracted",
                  out_text_in(row, "subject"),

@@ -27,6 +27,7 @@ struct show {
     char version[LIMIT_SUBJECT_SIZE + 1];
     json_t *model;
     uint32_t inputs_count; /* the declared inputs of the version */
+    bool is_retracted;
 };
 
 /* ---- reading ---- */
@@ -42,11 +43,21 @@ static struct next_steps_query steps_query(struct show *show)
                                      .diag = &show->diag};
 }
 
+/* Ending a finding cannot restore a retracted version, so it has the steps of a retired one. */
+static enum tally_err add_steps(struct show *show, const char *environment,
+                                const struct tally_answer *answer, json_t *state)
+{
+    const struct next_steps_query query = steps_query(show);
+    struct tally_answer cause = *answer;
+
+    if (show->is_retracted) cause.reason = "retired";
+    return next_steps_add(&query, environment, &cause, state);
+}
+
 static enum tally_err add_answer(struct show *show, const char *environment, json_t *state)
 {
     const struct tally_question question = {
         .check = {.environment = environment, .version = show->version}};
-    const struct next_steps_query query = steps_query(show);
     struct tally_gate_result *result = NULL;
     enum tally_err err =
         gate_check(show->cli->cluster, &show->gate, &question, NULL, &result, &show->diag);
@@ -55,7 +66,7 @@ static enum tally_err add_answer(struct show *show, const char *environment, jso
     if (err == TALLY_OK) err = catalog_put_answer(state, result->answer);
     if (err == TALLY_OK && json_object_set_new(state, "answer", answer_json(result, NULL)) != 0)
         err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = next_steps_add(&query, environment, result->answer, state);
+    if (err == TALLY_OK) err = add_steps(show, environment, result->answer, state);
     tally_gate_result_free(result);
     return err;
 }
@@ -100,6 +111,8 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     show->model = json_array_get(json_object_get(list, "models"), 0);
     err = dossier_read(cli->cluster.client, show->version, NULL, false, cli->arena, &facts,
                        &show->diag);
+    show->is_retracted =
+        out_find(json_object_get(facts, "retractions"), "subject", show->version) != NULL;
     if (err == TALLY_OK) err = add_reasons(cli, show, facts);
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
