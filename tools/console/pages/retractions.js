@@ -20,11 +20,12 @@ async function reasonOf({ event, subject }) {
 function retractionCallout(retraction, version) {
   const { subject, content_of: owner, model, inputs, licence, signers } = retraction;
   const isOwn = subject === version;
+  const sharing = [' has content of ', owner === version ? 'this version' : subjectLink(owner)];
   return callout(
     'warning',
     isOwn ? 'This version was retracted' : 'A registration of the same content was retracted',
     h.p(
-      !isOwn && [subjectLink(subject), ' has content of ', owner === version ? 'this version' : subjectLink(owner), '. '],
+      !isOwn && [subjectLink(subject), ...(owner === subject ? [' is an input of this version'] : sharing), '. '],
       retraction.void
         ? 'The retraction depends on a compromised key, so the claims apply again.'
         : 'The signers state that its registration was a mistake, which the ledger cannot verify.',
