@@ -73,7 +73,8 @@ set(patterns
   lib/client/documents/{document,documents}.c
   lib/client/gate/{cache,gate,gate_files,kept,result}.c
   lib/{config/config,ledger/replay/replay,ledger/views/serving}.c
-  tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output,status/answer}.c
+  tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output}.c
+  tools/tally/status/{answer,remedies}.c
   tools/tally/{compare,evidence/pack,evidence/page}/*.c
   tools/tally/command/everyday/{cmd_verify,question}.c
   tools/verifier/{.,platform}/*.c)
