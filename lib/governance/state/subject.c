@@ -131,6 +131,9 @@ enum tally_err subject_state_find(const struct entries *entries, const char *pat
 {
     struct entry_key key;
 
+    /* Callers copy fields before they return an error. */
+    *ret_found = false;
+    *ret_subject_state = (struct subject_state){.registered = false};
     subject_state_key(path, size, &key);
     return subject_state_get(entries, &key, ret_found, ret_subject_state);
 }
