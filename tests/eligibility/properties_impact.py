@@ -82,6 +82,8 @@ def impact(trial: Trial) -> bool | None:
     # These versions also depend on the base of the newest approval of their identifier, which is not a use.
     approved = (each.step for each in history if each.step.command == "promote")
     located = {each.subject for each in approved if is_movable(trial.subjects[each.subject].hosted)}
+    # A retracted version never gets a yes, and is listed only while it serves.
+    hidden = {each.step.subject for each in history if each.step.command == "retract"} - serving
     significant = False
     for registration in inputs:
         subject, items = registration.subject, [json.loads(each) for each in lists[registration.subject]]
@@ -94,7 +96,7 @@ def impact(trial: Trial) -> bool | None:
                 continue
             after = ask(trial, questions)
             changed = {each.version for each in questions if differs(step, first[each], after[each])} - {subject}
-            if missed := changed - listed - located:
+            if missed := changed - listed - located - hidden:
                 raise trial.violation(f"the list omits a version that {step.command} changes", f"{subject}: {missed}")
             spared = {each.version for each in questions if after[each].startswith("not_approved ")}
             if (step.command in STOPS or step.word == "revoked") and (needless := spared & listed):

@@ -39,6 +39,7 @@ OTHER_COMMANDS = """
 # Event types that no command of `tally help --signatures` records, and that are not stops.
 OTHER_EVENTS = {"ledger.genesis", "ledger.member_changed", "ledger.upgraded", "ledger.recovered"}
 OLDER_LEVELS_ONLY = {"next_level"}
+HIDDEN_STATES = {"retracted"}  # lists omit these by default; test_retract.py covers them
 UNKNOWN = 23
 
 
@@ -105,7 +106,7 @@ def every_kind_occurs(answers, api):
     items = list(reads.objects([api.ask(f"/v1/{name}?limit=100").json() for name in ("versions", "bases", "datasets")]))
     for schema, member in ("ItemFinding", "kind"), ("VersionItem", "state"):
         values = DESCRIPTION["components"]["schemas"][schema]["properties"][member]["enum"]
-        require(f"values of {schema}.{member}", set(values), {item.get(member) for item in items})
+        require(f"values of {schema}.{member}", set(values) - HIDDEN_STATES, {item.get(member) for item in items})
 
 
 def request_a_signature(api):
