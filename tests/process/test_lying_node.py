@@ -241,7 +241,9 @@ def try_lie(lie: Lie, trust: str, way: str) -> None:
     for attempt in range(1, 5):
         timeout = attempt if expected in (TIMEOUT, BUSY) else 60
         reply = ask_gate(lie.mode, lie.artifact, lie.trust + trust, way, timeout)
-        late = reply.outcome == TIMEOUT or (trust == "lenient" and "no node sent a status proof" in reply.text)
+        # A lenient gate does without a late proof. If the files then refute the answer, it reports only that.
+        unproven = "no node sent a status proof" in reply.text or "this no follows from the files" in reply.text
+        late = reply.outcome == TIMEOUT or (trust == "lenient" and unproven)
         if reply.outcome == expected or not late:
             break
     check(reply.outcome == expected, f"{lie.name}, {trust}, {way}: {reply.outcome} instead of {expected}: {reply.text}")
