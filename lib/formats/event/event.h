@@ -279,6 +279,7 @@ struct event {
         struct {
             const char *licence; /* base_model.registered, dataset.registered */
             struct event_subjects derived_from, shares_files_with; /* dataset.registered */
+            uint32_t stated_class; /* dataset.registered: DataClass of the data, or 0 */
         };
         struct {
             struct tally_hash output_root;
@@ -333,6 +334,7 @@ struct event {
             const char *field;
             const char *licence; /* the correct one, or "" */
             uint32_t kind;       /* the correct EnvironmentKind, or 0 */
+            uint32_t data_class; /* the correct DataClass, or 0 */
             bool retracts;       /* the registration was entered in error */
         } correction_recorded;
         struct event_change_of_bytes bytes_changed;
@@ -378,13 +380,21 @@ static inline bool event_is_hosted(const struct event *event)
     return event->hosted != NULL && event->hosted[0] != '\0';
 }
 
-/* Does the event correct a licence, or the kind of an environment? */
+/* Does the event correct a licence, a data class, or the kind of an environment? */
 static inline bool event_corrects_registration(const struct event *event)
 {
     return event->type == EVENT_CORRECTION_RECORDED &&
            (event->correction_recorded.kind != 0 ||
+            event->correction_recorded.data_class != 0 ||
             (event->correction_recorded.licence != NULL &&
              event->correction_recorded.licence[0] != '\0'));
+}
+
+/* The DataClass that the event registers or corrects for a data set, or 0. */
+static inline uint32_t event_stated_class(const struct event *event)
+{
+    if (event->type == EVENT_DATASET_REGISTERED) return event->stated_class;
+    return event->type == EVENT_CORRECTION_RECORDED ? event->correction_recorded.data_class : 0;
 }
 
 /* The value of correction_recorded.field in the retraction of a registration. */

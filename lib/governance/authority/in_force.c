@@ -21,7 +21,7 @@ static void survey(struct in_force *in_force)
     memset(in_force->asks, 0, sizeof in_force->asks);
     for (uint32_t i = 0; i < in_force->policy.rules_count; i++) {
         const struct policy_rule *rule = &in_force->policy.rules[i];
-        uint8_t asks = 0;
+        uint8_t asks = rule->match.classes != 0 ? ASKS_CLASSES : 0;
 
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];

@@ -18,7 +18,8 @@ enum {
     ASKS_EVIDENCE = 2,
     ASKS_INPUTS = 4,
     ASKS_LICENCES = 8,
-    ASKS_STATES = 16
+    ASKS_STATES = 16,
+    ASKS_CLASSES = 32
 };
 
 struct in_force {

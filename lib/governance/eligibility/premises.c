@@ -1,7 +1,7 @@
 /* Decides the promotion of an approved version again (premises.h).
  *
  * The policy is neither read nor decoded while it is the one that decided the promotion, and
- * the tier and the digest of the inputs are the same. Findings, deprecations and archiving have
+ * the tier, the data class and the digest of the inputs are the same. An approval from below feature level 7 also needs the policy once any class is stated. Findings, deprecations and archiving have
  * warnings of their own, so the policy does not see newer ones.
  *
  * After an approval, evidence_counts() decides which results a clause counts. The evidence
@@ -15,11 +15,13 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/legacy/stricter.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 #include "governance/policy/policy_text.h"
+#include "governance/state/classes.h"
 
 struct retrial {
     struct inquiry *inquiry;
@@ -107,6 +109,43 @@ static enum tally_err put_licences(struct retrial *retrial)
     return err;
 }
 
+static enum tally_err put_class(struct retrial *retrial, const struct policy *policy)
+{
+    const struct verdict *verdict = retrial->verdict;
+    uint64_t index;
+    const enum tally_err err =
+        input_classes_view_approved(retrial->inquiry, &verdict->concerns.provenance,
+                                    &verdict->terms, policy, &retrial->view, &index);
+
+    if (index != 0) note_correction(retrial, index);
+    return err;
+}
+
+enum tally_err premises_class_changed(struct inquiry *inquiry, const struct verdict *verdict,
+                                      bool *ret_changed)
+{
+    const struct terms *terms = &verdict->terms;
+    const struct premises *then = &terms->premises;
+    struct policy_view view = {.event = 0};
+    struct policy policy;
+    bool matters = then->is_classed;
+    enum tally_err err = TALLY_OK;
+
+    *ret_changed = false;
+    if (!terms->of_level_7 && inquiry_at_level_7(inquiry) && verdict->stage.policy != 0) {
+        err = classes_exist(inquiry->entries, &matters);
+        if (err == TALLY_OK && matters)
+            err = in_force_decode(inquiry->entries, verdict->stage.policy, &policy);
+        if (err == TALLY_OK && matters) matters = input_classes_matter(&policy);
+    }
+    if (err != TALLY_OK || !matters) return err;
+    err = input_classes_view_approved(inquiry, &verdict->concerns.provenance, terms, NULL,
+                                      &view, NULL);
+    *ret_changed =
+        (uint8_t)view.data_class != (then->is_classed ? then->applied_class : then->data_class);
+    return err;
+}
+
 /* Read what tells whether anything has changed. */
 static enum tally_err begin(struct inquiry *inquiry, const struct verdict *verdict,
                             struct retrial *ret_retrial)
@@ -137,7 +176,7 @@ static enum tally_err read_policy(struct retrial *retrial)
     const char *recipe =
         terms_automatic(&verdict->terms) ? strchr(verdict->terms.recipe, '/') : NULL;
     struct policy_view *view = &retrial->view;
-    const enum tally_err err =
+    enum tally_err err =
         in_force_decode(retrial->inquiry->entries, retrial->version, &retrial->policy);
 
     view->environment = inquiry_text(retrial->inquiry, "%.*s", (int)verdict->environment.size,
@@ -155,6 +194,7 @@ static enum tally_err read_policy(struct retrial *retrial)
     view->fields = retrial->fields;
     view->by_recipe = recipe != NULL;
     view->fields_count = view->by_recipe ? 4 : 3;
+    if (err == TALLY_OK) err = put_class(retrial, &retrial->policy);
     return err == TALLY_OK ? ancestry_view_promotion(retrial->inquiry, provenance, view) : err;
 }
 
@@ -212,7 +252,6 @@ static enum tally_err put_circumstances(struct retrial *retrial)
     view->evaluators = then->evaluators;
     view->deployers = then->deployers;
     view->owners = then->owners;
-    view->data_class = (enum policy_class)then->data_class;
     view->incidents = then->incidents;
     view->unreviewed_breakglass = then->unreviewed_breakglass;
     view->requested_ms = then->requested_ms;
@@ -337,6 +376,22 @@ static const char *denial_text(const struct retrial *retrial, const struct polic
     return inquiry_text(retrial->inquiry, "the rule %s forbids it", rule->name);
 }
 
+/* Word the class, if the first rule that fails can have matched because of it. */
+static const char *class_text(const struct retrial *retrial)
+{
+    const struct policy_rule *rule =
+        policy_rule_of(&retrial->policy, retrial->decision.failed[0]);
+    const struct policy_view *view = &retrial->view;
+
+    if (retrial->decision.allowed || (rule != NULL && rule->match.classes == 0)) return "";
+    if (view->data_class_of == NULL)
+        return (view->unknown & FACT_DATA_CLASS) == 0
+                   ? ""
+                   : "; the version declares no data, so its data class is unknown";
+    return inquiry_text(retrial->inquiry, "; the data class of %s is %s", view->data_class_of,
+                        class_word((uint8_t)view->data_class));
+}
+
 static enum tally_err decide_again(struct retrial *retrial)
 {
     struct arena *arena = retrial->inquiry->entries->arena;
@@ -386,8 +441,8 @@ static enum tally_err warn(const struct retrial *retrial, struct warnings *warni
                               policy_word_text(POLICY_WORD_TIER, verdict->terms.tier));
     WARNINGS_PRINTF(
         inquiry, warnings, riskier ? "stricter_tier" : "stricter_policy", note.index,
-        "the policy in force (version %" PRIu64 ") would not give this approval%s: %s",
-        retrial->version, change, retrial->why);
+        "the policy in force (version %" PRIu64 ") would not give this approval%s: %s%s",
+        retrial->version, change, retrial->why, class_text(retrial));
     return err;
 }
 
@@ -399,9 +454,12 @@ enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verd
     struct arena *arena = inquiry->entries->arena;
     struct retrial retrial;
     struct tally_hash inputs;
+    bool changed = true;
     enum tally_err err = begin(inquiry, verdict, &retrial);
 
-    if (err == TALLY_OK && retrial.version == verdict->stage.policy) {
+    if (err == TALLY_OK && retrial.version == verdict->stage.policy)
+        err = premises_class_changed(inquiry, verdict, &changed);
+    if (err == TALLY_OK && !changed) {
         if (terms->premises.licensed) err = put_licences(&retrial);
         premises_digest(provenance, &retrial.view, terms->premises.licensed, &inputs);
         if (retrial.view.tier == terms->tier && hash_equal(&inputs, &terms->premises.inputs))
@@ -439,7 +497,9 @@ enum tally_err premises_warn_of_inputs(struct inquiry *inquiry, const struct ver
     retrial.view.persons = &somebody;
     retrial.view.persons_count = 1;
     if (err == TALLY_OK) err = read_policy(&retrial);
-    if (err == TALLY_OK) err = legacy_stricter_relax(inquiry->entries->arena, &retrial.policy);
+    if (err == TALLY_OK)
+        err = legacy_stricter_relax(inquiry->entries->arena, retrial.view.data_class != 0,
+                                    &retrial.policy);
     if (err == TALLY_OK) err = decide_again(&retrial);
     return err == TALLY_OK ? warn(&retrial, warnings) : err;
 }

@@ -16,11 +16,16 @@ void premises_inputs_digest(const struct provenance *provenance, const struct po
  * this digest, so its definition must never change either.
  *
  * Invariant: the digest covers every fact that the recheck reads and that can change, because
- * premises_warn() skips the recheck while the digest is the same. The exceptions are the policy
- * and the tier, which it compares itself, and the results, which every check judges by the
+ * premises_warn() skips the recheck while the digest is the same. The exceptions are the policy,
+ * the tier and the data class, which it compares itself, and the results, which every check judges by the
  * approval's own clauses. The authors follow from the inputs. */
 void premises_digest(const struct provenance *provenance, const struct policy_view *view,
                      bool licensed, struct tally_hash *ret_digest);
+
+/* Does the policy that gave the approval ask for a data class, and has that class changed? */
+TALLY_NODISCARD enum tally_err premises_class_changed(struct inquiry *inquiry,
+                                                      const struct verdict *verdict,
+                                                      bool *ret_changed);
 
 /* Add stricter_tier or stricter_policy if the promotion would be denied. The age of results is
  * left to the caller: *requirements are those of the approval, and become those of the policy

@@ -174,14 +174,21 @@ static enum tally_err add_inputs(struct walk *walk, const struct names *subjects
     return err;
 }
 
+bool provenance_establishes(const struct provenance *provenance,
+                            const struct provenance_item *item, const struct input_claim *claim)
+{
+    return subject_same_top(claim->model, item->subject) ||
+           (claim->by_maker && claim->index < provenance->items[0].registration.index);
+}
+
 /* Does a claim about the weights of an item give an input with a link this strong? */
 static bool follows(const struct walk *walk, const struct provenance_item *item, bool itself,
                     const struct input_claim *claim)
 {
+    if (walk->link == LINK_BY_MAKER)
+        return provenance_establishes(walk->provenance, item, claim);
     if (subject_same_top(claim->model, item->subject)) return true;
-    if (walk->link == LINK_BY_OTHERS) return claim->by_maker || itself;
-    return walk->link == LINK_BY_MAKER && claim->by_maker &&
-           claim->index < walk->provenance->items[0].registration.index;
+    return walk->link == LINK_BY_OTHERS && (claim->by_maker || itself);
 }
 
 /* Add the inputs that a base would have been registered with, had it listed this content. */

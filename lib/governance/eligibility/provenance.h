@@ -78,6 +78,11 @@ static inline bool provenance_by_makers(const struct provenance_item *item)
     return item->link != LINK_BY_OTHERS;
 }
 
+/* Does a claim about the weights of an established item give an established input? */
+bool provenance_establishes(const struct provenance *provenance,
+                            const struct provenance_item *item,
+                            const struct input_claim *claim);
+
 /* Is it the version itself, or a version that it is derived from? */
 static inline bool provenance_is_ancestor(const struct provenance_item *item)
 {

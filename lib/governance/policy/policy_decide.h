@@ -133,6 +133,9 @@ struct policy_view {
     enum policy_kind kind;
     enum policy_class data_class;
     uint32_t unknown; /* enum event_fact */
+    /* The data set that states the class or, if the class is unknown, one that has none. NULL:
+     * the version declares no data, or the class is the event's own. */
+    const char *data_class_of;
     /* The versions that a promoted version is derived from, and their kinds as 1 << kind. A
      * REQUIRE or FORBID that names one of them matches too. */
     uint32_t ancestors_count, ancestor_kinds;

@@ -70,6 +70,13 @@ uint32_t policy_event_facts(uint32_t number)
     return policy_event(number)->facts | FACT_DATA_CLASS | FACT_ACTOR_KIND;
 }
 
+bool policy_event_has_inputs_class(uint32_t number)
+{
+    const enum event_type type = policy_event(number)->type;
+
+    return type >= EVENT_APPROVAL_REQUESTED && type <= EVENT_STAGE_TRANSITIONED;
+}
+
 uint32_t policy_event_of(enum event_type type)
 {
     return event_type_info(type)->policy;

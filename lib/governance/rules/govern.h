@@ -16,6 +16,7 @@
 
 #include "formats/record/batch.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/legacy/inputs.h"
@@ -52,7 +53,8 @@ struct facts_view {
     bool result_passed[RESULTS_MAX];              /* it was stored as RESULT_PASS */
     struct principal person;                      /* the one that is being looked up */
     struct input_licences licences;
-    struct reviewed reviewed; /* of the promotion that the event is or leads to */
+    struct input_classes classes; /* zeros unless the policy sees them */
+    struct reviewed reviewed;     /* of the promotion that the event is or leads to */
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");
 

@@ -151,7 +151,8 @@ uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
-    if (event_retracts_registration(event)) return LEVEL_AGEING;
+    if (event_retracts_registration(event) || event_stated_class(event) != 0)
+        return LEVEL_AGEING;
     if (names_generator(event)) return LEVEL_APPLICATIONS;
     if (event_corrects_registration(event) ||
         (event->type == EVENT_DATASET_REGISTERED &&

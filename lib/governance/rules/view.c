@@ -368,8 +368,10 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
         err = votes_kept(maker, approval, position, &kept);
     if (err != TALLY_OK || position == POLICY_NOBODY) return err;
     const bool unsound = compromised || !found || (key.revoked && !key.rotated);
+    const bool is_raised = to->reviewed.data_class > POLICY_CLASS_PUBLIC &&
+                           to->reviewed.data_class > approval->reviewed.data_class;
     const bool outdated = approval->reviewed.tier != 0 &&
-                          (approval->reviewed.tier < to->view.tier ||
+                          (approval->reviewed.tier < to->view.tier || is_raised ||
                            !hash_equal(&approval->reviewed.inputs, &to->reviewed.inputs));
     const enum policy_lapse lapse = outdated ? POLICY_LAPSE_FACTS : POLICY_LAPSE_VOTER;
 
@@ -754,6 +756,38 @@ static enum tally_err put_findings(struct view_maker *maker)
     return err;
 }
 
+/* From feature level 7 on, an approval event has the class of the version's data. */
+static enum tally_err put_class(struct view_maker *maker)
+{
+    struct facts_view *to = maker->to;
+
+    if (maker->facts->governance.level < LEVEL_AGEING || !stages_about(maker->event->type) ||
+        !(asks(maker, ASKS_CLASSES) || is_reviewed(maker)))
+        return TALLY_OK;
+    enum tally_err err = usage_gather_subject(maker->event, maker->facts);
+
+    if (err == TALLY_OK)
+        err = input_classes_find(maker->entries, &maker->facts->usage.provenance, &to->classes);
+    if (err == TALLY_OK) input_classes_view(&to->classes.value, &to->view);
+    return err;
+}
+
+static bool is_stop(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN;
+}
+
+/* Anybody can raise a class by registering a copy, and must not block a rejection or a withdrawal
+ * in that way. The class can therefore only permit one. The view must be complete otherwise. */
+static enum tally_err put_class_of_stop(struct view_maker *maker)
+{
+    struct policy_decision decision;
+
+    if (!asks(maker, ASKS_CLASSES) || !policy_view_valid(&maker->to->view)) return TALLY_OK;
+    policy_decide(maker->policy, &maker->to->view, &decision, NULL);
+    return decision.allowed ? TALLY_OK : put_class(maker);
+}
+
 /* The stage of the version that is the subject. */
 static enum tally_err put_states(struct view_maker *maker)
 {
@@ -867,10 +901,13 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
         to->view.report_metrics.exact_names = to->view.below_level_5;
     }
     to->licences = (struct input_licences){.count = 0};
+    to->classes = (struct input_classes){.count = 0};
     err = gather_subject(&maker);
+    if (err == TALLY_OK && !is_stop(event)) err = put_class(&maker);
     if (err == TALLY_OK) err = gather_persons(&maker);
     if (err == TALLY_OK && is_reviewed(&maker)) {
         to->reviewed.tier = (uint8_t)to->view.tier;
+        to->reviewed.data_class = to->classes.value.highest;
         premises_inputs_digest(&facts->usage.provenance, &to->view, true, &to->reviewed.inputs);
     }
     if (err == TALLY_OK &&
@@ -880,6 +917,7 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
     if (err == TALLY_OK) err = gather_baselines(&maker);
     if (err == TALLY_OK) err = view_add_archives(&maker);
     if (err == TALLY_OK) apply_limits(&maker);
-    if (err != TALLY_OK || event->bytes.size == 0 || !asks(&maker, ASKS_FIELDS)) return err;
-    return gather_fields(&maker);
+    if (err == TALLY_OK && event->bytes.size > 0 && asks(&maker, ASKS_FIELDS))
+        err = gather_fields(&maker);
+    return err == TALLY_OK && is_stop(event) ? put_class_of_stop(&maker) : err;
 }

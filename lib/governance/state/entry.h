@@ -23,7 +23,7 @@
  *                  retraction.h       retracted subjects, and what registrations stated
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
- *   K              licences.h         the licences of bases and data sets
+ *   K              licences.h, classes.h  licences, and the classes of data sets
  *   L              in_use.h, terms.h  versions in use; environments with thresholds
  *   M              results.h          the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated

@@ -43,6 +43,7 @@ uint32_t shown_since(struct bytes key)
     case 'E':
         return LEVEL_ENDPOINTS;
     case 'K':
+        if (key.data[1] == 0 && key.size == 2 + HASH) return LEVEL_AGEING; /* a class */
         return key.data[1] != 0 || key.size == 1 + HASH ? LEVEL_APPLICATIONS : 0;
     case 'N':
     case 'O':

@@ -98,6 +98,8 @@ static void code_approval(struct codec *codec, void *value)
     if (!value_continues(codec, approval->reviewed.tier != 0)) return;
     VALUE_NUMBER(codec, approval->reviewed.tier, 1);
     value_hash(codec, &approval->reviewed.inputs);
+    if (value_continues(codec, approval->reviewed.data_class != 0))
+        VALUE_NUMBER(codec, approval->reviewed.data_class, 1);
 }
 
 enum tally_err approval_at(const struct entries *entries, const struct tally_hash *request,

@@ -48,6 +48,7 @@ TALLY_NODISCARD enum tally_err repetition_put(const struct entries *entries,
 struct reviewed {
     uint8_t tier;             /* 0: it was not kept, as below feature level 6 */
     struct tally_hash inputs; /* premises_inputs_digest() */
+    uint8_t data_class;       /* the highest that is stated for its data; or 0 */
 };
 
 struct approval {

@@ -128,6 +128,9 @@ static void code_terms(struct codec *codec, void *value)
     if (!value_continues(codec, terms_have_premises(terms))) return;
     code_premises(codec, &terms->premises);
     if (value_continues(codec, terms->of_level_7)) value_flag(codec, &terms->of_level_7);
+    if (!value_continues(codec, terms->premises.is_classed)) return;
+    value_flag(codec, &terms->premises.is_classed);
+    VALUE_NUMBER(codec, terms->premises.applied_class, 1);
 }
 
 enum tally_err terms_get(const struct entries *entries, const char *version,

@@ -41,8 +41,11 @@ struct premises {
     bool licensed;            /* the policy asked for licences, so the digest covers them */
     bool had_predecessor;     /* a version was in use */
     bool unreviewed_breakglass;
-    uint8_t tier_max; /* of its recipe; 0: it has none */
-    uint8_t data_class;
+    uint8_t tier_max;   /* of its recipe; 0: it has none */
+    uint8_t data_class; /* of the event itself */
+    /* From feature level 7 on: did the policy ask for the class, and which one did it see? */
+    bool is_classed;
+    uint8_t applied_class;      /* 0: unknown */
     uint32_t states, incidents; /* as in struct policy_view, like the next two lines */
     uint64_t requesters, authors, evaluators, deployers, owners;
     uint64_t requested_ms;

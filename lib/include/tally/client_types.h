@@ -366,6 +366,11 @@ struct tally_approvals_result {
      * inputs, oldest first. */
     const struct tally_retraction *retractions;
     size_t retractions_count;
+    /* If the query names a version, its data class or "unknown"; "" from an older node. */
+    const char *data_class;
+    /* The classes of the data sets among its inputs. */
+    const struct tally_input_class *classes;
+    size_t classes_count;
 };
 
 /* The result of a dry run with tally_client_ask(). */

@@ -18,6 +18,13 @@ struct tally_input_licence {
     const char *stated_by; /* The subject whose registration states it; "" if none does. */
 };
 
+/* The data class of a data set among the inputs of a version. */
+struct tally_input_class {
+    const char *input;      /* The subject of the data set. */
+    const char *data_class; /* "public", "internal", "confidential", "personal" or "unknown". */
+    const char *stated_by;  /* The data set that states it; "" if none does. */
+};
+
 /* A base, a data set or a source version that a version is built from, directly or through
  * others. If the query names a data set in place of a version, it is instead a subject whose
  * revocation, quarantine or withdrawal that data set inherits. */
@@ -43,6 +50,8 @@ struct tally_retraction {
     const char *licence;
     /* The retraction depends on a compromised key, so the claims apply again. */
     bool is_void;
+    /* The data class that it claimed, or "". */
+    const char *data_class;
 };
 
 /* A result that concerns a version, as the ledger judges it. */

@@ -134,6 +134,8 @@ static const struct event_field dataset_registered[] = {
                   "data sets with which it has a file in common, if the listed files do not "
                   "show that; needs feature level 5",
                   MAYBE, SORTED, INTO_ITEMS(shares_files_with)),
+    FIELD_ENUM("data_class", "the class of the data; needs feature level 7", MAYBE,
+               INTO(stated_class)),
 };
 static const char *check_sources(const Tally__Event *event)
 {

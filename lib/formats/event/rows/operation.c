@@ -277,6 +277,8 @@ static const struct event_field correction_recorded[] = {
                "the registration of a version, a base or a data set was entered in error; "
                "needs feature level 7",
                INTO(correction_recorded.retracts)),
+    FIELD_ENUM("data_class", "the correct class of a data set; needs feature level 7", MAYBE,
+               INTO(correction_recorded.data_class)),
 };
 static const char *check_correction(const Tally__Event *event)
 {
@@ -293,6 +295,10 @@ static const char *check_correction(const Tally__Event *event)
          (subject != SUBJECT_VERSION && subject != SUBJECT_BASE && subject != SUBJECT_DATASET)))
         return "correction_recorded.retracts needs the field 'registration', and a version, a "
                "base or a data set as the subject";
+    if (correction->data_class != 0 &&
+        (strcmp(correction->field, "data_class") != 0 || subject != SUBJECT_DATASET))
+        return "correction_recorded.data_class needs the field 'data_class', and a data set as "
+               "the subject";
     if (correction->kind != 0 &&
         (strcmp(correction->field, "kind") != 0 || subject != SUBJECT_ENVIRONMENT))
         return "correction_recorded.kind needs the field 'kind', and an environment as the "

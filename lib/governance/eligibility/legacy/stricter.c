@@ -6,6 +6,7 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/premises.h"
 #include "governance/eligibility/requirements.h"
@@ -114,9 +115,8 @@ static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *ve
 }
 
 /* Read the requirements that this version of the policy would set for the same approval. */
-static enum tally_err read_requirements(const struct inquiry *inquiry,
-                                        const struct verdict *verdict, uint64_t policy_version,
-                                        uint8_t environment_kind,
+static enum tally_err read_requirements(struct inquiry *inquiry, const struct verdict *verdict,
+                                        uint64_t policy_version, uint8_t environment_kind,
                                         struct requirements *ret_requirements)
 {
     const struct policy_person somebody = {
@@ -134,6 +134,9 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
     if (view.environment == NULL) return TALLY_E_NO_MEMORY;
     if (err == TALLY_OK)
         err = ancestry_view_promotion(inquiry, &verdict->concerns.provenance, &view);
+    if (err == TALLY_OK)
+        err = input_classes_view_approved(inquiry, &verdict->concerns.provenance,
+                                          &verdict->terms, &policy, &view, NULL);
     return err == TALLY_OK ? requirements_of(&policy, &view, arena, ret_requirements) : err;
 }
 
@@ -257,8 +260,12 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     inquiry_expect(inquiry, inquiry->governance.effective_ms);
     if (err != TALLY_OK || version == 0) return err;
     if (version == verdict->stage.policy && !gained_rules(verdict, environment) &&
-        !inherited_rules(inquiry, verdict))
-        return TALLY_OK;
+        !inherited_rules(inquiry, verdict)) {
+        bool has_class;
+
+        err = premises_class_changed(inquiry, verdict, &has_class);
+        if (err != TALLY_OK || !has_class) return err;
+    }
     err = policy_note_get(inquiry->entries, version, &note);
     if (err == TALLY_OK)
         err = read_requirements(inquiry, verdict, version, environment_kind, requirements);
@@ -283,7 +290,8 @@ static bool is_about_inputs(const struct policy_clause *clause)
             clause->state.states == 1U << POLICY_STATE_UNTRACED);
 }
 
-enum tally_err legacy_stricter_relax(struct arena *arena, struct policy *policy)
+enum tally_err legacy_stricter_relax(struct arena *arena, bool knows_class,
+                                     struct policy *policy)
 {
     struct policy_rule *rules = arena_zalloc(arena, policy->rules_count, sizeof *rules);
     uint32_t count = 0;
@@ -296,12 +304,13 @@ enum tally_err legacy_stricter_relax(struct arena *arena, struct policy *policy)
 
         if (left == NULL) return TALLY_E_NO_MEMORY;
         rule.clauses = left;
-        rule.clauses_count = rule.match.actors = rule.match.classes = 0;
+        rule.clauses_count = rule.match.actors = 0;
+        if (!knows_class) rule.match.classes = 0;
         for (uint32_t k = 0; k < whole->clauses_count; k++)
             if (is_about_inputs(&whole->clauses[k]))
                 left[rule.clauses_count++] = whole->clauses[k];
         if (rule.effect != POLICY_EFFECT_PERMIT &&
-            (whole->match.actors != 0 || whole->match.classes != 0))
+            (whole->match.actors != 0 || whole->match.classes != rule.match.classes))
             continue;
         if (rule.effect != POLICY_EFFECT_FORBID || rule.clauses_count == whole->clauses_count)
             rules[count++] = rule;
@@ -312,7 +321,7 @@ enum tally_err legacy_stricter_relax(struct arena *arena, struct policy *policy)
 }
 
 /* Can the policy in force judge the inputs differently than the approval did? */
-static enum tally_err may_differ(const struct inquiry *inquiry, const struct verdict *verdict,
+static enum tally_err may_differ(struct inquiry *inquiry, const struct verdict *verdict,
                                  const struct setting *environment, bool *ret_may)
 {
     const struct provenance *provenance = &verdict->concerns.provenance;
@@ -336,6 +345,7 @@ static enum tally_err may_differ(const struct inquiry *inquiry, const struct ver
     }
     for (uint32_t i = 0; i < licences.former_count; i++)
         *ret_may = *ret_may || licences.former[i].index > verdict->stage.index;
+    if (err == TALLY_OK && !*ret_may) err = premises_class_changed(inquiry, verdict, ret_may);
     *ret_may = *ret_may && version != 0;
     return err;
 }

@@ -14,7 +14,7 @@ TALLY_NODISCARD enum tally_err legacy_stricter_warn(struct inquiry *inquiry,
                                                     struct warnings *warnings);
 /* Remove everything from a decoded policy that asks about more than the inputs of a promotion,
  * so that it denies only what the whole policy certainly would. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err legacy_stricter_relax(struct arena *arena,
+TALLY_NODISCARD enum tally_err legacy_stricter_relax(struct arena *arena, bool knows_class,
                                                      struct policy *policy);
 
 #endif

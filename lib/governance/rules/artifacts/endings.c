@@ -2,7 +2,7 @@
  * (endings.h).
  *
  * A failure can be retracted only by its own actor. An override of any finding needs two
- * persons who may revoke versions, and so does a correction of a licence or of an
+ * persons who may revoke versions, and so does a correction of a licence, a class or an
  * environment's kind, because it can permit what the policy denied. An ending that depends on
  * a compromised key does not count, so it can be recorded again. */
 #include "governance/rules/artifacts/endings.h"
@@ -11,8 +11,10 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/adverse.h"
 #include "governance/eligibility/inquiry.h"
+#include "governance/rules/artifacts/data_classes.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/govern.h"
+#include "governance/state/classes.h"
 #include "governance/state/data_files.h"
 #include "governance/state/licences.h"
 
@@ -25,15 +27,21 @@ static enum tally_err gather_correction(const struct event *event, struct facts 
     struct decide_objection *objection = &facts->facts.objection;
     struct stated_licence licence = {.index = 0};
     struct setting environment = {.grade = 0};
-    const enum tally_err err = event->correction_recorded.kind != 0
-                                   ? setting_get(entries, event->subject, &environment)
-                                   : licence_of_subject(entries, event->subject, &licence);
+    struct stated_class stated = {.index = 0};
+    enum tally_err err;
 
+    if (event->correction_recorded.kind != 0)
+        err = setting_get(entries, event->subject, &environment);
+    else if (event->correction_recorded.data_class != 0)
+        err = class_of_subject(entries, event->subject, &stated);
+    else
+        err = licence_of_subject(entries, event->subject, &licence);
     if (err != TALLY_OK) return err;
     objection->corrects = true;
     objection->holds = hash_equal(&event_ref(event, REL_CORRECTS)->event_hash,
                                   &facts->facts.subject.registration) &&
                        environment.corrections.count < CORRECTIONS_MAX &&
+                       stated.corrections_count < CORRECTIONS_MAX &&
                        licence.corrections.count < CORRECTIONS_MAX;
     return artifacts_count_signers(event, facts, &objection->persons);
 }
@@ -234,6 +242,8 @@ void endings_decide(const struct decide_objection *objection, struct failures *f
 
 enum tally_err endings_change(const struct event *event, const struct facts *facts)
 {
+    if (facts->facts.objection.corrects && event_stated_class(event) != 0)
+        return data_classes_change(event, facts);
     if (facts->facts.objection.corrects) return apply_correction(facts->govern, event);
     if (!facts->facts.objection.answered || !facts->overrides_failure) return TALLY_OK;
     return retracted_put(facts->entries, &event_ref(event, REL_CORRECTS)->event_hash,

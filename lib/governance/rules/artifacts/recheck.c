@@ -194,6 +194,14 @@ static enum tally_err view_promotion(struct work *work, struct policy_view *ret_
     if (err == TALLY_OK) err = ancestry_applied_tier(&work->inquiry, &concerns, &tier);
     if (err != TALLY_OK) return err;
     *ret_view = (struct policy_view){.tier = (enum policy_tier)tier};
+    if (inquiry_at_level_7(&work->inquiry) &&
+        input_classes_matter(&work->govern->policy.policy)) {
+        struct input_classes classes;
+
+        err = input_classes_find(work->inquiry.entries, &concerns.provenance, &classes);
+        if (err != TALLY_OK) return err;
+        input_classes_view(&classes.value, ret_view);
+    }
     return ancestry_view_promotion(&work->inquiry, &concerns.provenance, ret_view);
 }
 

@@ -13,6 +13,7 @@
 #include "formats/event/event.h"
 #include "formats/event/prompts.h"
 #include "governance/rules/artifacts/applications.h"
+#include "governance/rules/artifacts/data_classes.h"
 #include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/test_links.h"
 #include "governance/state/application.h"
@@ -582,6 +583,7 @@ enum tally_err registrations_change(const struct event *event, const struct fact
         err = put_licence(facts->entries, event, &facts->registration);
     if (err == TALLY_OK && event->type == EVENT_DATASET_REGISTERED)
         err = data_sets_change(event, facts);
+    if (err == TALLY_OK) err = data_classes_change(event, facts);
     return err == TALLY_OK && event->type != EVENT_RUN_STARTED ? put_registered(event, facts)
                                                                : err;
 }

@@ -327,6 +327,28 @@ static enum tally_err gather_kind(struct policy_view view, struct facts *facts)
     return err;
 }
 
+/* Depend on the corrections without which the data could have a class that the policy refuses. */
+static enum tally_err gather_classes(const struct event *event, struct policy_view view,
+                                     struct facts *facts)
+{
+    struct indexes needed;
+    uint32_t refused = 0;
+
+    if (facts->view.classes.corrected_index == 0 || is_denied(facts->govern, &view))
+        return TALLY_OK;
+    for (uint32_t each = 0; each <= POLICY_CLASS_PERSONAL; each++) {
+        view.unknown &= ~(uint32_t)FACT_DATA_CLASS;
+        view.data_class = (enum policy_class)event->data_class;
+        input_classes_view(&(struct class_value){.highest = (uint8_t)each}, &view);
+        if (is_denied(facts->govern, &view)) refused |= 1U << each;
+    }
+    enum tally_err err = input_classes_needed(&facts->view.classes, refused, &needed);
+
+    for (uint32_t i = 0; i < needed.count && err == TALLY_OK; i++)
+        err = authorisation_add_record(facts, needed.items[i]);
+    return err;
+}
+
 /* The policy must allow the promotion without all the grants and corrections on which it does
  * not depend, so each trial keeps the changes that the earlier ones made to the view. */
 enum tally_err approval_premises_gather(const struct event *event, struct facts *facts)
@@ -360,6 +382,7 @@ enum tally_err approval_premises_gather(const struct event *event, struct facts 
         view.licences_count--;
         err = authorisation_add_record(facts, licences->former[i].index);
     }
+    if (err == TALLY_OK) err = gather_classes(event, view, facts);
     return err == TALLY_OK ? gather_kind(view, facts) : err;
 }
 
@@ -428,7 +451,8 @@ static enum tally_err put_signers(const struct facts *facts, struct premises *pr
 }
 
 /* Fill in everything but tier_max, for an allowed promotion. */
-static enum tally_err make_premises(const struct facts *facts, struct premises *premises)
+static enum tally_err make_premises(const struct event *event, const struct facts *facts,
+                                    struct premises *premises)
 {
     const struct policy_view *view = &facts->view.view;
 
@@ -438,7 +462,8 @@ static enum tally_err make_premises(const struct facts *facts, struct premises *
                           .had_predecessor = view->version_in_use != NULL,
                           .unreviewed_breakglass = view->unreviewed_breakglass,
                           .tier_max = premises->tier_max,
-                          .data_class = (uint8_t)view->data_class,
+                          .data_class = (uint8_t)event->data_class,
+                          .applied_class = (uint8_t)view->data_class,
                           .states = view->states,
                           .incidents = view->incidents,
                           .requesters = view->requesters,
@@ -447,6 +472,8 @@ static enum tally_err make_premises(const struct facts *facts, struct premises *
                           .deployers = view->deployers,
                           .owners = view->owners,
                           .requested_ms = view->requested_ms};
+    premises->is_classed = facts->governance.level >= LEVEL_AGEING &&
+                           (facts->in_force->asks[view->event] & ASKS_CLASSES) != 0;
     premises_digest(&facts->usage.provenance, view, premises->licensed, &premises->inputs);
     return put_signers(facts, premises);
 }
@@ -464,7 +491,7 @@ enum tally_err approval_terms_put(const struct event *event, const struct facts 
     if (lifetime_ms != 0) terms.expires_ms = time_after(facts->govern->time_ms, lifetime_ms);
     if (err == TALLY_OK && !hash_is_zero(&event->transition.request))
         err = add_voters(entries, event, &facts->request, &terms);
-    if (err == TALLY_OK) err = make_premises(facts, &terms.premises);
+    if (err == TALLY_OK) err = make_premises(event, facts, &terms.premises);
     if (err == TALLY_OK) err = transition_environment_put(entries, &event->hash, environment);
     if (err == TALLY_OK) err = terms_put(entries, event->subject, environment, &terms);
     if (err != TALLY_OK) return err;

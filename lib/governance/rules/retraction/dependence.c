@@ -1,4 +1,4 @@
-/* A retracted subject keeps its own model, inputs and licence, so it shows what its content
+/* A retracted subject keeps its own model, inputs, licence and class, so it shows what its content
  * would have without the retraction. */
 #include "governance/rules/retraction/dependence.h"
 
@@ -48,10 +48,20 @@ struct key_owners {
     struct names subjects;
 };
 
-/* Add those whose claims would reach the item. A base or data set inherits from older ones. */
+static bool contains(const struct provenance_item *item, const struct registration *subject)
+{
+    const struct hashes contained = {item->contained_count, item->registration.keys.items};
+
+    for (uint32_t i = 0; i < subject->own_count; i++)
+        if (hashes_have(&contained, &subject->keys.items[i])) return true;
+    return false;
+}
+
+/* Add those whose claims would reach the item. A base or data set inherits from older ones, but a data set also has the class of `newer` ones. */
 static enum tally_err add_claimants(const struct entries *entries,
                                     const struct provenance_item *item,
-                                    struct key_owners *of_keys, struct names *claimants)
+                                    struct key_owners *of_keys, struct names *claimants,
+                                    struct names *newer)
 {
     struct names subjects = {.count = 0};
     enum tally_err err = TALLY_OK;
@@ -73,6 +83,8 @@ static enum tally_err add_claimants(const struct entries *entries,
         if (subject.index < item->registration.index ||
             (item->what == ITEM_VERSION && subject.kind != 0))
             err = names_add(entries->arena, claimants, subjects.items[i]);
+        else if (item->what == ITEM_DATA && contains(item, &subject))
+            err = names_add(entries->arena, newer, subjects.items[i]);
     }
     return err;
 }
@@ -93,6 +105,23 @@ static enum tally_err refuses_licences(const struct facts *facts,
     policy_decide(facts->facts.governed.policy, &view, &decision, NULL);
     *ret_refuses = !decision.allowed;
     return TALLY_OK;
+}
+
+static enum tally_err depend_if_class_refused(struct facts *facts, const char *claimant)
+{
+    struct policy_view view = facts->view.view;
+    struct policy_decision decision;
+    struct provenance claimed;
+    struct input_classes classes;
+    enum tally_err err = provenance_read_current(facts->entries, facts->governance.level,
+                                                 claimant, NULL, NULL, &claimed);
+
+    if (err == TALLY_OK) err = input_classes_find(facts->entries, &claimed, &classes);
+    if (err != TALLY_OK || classes.value.highest <= (uint8_t)view.data_class) return err;
+    view.data_class = (enum policy_class)classes.value.highest;
+    policy_decide(facts->facts.governed.policy, &view, &decision, NULL);
+    if (decision.allowed) return TALLY_OK;
+    return authorisation_add_record(facts, claimed.items[0].registration.retracted_index);
 }
 
 /* A higher tier matters under any policy, because the voters saw the lower one. */
@@ -122,7 +151,7 @@ enum tally_err retraction_dependence_gather(const struct event *event, struct fa
 {
     const struct provenance *provenance = &facts->usage.provenance;
     const struct decide_governed *governed = &facts->facts.governed;
-    struct names claimants = {.count = 0};
+    struct names claimants = {.count = 0}, newer = {.count = 0};
 
     if (facts->governance.level < LEVEL_AGEING || event->type != EVENT_STAGE_TRANSITIONED ||
         governed->policy == NULL || governed->too_many || !facts->usage.known)
@@ -132,8 +161,12 @@ enum tally_err retraction_dependence_gather(const struct event *event, struct fa
     enum tally_err err = of_keys == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     for (uint32_t i = 0; i < provenance->established_count && err == TALLY_OK; i++)
-        err = add_claimants(facts->entries, &provenance->items[i], of_keys, &claimants);
+        err = add_claimants(facts->entries, &provenance->items[i], of_keys, &claimants, &newer);
     for (uint32_t i = 0; i < claimants.count && err == TALLY_OK; i++)
         err = depend_if_stricter(facts, claimants.items[i]);
+    if (err != TALLY_OK || !input_classes_matter(governed->policy)) return err;
+    err = names_add_all(facts->entries->arena, &claimants, &newer);
+    for (uint32_t i = 0; i < claimants.count && err == TALLY_OK; i++)
+        err = depend_if_class_refused(facts, claimants.items[i]);
     return err;
 }

@@ -4,6 +4,7 @@
 
 #include "base/work.h"
 #include "crypto/hash.h"
+#include "governance/rules/artifacts/data_classes.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/artifacts/test_links.h"
@@ -398,6 +399,7 @@ enum tally_err rebuild_around(const struct entries *entries, const struct catalo
             err = rebuild_inputs(&rebuild, each);
     }
     if (err == TALLY_OK) err = rebuild_licences(entries, catalogue, subject);
+    if (err == TALLY_OK) err = data_classes_rebuild(entries, catalogue, subject);
     for (uint32_t i = 0; i < rebuild.changed.count && err == TALLY_OK; i++)
         err = void_summaries(entries, &rebuild.changed.items[i], index);
     return err == TALLY_OK ? hashes_add_all(entries->arena, changed, rebuild.changed) : err;
