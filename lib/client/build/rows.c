@@ -70,7 +70,7 @@ static const struct workflow_option effort[] = {
 
 /* The members that `override` and its alias share. */
 #define OVERRIDE                                                                               \
-    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind retracts",                 \
+    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind retracts data_class",      \
     .more = objection, .take = take_override, .find = find_objection,                          \
     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
 
@@ -260,7 +260,9 @@ static const struct workflow rows[] = {
              "quarantines of every data set that has one of its data files. The command finds "
              "these itself, and prints them. Use --derived-from for data that were filtered, "
              "converted or otherwise changed, and for synthetic data. It takes the NAME of a "
-             "data set, base/NAME or MODEL/VERSION. Separate several names with commas.",
+             "data set, base/NAME or MODEL/VERSION. Separate several names with commas.\n\n"
+             "--data-class needs feature level 7. Data keep the highest class of their sources "
+             "and of the same content under other names; only 'tally correct' lowers a class.",
      .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,
@@ -726,30 +728,32 @@ static const struct workflow rows[] = {
      .found = "field retracts",
      .take = take_correction,
      .find = find_corrected,
-     .summary = "correct a registered licence, or the kind of an environment",
-     .text = "Give --licence for a base or a data set, and --kind for an environment. --file "
-             "is the document with the reasons. Two people must sign, and both must be allowed "
-             "to revoke versions of every model. The command needs feature level 5.\n\nThe new "
-             "licence replaces the old one wherever that applied, also for the same content "
-             "under other names. Existing approvals stay. Those that the policy would now deny "
-             "get the warning stricter_policy, and open votes on the old facts stop counting.",
+     .summary = "correct a licence, a data class, or the kind of an environment",
+     .text = "Give --licence for a base or a data set, --data-class for a data set, or --kind "
+             "for an environment. --file is the document with the reasons. Two people must "
+             "sign, and both must be allowed to revoke versions of every model. The command "
+             "needs feature level 5, and --data-class needs level 7.\n\n--data-class sets, "
+             "raises or lowers the class. A new licence replaces the old one wherever that "
+             "applied, also for the same content under other names. Existing approvals stay. "
+             "Those that the policy would now deny get the warning stricter_policy, and open "
+             "votes on the old facts stop counting.",
      .example =
          "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
     {.name = "retract",
      .type = EVENT_CORRECTION_RECORDED,
-     .found = "field licence kind retracts",
+     .found = "field licence kind retracts data_class",
      .take = take_mistake,
      .find = find_mistake,
      .summary = "take back a registration that was a mistake",
      .text = "--subject is a version, a base or a data set, and --file is the document with "
-             "the reason. The inputs, the licence and the model that the registration claimed "
-             "no longer apply to other subjects with the same content. The command first "
-             "names the versions that change. Tally cannot verify that the claim was a "
-             "mistake.\n\nTwo people must sign, as for 'tally override', and at least one of "
-             "them must not be an author of the subject. The subject must not be approved, "
-             "serving, or an input of another subject. A retraction ends no finding and cannot "
-             "be undone, and the name cannot be used again. The command needs feature level "
-             "7. To retract a result, use 'tally evaluate retract'.",
+             "the reason. The inputs, the licence, the data class and the model that the "
+             "registration claimed no longer apply to other subjects with the same content. "
+             "The command first names the versions that change. Tally cannot verify that the "
+             "claim was a mistake.\n\nTwo people must sign, as for 'tally override', and at "
+             "least one of them must not be an author of the subject. The subject must not be "
+             "approved, serving, or an input of another subject. A retraction ends no finding "
+             "and cannot be undone, and the name cannot be used again. The command needs "
+             "feature level 7. To retract a result, use 'tally evaluate retract'.",
      .example = "--subject=model/credit-scorer/version/8 --file=reason.txt --with=bob"},
 
     /* ---- Handle incidents and emergencies ---- */

@@ -18,6 +18,7 @@
 #include "formats/event/outcome.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/storage/codec.h"
 #include "ledger/views/version_inputs.h"
@@ -590,6 +591,34 @@ static enum tally_err judge_kind(struct remarks *remarks)
     return err;
 }
 
+/* Say so if a data set does not get the class that its registration or correction states. */
+static enum tally_err judge_class(struct remarks *remarks, uint32_t stated)
+{
+    const char *subject = remarks->event->subject;
+    struct provenance provenance;
+    struct input_classes classes;
+
+    if (stated == 0) return TALLY_OK;
+    enum tally_err err = provenance_read(&remarks->after, remarks->facts->governance.level,
+                                         subject, NULL, NULL, &provenance);
+
+    if (err == TALLY_OK) err = input_classes_find(&remarks->after, &provenance, &classes);
+    if (err != TALLY_OK) return err;
+    if (classes.value.highest > stated)
+        remarks_add(
+            remarks,
+            "%s counts as %s, and not as %s, because %s states that class; 'tally correct' "
+            "lowers a class, and the same content needs it under every name",
+            subject, class_word(classes.value.highest), class_word((uint8_t)stated),
+            classes.value.stated_by);
+    else if (class_value_class(&classes.value) == 0 && classes.value.unclassified != NULL)
+        remarks_add(
+            remarks,
+            "the class of %s stays unknown, because %s has none; 'tally correct' states it",
+            subject, classes.value.unclassified);
+    return TALLY_OK;
+}
+
 /* Judge the event by the state after it. */
 static enum tally_err judge_outcome(struct remarks *remarks)
 {
@@ -606,6 +635,8 @@ static enum tally_err judge_outcome(struct remarks *remarks)
         return remarks_of_start(remarks);
     case EVENT_CORRECTION_RECORDED:
         if (event->correction_recorded.kind != 0) return judge_kind(remarks);
+        if (event->correction_recorded.data_class != 0)
+            return judge_class(remarks, event->correction_recorded.data_class);
         if (!bytes_begin_with(text_bytes(event->correction_recorded.field),
                               text_bytes(EVENT_OVERRIDE)))
             return TALLY_OK;
@@ -629,8 +660,11 @@ static enum tally_err judge_outcome(struct remarks *remarks)
         return remarks_of_incident(remarks);
     case EVENT_BREAKGLASS_REVIEWED:
         return remarks_of_review(remarks);
-    case EVENT_DATASET_REGISTERED:
-        return remarks_of_data_set(remarks);
+    case EVENT_DATASET_REGISTERED: {
+        const enum tally_err err = judge_class(remarks, event->stated_class);
+
+        return err == TALLY_OK ? remarks_of_data_set(remarks) : err;
+    }
     case EVENT_RUN_STARTED:
         tell_if_long(remarks, &remarks->facts->usage.provenance);
         return TALLY_OK;

@@ -65,6 +65,17 @@ def test_a_refusal_compares_the_folder_with_the_named_version(adapter, ledger, t
     assert answer.differences == "missing: adapter_model.safetensors"
 
 
+def test_a_data_set_may_state_its_class(ledger, tmp_path):
+    data = tmp_path / "people.jsonl"
+    data.write_text('{"name": "Ada"}\n')
+    options = {"dataset": "people", "once": True}
+    first = ledger.command("dataset register", data, data_class="internal", **options)
+    again = ledger.command("dataset register", data, data_class="internal", **options)
+    assert again.index == first.index
+    with pytest.raises(DeniedError):
+        ledger.command("dataset register", data, data_class="personal", **options)
+
+
 def test_a_data_set_may_name_its_sources(ledger, tmp_path):
     data = tmp_path / "train.jsonl"
     data.write_text('{"text": "raw"}\n')

@@ -22,12 +22,27 @@ enum tally_err find_now(struct workflow_run *run)
 
 /* ---- corrections ------------------------------------------------------------------------- */
 
+static enum tally_err take_class(struct workflow_run *run)
+{
+    if (event_subject_kind(run->subject, NULL) != SUBJECT_DATASET)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--subject=%s: only dataset/NAME takes --data-class; a version "
+                             "has the highest class of its data sets",
+                             run->subject);
+    if (workflow_has(run, "licence") || workflow_has(run, "kind"))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "a correction changes one fact; give --data-class without "
+                             "--licence and --kind");
+    return workflow_set(run, "field", json_string("data_class"));
+}
+
 enum tally_err take_correction(struct workflow_run *run)
 {
     const enum event_subject_kind subject = event_subject_kind(run->subject, NULL);
     const bool is_environment = subject == SUBJECT_ENVIRONMENT;
     const char *field = is_environment ? "kind" : "licence";
 
+    if (workflow_has(run, "data_class")) return take_class(run);
     if (!is_environment && subject != SUBJECT_BASE && subject != SUBJECT_DATASET)
         return context_failf(run->context, TALLY_E_INVALID,
                              "--subject=%s: only base/NAME, dataset/NAME and environment/NAME "
@@ -38,16 +53,19 @@ enum tally_err take_correction(struct workflow_run *run)
                              "a correction of %s takes --%s, and not --%s", run->subject, field,
                              is_environment ? "licence" : "kind");
     if (!workflow_has(run, field))
-        return context_failf(run->context, TALLY_E_INVALID,
-                             "a correction of %s takes --%s, which is missing", run->subject,
-                             field);
+        return context_failf(
+            run->context, TALLY_E_INVALID, "a correction of %s takes --%s%s, which is missing",
+            run->subject, field,
+            subject == SUBJECT_DATASET ? OPTION_WORDS(run->context, " or --data-class") : "");
     return workflow_set(run, "field", json_string(field));
 }
 
 enum tally_err find_corrected(struct workflow_run *run)
 {
     const char *licence = context_text(run->context, "licence");
-    enum tally_err err = find_require_level(run, LEVEL_EVIDENCE, "'tally correct'");
+    enum tally_err err = workflow_has(run, "data_class")
+                             ? find_require_level(run, LEVEL_AGEING, "--data-class")
+                             : find_require_level(run, LEVEL_EVIDENCE, "'tally correct'");
 
     if (err == TALLY_OK) err = find_refer(run, "REL_CORRECTS", run->subject);
     if (err != TALLY_OK || licence == NULL) return err;

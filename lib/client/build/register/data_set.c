@@ -611,6 +611,23 @@ static enum tally_err connect_data_set(struct workflow_run *run, struct tally_ha
     return err;
 }
 
+/* The ledger denies a second registration, but its remedy is another name. */
+static enum tally_err check_class(struct workflow_run *run)
+{
+    struct history history = {.count = 0};
+
+    if (!workflow_has(run, "data_class")) return TALLY_OK;
+    enum tally_err err = find_require_level(run, LEVEL_AGEING, "--data-class");
+
+    if (err == TALLY_OK)
+        err = find_history(run, run->subject, EVENT_DATASET_REGISTERED, &history);
+    if (err == TALLY_OK && history.count > 0)
+        context_note(run->context,
+                     "%s is already registered; only 'tally correct' sets or changes its class",
+                     run->subject);
+    return err;
+}
+
 enum tally_err data_set_take(struct workflow_run *run)
 {
     const struct event_artifact *earlier =
@@ -620,8 +637,9 @@ enum tally_err data_set_take(struct workflow_run *run)
 
     (void)out_hash_in(artifact_of(run), "manifest_root", &root);
     if (earlier != NULL && hash_equal(&earlier->manifest_root, &root)) return take_again(run);
-    const enum tally_err err = find_level(run, &level);
+    enum tally_err err = find_level(run, &level);
 
+    if (err == TALLY_OK) err = check_class(run);
     if (err != TALLY_OK) return err;
     JSON_EACH (json_object_get(run->payload, "derived_from"), source)
         if (level < LEVEL_APPLICATIONS && !text_begins(json_string_value(source), "dataset/"))
