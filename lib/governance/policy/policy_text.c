@@ -596,3 +596,24 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
     }
     return to;
 }
+
+const char *policy_text_class(const struct policy_rule *rule, const struct policy_view *view,
+                              char to[POLICY_TEXT_SIZE])
+{
+    struct text text = text_begin(to, POLICY_TEXT_SIZE);
+    const char *data = view->data_class_of;
+
+    if (rule->match.classes == 0) return to;
+    if ((view->unknown & FACT_DATA_CLASS) == 0)
+        text_put(&text, "%s has the data class %s", data != NULL ? data : "the event",
+                 policy_word_text(POLICY_WORD_CLASS, view->data_class));
+    else if (data != NULL)
+        text_put(&text,
+                 "the data class of %s is unknown; two people can state it with 'tally correct "
+                 "--subject=%s --data-class=CLASS'",
+                 data, data);
+    else
+        text_put(&text, "the data class is unknown unless a version declares its data with "
+                        "'tally register --trained-on'");
+    return to;
+}

@@ -14,6 +14,10 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
 /* Explain why a clause does not hold: "1 of 2 found". Returns `to`. */
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE]);
+/* Explain which data give the event its class, or how to state an unknown one, as a phrase that
+ * can follow "because". It is "" if the rule names no class. Returns `to`. */
+const char *policy_text_class(const struct policy_rule *rule, const struct policy_view *view,
+                              char to[POLICY_TEXT_SIZE]);
 /* Explain whether an approval counts for a clause: "principal/bo (approve): the approval
  * counts". Returns `to`. */
 const char *policy_text_approval(const struct policy_approvals *clause,

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
@@ -235,8 +236,15 @@ static const char *lacks(struct approval_check *checker, uint32_t rule, uint32_t
         if (miss->rule != rule || miss->clause != clause || miss->lack == POLICY_LACK_FIELD ||
             miss->lack == POLICY_LACK_FIELD_NONE)
             continue;
-        return policy_text_lack(&policy->rules[rule].clauses[clause],
-                                &checker->facts->view.view, miss, text);
+        const struct policy_view *view = &checker->facts->view.view;
+        struct text joined = text_begin(text, POLICY_TEXT_SIZE);
+        char part[POLICY_TEXT_SIZE];
+
+        text_put(&joined, "%s",
+                 policy_text_lack(&policy->rules[rule].clauses[clause], view, miss, part));
+        if (policy_text_class(&policy->rules[rule], view, part)[0] != '\0')
+            text_put(&joined, "; it is required because %s", part);
+        return text;
     }
     return "";
 }

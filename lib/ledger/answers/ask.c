@@ -36,6 +36,34 @@ static bool has_cause(const struct policy_clause *clause, const struct policy_vi
                                     miss->result->verdict == POLICY_VERDICT_INCONCLUSIVE);
 }
 
+/* Name the data for whose class a failed rule applies, or a needed PERMIT does not. */
+static void put_classes(struct text *text, const struct decide_governed *governed,
+                        const struct policy_decision *decision)
+{
+    const struct policy *policy = governed->policy;
+    const struct policy_view *view = governed->view;
+    char cause[POLICY_TEXT_SIZE];
+
+    if (view->data_class == 0 && (view->unknown & FACT_DATA_CLASS) == 0) return;
+    for (uint32_t i = 0; i < decision->failed_count; i++) {
+        const struct policy_rule *rule = policy_rule_of(policy, decision->failed[i]);
+
+        if (rule != NULL && rule->effect != POLICY_EFFECT_PERMIT && rule->match.classes != 0)
+            text_put(text, "%s%s applies because %s", text->at == 0 ? "" : "; ", rule->name,
+                     policy_text_class(rule, view, cause));
+    }
+    for (uint32_t i = 0; decision->permitted_by == 0 && i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+        struct policy_rule for_any_class = *rule;
+
+        for_any_class.match.classes = 0;
+        if (rule->effect == POLICY_EFFECT_PERMIT && !policy_matches(policy, rule, view) &&
+            policy_matches(policy, &for_any_class, view))
+            text_put(text, "%s%s does not apply because %s", text->at == 0 ? "" : "; ",
+                     rule->name, policy_text_class(rule, view, cause));
+    }
+}
+
 /* Name the metrics, test data and licences that are refused, and what a permitting rule lacks.
  * Returns false if out of memory. */
 static bool put_causes(struct text *text, const char *joined,
@@ -59,6 +87,7 @@ static bool put_causes(struct text *text, const char *joined,
             text_put(text, "%s%s: %s", joined[0] == '\0' ? "" : "; ", rule->name,
                      policy_text_lack(clause, governed->view, miss, lack));
     }
+    put_classes(text, governed, &decision);
     return true;
 }
 

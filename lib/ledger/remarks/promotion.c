@@ -181,6 +181,10 @@ static enum tally_err judge_policy(struct remarks *remarks, struct approval_chec
 
         if (rule != NULL && rule->effect == POLICY_EFFECT_FORBID && is_for_any_actor(rule))
             remarks_add(remarks, NO_PROMOTION "the rule %s forbids it", rule->name);
+        if (rule != NULL && rule->effect != POLICY_EFFECT_PERMIT && rule->match.classes != 0 &&
+            is_for_any_actor(rule))
+            remarks_add(remarks, "the rule %s applies because %s", rule->name,
+                        policy_text_class(rule, &facts->view, lack));
     }
     for (uint32_t i = 0; i < checker->misses->count; i++) {
         const struct policy_miss *miss = &checker->misses->items[i];

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "base/text/text.h"
 #include "explain/policy_load.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
@@ -124,19 +125,27 @@ static void print_forbid(struct output *output, const struct policy_why *why, ui
                  clause_location(why, number, i, location));
 }
 
+/* Returns which data make the rule match, or NULL if it names no class. */
+static const char *class_of(const struct policy_why *why, const struct policy_rule *rule,
+                            char to[POLICY_TEXT_SIZE])
+{
+    return why->view == NULL ? NULL : text_or_null(policy_text_class(rule, why->view, to));
+}
+
 static void print_rule(struct output *output, const struct policy_why *why, uint32_t number)
 {
     const struct policy_rule *rule = &why->policy->rules[number];
     const char *word = failed(why, rule->id)                  ? "failed"
                        : rule->effect == POLICY_EFFECT_PERMIT ? "permits"
                                                               : "held";
-    char location[LOCATION_SIZE] = "";
+    char location[LOCATION_SIZE] = "", text[POLICY_TEXT_SIZE];
 
     if (why->locations != NULL)
         (void)snprintf(location, sizeof location, " (%s:%u)", why->path,
                        why->locations[number].rule.line);
     out_line(output, word, "%s %u %s%s", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
              rule->id, rule->name, location);
+    if (class_of(why, rule, text) != NULL) out_line(output, "  data", "%s", text);
     if (rule->effect == POLICY_EFFECT_FORBID) {
         print_forbid(output, why, number);
         return;
@@ -185,7 +194,9 @@ static json_t *json_rule(const struct policy_why *why, uint32_t number)
     json_t *object = json_pack("{s:i, s:s, s:s, s:o}", "id", rule->id, "name", rule->name,
                                "effect", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
                                failed(why, rule->id) ? "missing" : "clauses", clauses);
+    char text[POLICY_TEXT_SIZE];
 
+    out_set_text(object, "data", class_of(why, rule, text));
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (is_told(why, number, i)) out_push(clauses, json_clause(why, number, i));
     if (why->locations != NULL)
