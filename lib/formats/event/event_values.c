@@ -21,6 +21,11 @@ static const char *word_of(const ProtobufCEnumDescriptor *values, int value,
     return lower;
 }
 
+static bool is_signed(const ProtobufCFieldDescriptor *field)
+{
+    return field->type == PROTOBUF_C_TYPE_SINT32 || field->type == PROTOBUF_C_TYPE_SINT64;
+}
+
 /* Returns false if the field is absent, or has a form that rules cannot match. */
 static bool value_of(const struct event_field *row, const ProtobufCFieldDescriptor *field,
                      const void *at, struct arena *arena, struct event_value *ret_value,
@@ -41,8 +46,7 @@ static bool value_of(const struct event_field *row, const ProtobufCFieldDescript
         return ret_value->text[0] != '\0';
     case FORM_NUMBER:
     case FORM_TIME:
-        if (field->type == PROTOBUF_C_TYPE_SINT32 || field->type == PROTOBUF_C_TYPE_SINT64)
-            return false;
+        if (is_signed(field)) return false;
         ret_value->number =
             canon_value_size(field) == 4 ? *(const uint32_t *)at : *(const uint64_t *)at;
         return true;
@@ -77,6 +81,51 @@ enum tally_err event_values(struct bytes event, struct arena *arena,
             ++*ret_count;
     }
     return err;
+}
+
+static bool has_word(const ProtobufCEnumDescriptor *values, const char *word)
+{
+    const size_t prefix = strlen(values->values[0].name) - strlen("UNSPECIFIED");
+
+    for (unsigned i = 1; i < values->n_values; i++) {
+        const char *name = values->values[i].name + prefix;
+        size_t at = 0;
+
+        while (name[at] != '\0' && tolower((unsigned char)name[at]) == (unsigned char)word[at])
+            at++;
+        if (name[at] == '\0' && word[at] == '\0') return true;
+    }
+    return false;
+}
+
+bool event_value_possible(enum event_type type, const struct event_value *value)
+{
+    const struct event_message *rows = event_payload(type);
+
+    for (size_t i = 0; i < rows->fields_count; i++) {
+        const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
+
+        if (field->label == PROTOBUF_C_LABEL_REPEATED ||
+            strcmp(rows->fields[i].name, value->name) != 0)
+            continue;
+        switch (rows->fields[i].form) {
+        case FORM_ENUM:
+            return value->text != NULL &&
+                   (value->text[0] == '\0' || has_word(field->descriptor, value->text));
+        case FORM_SEGMENT:
+        case FORM_TEXT:
+        case FORM_SUBJECT:
+        case FORM_SCOPE:
+            return value->text != NULL;
+        case FORM_NUMBER:
+        case FORM_TIME:
+        case FORM_FLAG:
+            return value->text == NULL && !is_signed(field);
+        default:
+            return false;
+        }
+    }
+    return false;
 }
 
 const char *event_value_text(struct bytes event, const char *name, struct arena *arena)

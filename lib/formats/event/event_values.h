@@ -4,11 +4,13 @@
 #ifndef EVENT_EVENT_VALUES_H
 #define EVENT_EVENT_VALUES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "formats/event/event_types.h"
 
 struct event_value {
     const char *name; /* as in proto/event.proto */
@@ -22,6 +24,10 @@ struct event_value {
 TALLY_NODISCARD enum tally_err event_values(struct bytes event, struct arena *arena,
                                             struct event_value *ret_values, uint32_t max,
                                             uint32_t *ret_count);
+
+/* Can event_values() list such a value for this type? The number is not compared, the text only
+ * for an enum, and the text "" stands for any. */
+bool event_value_possible(enum event_type type, const struct event_value *value);
 /* The `text` of one of those values, or NULL if it is absent or cannot be read. */
 const char *event_value_text(struct bytes event, const char *name, struct arena *arena);
 

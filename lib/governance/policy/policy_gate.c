@@ -97,16 +97,18 @@ static bool subject_possible(const struct policy_match *match,
 }
 
 /* Genesis, recoveries, names and the rotation of root keys are not subject to a policy. */
-static bool is_asked(const struct event_type_info *info)
-{
-    return info->closed == NULL && info->type != EVENT_ROOT_ROTATED && !info->by_role;
-}
-
-static bool can_match(const struct policy_match *match, uint32_t event)
+bool policy_gate_governs(uint32_t event)
 {
     const struct event_type_info *info = policy_event(event);
 
-    return policy_names_event(match, event) && is_asked(info) &&
+    return info->closed == NULL && info->type != EVENT_ROOT_ROTATED && !info->by_role;
+}
+
+bool policy_gate_can_match(const struct policy_match *match, uint32_t event)
+{
+    const struct event_type_info *info = policy_event(event);
+
+    return policy_names_event(match, event) && policy_gate_governs(event) &&
            (facts_of(match) & ~policy_event_facts(event)) == 0 && subject_possible(match, info);
 }
 
@@ -119,7 +121,7 @@ static void look_at_match(struct survey *survey, uint32_t number)
     bool possible = false;
 
     for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++)
-        possible |= can_match(match, event);
+        possible |= policy_gate_can_match(match, event);
     if (!possible) {
         add_finding(survey->findings, &finding);
         return;
@@ -161,7 +163,8 @@ static bool can_match_inputs(const struct policy_match *match)
                           info->type == EVENT_DEPLOYMENT_ACTIVATED ||
                           info->type == EVENT_DEPLOYMENT_ROLLED_BACK;
 
-        if ((uses || info->subject == SUBJECT_VERSION) && can_match(match, event)) return true;
+        if ((uses || info->subject == SUBJECT_VERSION) && policy_gate_can_match(match, event))
+            return true;
     }
     return false;
 }
@@ -173,10 +176,10 @@ static bool is_idle(const struct policy_match *match, enum policy_clause_type ty
     switch (type) {
     case POLICY_CLAUSE_VALID_FOR:
         finding->type = POLICY_FINDING_NO_APPROVAL;
-        return !can_match(match, policy_event_of(EVENT_STAGE_TRANSITIONED));
+        return !policy_gate_can_match(match, policy_event_of(EVENT_STAGE_TRANSITIONED));
     case POLICY_CLAUSE_MONITOR:
         finding->type = POLICY_FINDING_NO_REPORT;
-        return !can_match(match, policy_event_of(EVENT_MONITORING_REPORTED));
+        return !policy_gate_can_match(match, policy_event_of(EVENT_MONITORING_REPORTED));
     case POLICY_CLAUSE_LICENCES:
         finding->type = POLICY_FINDING_NO_INPUTS;
         return !can_match_inputs(match);

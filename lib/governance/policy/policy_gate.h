@@ -74,6 +74,10 @@ void policy_survey(const struct policy *policy, const struct policy_person *pers
 
 /* ---- policy gate ----------------------------------------------------------------------- */
 
+/* Does a policy apply to events of this type number? */
+bool policy_gate_governs(uint32_t event);
+/* Does the rule select this type, which has all facts and a kind of subject that it names? */
+bool policy_gate_can_match(const struct policy_match *match, uint32_t event);
 /* The roles (policy_role_bit()) that the rules require for an event of this type number. */
 uint64_t policy_gate_roles(const struct policy *policy, uint32_t event);
 /* The roles that are required to publish a policy; 0 if there are none. */

@@ -306,7 +306,49 @@ static const struct {
      TALLY_E_INVALID, "licences has no effect in rule 'x'"},
     {"require: x, clauses: [{evidence: {kind: oms, test_data: declared}}]", TALLY_E_MALFORMED,
      "only evaluations have test data"},
+    {"forbid: x, data_classes: [personal]", 0, "0 problems, 0 notes"},
+    {"forbid: x, events: [approval.requested], data_classes: [personal]", 0, "0 notes"},
+    {"forbid: x, events: [stage.transitioned, run.started], data_classes: [personal]", 0,
+     "l.yaml:5:5: warning: rule 'x' can never match run.started: no command"},
+    {"forbid: x, events: [dataset.registered], data_classes: [personal]", 0,
+     "a 'field' clause"},
+    {"forbid: x, subjects: [endpoint], data_classes: [personal]", 0,
+     "can never match the events"},
+    {"forbid: x, events: [stage.transitioned], subjects: [model/m/run]", 0, "no subject of"},
+    {"forbid: x, events: [model.updated], subjects: [model/m/version/1]", 0, "no subject of"},
+    {"forbid: x, events: [run.started, model.updated], subjects: [model]", 0, "0 notes"},
+    {"forbid: x, events: [organisation.registered], subjects: [organisation/o/unit]", 0,
+     "0 notes"},
+    {"permit: x, events: [incident.opened], tiers: [low]", 0, "is always unknown"},
+    {"forbid: x, events: [root.rotated, run.started]", 0, "root.rotated: no policy applies"},
+    {"forbid: x, clauses: [{field: {name: license, one_of: [mit]}}]", 0,
+     "a text field 'license'"},
+    {"forbid: x, clauses: [{field: {name: licence, is: 1}}]", 0, "a numeric field 'licence'"},
+    {"forbid: x, clauses: [{field: {name: data_class, one_of: [Personal]}}]", 0,
+     "the value 'Personal'"},
+    {"forbid: x, clauses: [{field: {name: data_class, one_of: [personal]}}]", 0, "0 notes"},
 };
+
+START_TEST(cases_with_classes)
+{
+    cli_run_write_text("l.yaml",
+                       "name: l\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1101, forbid: x, data_classes: [personal]}\n");
+    cli_run_write_text(
+        "l.cases.yaml",
+        "persons: [{id: ada, roles: [admin]}]\ntemplates:\n"
+        "  - {template: t, event: stage.transitioned, subject: model/m/version/1, actor: ada}\n"
+        "cases:\n"
+        "  - {case: a, from: t, data_class: public, expect: allowed}\n"
+        "  - {case: b, from: t, data_class: personal, expect: denied, failed: [x]}\n"
+        "  - {case: c, from: t, unknown: [data_class], expect: denied, failed: [x]}\n"
+        "  - {case: d, from: t, expect: allowed}\n");
+    ck_assert_int_eq(cli_run("policy test l.yaml l.cases.yaml"), 0);
+    ck_assert(said("the case 'd' has no data_class") && said("(such cases: 1)"));
+    ck_assert_int_eq(cli_run("policy explain l.yaml l.cases.yaml"), 0);
+    ck_assert(printed("has the data class personal") && printed("the data class is unknown"));
+}
+END_TEST
 
 START_TEST(check_one_rule)
 {
@@ -362,6 +404,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, explain);
     tcase_add_test(all, check);
     tcase_add_test(all, one_away);
+    tcase_add_test(all, cases_with_classes);
     tcase_add_loop_test(all, level_4_case, 0, (int)COUNT(level_4_cases));
     tcase_add_loop_test(all, check_one_rule, 0, (int)COUNT(checked_rules));
     tcase_add_loop_test(all, compile_states_the_level, 0, (int)COUNT(levels));

@@ -218,6 +218,35 @@ static uint32_t print_unseen(struct cli *cli, const struct policy_load *load, co
     return (uint32_t)json_array_size(list);
 }
 
+/* In a ledger, the class of an approval event is stated or unknown, but never absent. */
+static void warn_of_absent_classes(struct cli *cli, const struct policy_load *load)
+{
+    const struct policy_case *first = NULL;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < load->cases.count; i++) {
+        const struct policy_case *test = &load->cases.cases[i];
+        struct policy_view view = test->view;
+        struct policy_decision decision;
+
+        if (!test->allowed || view.data_class != 0 ||
+            !policy_event_has_inputs_class(view.event))
+            continue;
+        policy_decide(&load->file.policy, &view, &decision, NULL);
+        if (!decision.allowed) continue;
+        view.unknown |= FACT_DATA_CLASS;
+        policy_decide(&load->file.policy, &view, &decision, NULL);
+        if (!decision.allowed && count++ == 0) first = test;
+    }
+    if (first != NULL)
+        cli_note(cli,
+                 "%s:%u:%u: warning: the case '%s' has no data_class, and a ledger would deny "
+                 "it for data without a class; add 'data_class' or 'unknown: [data_class]' "
+                 "(such cases: %u)",
+                 cli->arguments[1], first->location.line, first->location.column, first->name,
+                 count);
+}
+
 static enum tally_err test_cases(struct cli *cli, const struct policy_load *load)
 {
     const struct policy *policy = &load->file.policy;
@@ -227,6 +256,7 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
     uint32_t failures = 0;
     enum tally_err err = TALLY_OK;
 
+    warn_of_absent_classes(cli, load);
     for (uint32_t i = 0; i < load->cases.count; i++) {
         const struct policy_case *test = &load->cases.cases[i];
 

@@ -10,6 +10,7 @@
 #include "client/build/result_file.h"
 #include "client/build/result_values.h"
 #include "client/command_context.h"
+#include "explain/policy_idle.h"
 #include "explain/policy_load.h"
 #include "formats/event/level.h"
 #include "governance/policy/policy.h"
@@ -586,6 +587,31 @@ static void tell(struct report *report, const struct policy_findings *findings,
     }
 }
 
+/* Warnings count as notes, so that a policy that passed an earlier release still passes. */
+static void warn_of_idle_rules(struct report *report)
+{
+    const struct policy_file *file = &report->load->file;
+
+    for (uint32_t i = 0; i < file->policy.rules_count; i++) {
+        const struct policy_rule *rule = &file->policy.rules[i];
+        const struct config_location location = file->locations[i].rule;
+        json_t *warnings = policy_idle_warnings(rule);
+
+        JSON_EACH (warnings, warning) {
+            report->notes++;
+            if (cli_flag(report->cli, "json"))
+                out_push_pack(report->list, "{s:i, s:i, s:s, s:b, s:s+}", "line",
+                              (int)location.line, "column", (int)location.column, "rule",
+                              rule->name, "note", true, "text",
+                              "warning: ", json_string_value(warning));
+            else
+                cli_line(report->cli, NULL, "%s:%u:%u: warning: %s", report->cli->arguments[0],
+                         location.line, location.column, json_string_value(warning));
+        }
+        json_decref(warnings);
+    }
+}
+
 static enum tally_err sum_up(struct report *report)
 {
     const struct policy *policy = &report->load->file.policy;
@@ -648,6 +674,7 @@ static void survey(struct report *report, struct policy_findings findings[2])
     policy_survey(&load->file.policy, load->cases.persons, count, &findings[0]);
     sort_by_location(load, &findings[0]);
     tell(report, &findings[0], NULL);
+    warn_of_idle_rules(report);
     for (uint32_t i = 0; i < count && cli_flag(report->cli, "one-away"); i++) {
         if (!load->cases.persons[i].active) continue;
         memcpy(persons, load->cases.persons, count * sizeof *persons);
@@ -726,7 +753,8 @@ const struct cli_command command_policy_check = {
         "Each person counts once, and people whom a rule excludes do not count.\n\n"
         "A note is not a problem and does not affect the exit status. For example, a note "
         "names the people whose own involvement in a change would leave too few others to "
-        "approve it.\n\n"
+        "approve it. A warning is a note about a rule that tests for a value which its events "
+        "never have, such as a data class outside approval events.\n\n"
         "With --report, the command also reads a result as 'tally evaluate' does, and prints "
         "each threshold that applies to its suite, with the value and the outcome. If the file "
         "lacks a metric, a group or a suite, it prints the nearest name. It needs no ledger, "
