@@ -3,11 +3,13 @@
 #include <jansson.h>
 
 #include "client/read/history.h"
+#include "client/read/search.h"
 #include "command/options.h"
 #include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
 #include "governance/eligibility/verdict.h"
+#include "governance/policy/policy_gate.h"
 #include "status/effects.h"
 #include "status/serving_list.h"
 #include "submit/members.h"
@@ -70,6 +72,7 @@ struct changes {
     json_t *items;
     json_t *listed;               /* the set of "VERSION ENVIRONMENT" of `items` */
     json_t *applications;         /* versions that need a new registration; NULL: not known */
+    json_t *rules;                /* policy rules that begin to apply; NULL: not known */
     const char *outdated_release; /* the newest one without the next level, or NULL */
     bool unknown;                 /* the node cannot answer by the rules of a later level */
     bool only_serving;            /* the node cannot list approvals */
@@ -125,6 +128,73 @@ static json_t *find_applications(struct cli *cli, struct tally_client *client)
                                                  add_application, found, NULL);
 
     return err == TALLY_OK ? found : NULL;
+}
+
+/* From level 7 on, `data_classes` in approval events tests the inputs of the version. */
+static bool begins_to_apply(const struct policy_match *match)
+{
+    for (uint32_t event = 0; match->classes != 0 && event < POLICY_EVENTS_COUNT; event++)
+        if (policy_event_has_inputs_class(event) && policy_gate_can_match(match, event))
+            return true;
+    return false;
+}
+
+static void add_rules(json_t *list, const struct history_policy *policy, bool in_force)
+{
+    for (uint32_t i = 0; i < policy->policy.rules_count; i++) {
+        const struct policy_rule *rule = &policy->policy.rules[i];
+
+        if (begins_to_apply(&rule->match))
+            out_push_pack(list, "{s:i, s:s, s:s, s:I, s:b}", "id", rule->id, "name", rule->name,
+                          "effect", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
+                          "policy_version", (json_int_t)policy->version, "in_force", in_force);
+    }
+}
+
+/* Searches the policy in force and a newer one that is published. Returns NULL if they cannot
+ * be read. */
+static json_t *find_rules(struct cli *cli, struct cluster cluster)
+{
+    const struct history_search published = {.types = SEARCH_TYPES(EVENT_POLICY_PUBLISHED)};
+    json_t *found = cli_keep(cli, json_array());
+    const struct history_event *newest = NULL;
+    struct history_policy policy = {0};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK) err = history_policy_now(cluster, arena, &policy, NULL);
+    if (err == TALLY_OK) add_rules(found, &policy, true);
+    if (err == TALLY_OK) err = search_first(cluster, &published, arena, &newest, NULL);
+    if (err == TALLY_OK && newest != NULL &&
+        newest->event.policy_published.version > policy.version) {
+        err = history_policy(cluster, newest->event.policy_published.version, arena, &policy,
+                             NULL);
+        if (err == TALLY_OK) add_rules(found, &policy, false);
+    }
+    arena_close(arena);
+    return err == TALLY_OK ? found : NULL;
+}
+
+static void print_rules(struct output *output, const json_t *rules)
+{
+    if (rules == NULL)
+        out_line(output, "policy",
+                 "unknown, because the log could not be read; rules with data_classes begin "
+                 "to apply to approval events at level %d",
+                 LEVEL_AGEING);
+    JSON_EACH (rules, rule)
+        out_line(output, "policy",
+                 "%s %d %s%s begins to apply at level %d, where data_classes tests the "
+                 "version's data",
+                 out_text_in(rule, "effect"), (int)out_number_in(rule, "id"),
+                 out_text_in(rule, "name"),
+                 out_true_in(rule, "in_force") ? "" : ", of a policy that is not yet in force,",
+                 LEVEL_AGEING);
+    if (json_array_size(rules) > 0)
+        out_line(output, "",
+                 "existing approvals stay; for new ones, an unknown class matches require and "
+                 "forbid rules, so state the class of each data set after the upgrade with "
+                 "'tally correct --data-class'");
 }
 
 static void print_consequences(struct output *output, uint32_t level,
@@ -196,8 +266,10 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
         err = serving_each(cli->output, client, query, add_change, changes);
     if (err == TALLY_OK && status->feature_level + 1 == LEVEL_APPLICATIONS)
         changes->applications = find_applications(cli, client);
+    if (err == TALLY_OK) changes->rules = find_rules(cli, cluster_of(client));
     if (err != TALLY_OK || cli_flag(cli, "json")) return err;
     print_changes(cli->output, status->feature_level, changes);
+    print_rules(cli->output, changes->rules);
     print_consequences(cli->output, status->feature_level, changes);
     return TALLY_OK;
 }
@@ -207,11 +279,12 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
 static json_t *level_json(struct cli *cli, uint32_t level, bool already,
                           const struct changes *changes, json_t *effects)
 {
-    return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O*}", "feature_level",
+    return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O?, s:O*}", "feature_level",
                      (int)level, "already", already, "dry_run", cli_flag(cli, "dry-run"),
                      "changes", changes->unknown ? NULL : changes->items, "only_serving",
                      changes->only_serving, "outdated_release", changes->outdated_release,
-                     "to_register_again", changes->applications, "effects", effects);
+                     "to_register_again", changes->applications, "rules_to_apply",
+                     changes->rules, "effects", effects);
 }
 
 /* `already` is true if the ledger needed no upgrade. `effects` may be NULL. */
@@ -275,7 +348,8 @@ static enum tally_err dry_run(struct cli *cli, struct changes *changes)
 static enum tally_err run(struct cli *cli)
 {
     struct changes changes = {cli_keep(cli, json_array()),
-                              .listed = cli_keep(cli, json_object())};
+                              .listed = cli_keep(cli, json_object()),
+                              .rules = cli_keep(cli, json_array())};
     struct members now = {.status = NULL};
     struct submit submit;
 
@@ -326,7 +400,8 @@ const struct cli_command command_cluster_upgrade = {
         "refuses to start on this ledger.\n\n"
         "Before upgrading, the command lists every serving artifact and every approved version "
         "whose 'tally check' result or warnings differ by the rules of the newest level. It "
-        "also names the releases that stop working, and counts the versions that need a new "
+        "also names the policy rules that begin to apply and the releases that stop working, "
+        "and counts the versions that need a new "
         "registration. It does not ask for confirmation, so run it with --dry-run first.",
     .examples = "tally cluster upgrade --dry-run\n"
                 "tally cluster upgrade --key=admin --with=admin2 --ack=committed",
