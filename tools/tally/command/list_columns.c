@@ -16,6 +16,7 @@
 #include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "client/read/search.h"
+#include "formats/event/level.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
 
@@ -267,6 +268,27 @@ static enum tally_err compare_licence(const struct comparison *with)
     return licence == NULL ? not_compared(with) : compare_text(with, with->cell, licence);
 }
 
+/* The column can mean something else, so only the name of a class is compared. */
+static enum tally_err compare_class(const struct comparison *with)
+{
+    const struct tally_approvals_query query = {.version = with->line->version};
+    const struct tally_approvals_result *version = NULL;
+    uint32_t level = 0;
+    enum tally_err err = cluster_level(with->cluster, &level, with->diag);
+
+    if (err != TALLY_OK) return err;
+    if (level < LEVEL_AGEING || !text_word_in("public internal confidential personal unknown",
+                                              with->cell, strlen(with->cell)))
+        return not_compared(with);
+    err = with->cluster.calls->approvals(with->cluster.client, &query, &version, with->diag);
+    if (err != TALLY_OK) return err;
+    err = text_or_null(version->data_class) == NULL
+              ? not_compared(with)
+              : compare_text(with, with->cell, version->data_class);
+    with->cluster.calls->free_result(version);
+    return err;
+}
+
 /* The first difference is reported, so the files come first. */
 static const struct {
     const char *name;
@@ -281,6 +303,7 @@ static const struct {
     {"owner", compare_setting},
     {"risk_tier", compare_setting},
     {"licence", compare_licence},
+    {"data_class", compare_class},
 };
 
 enum tally_err list_columns_compare(struct cluster cluster, const struct list_line *line,
