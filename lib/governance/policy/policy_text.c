@@ -33,7 +33,7 @@ static const char *const lapses[] = {
         "the approval is stale, because a result has since failed or been retracted",
     [POLICY_LAPSE_FACTS] =
         ("the approval is stale, because an input was added, a licence or the kind of the "
-         "environment was corrected, or the risk tier rose after the vote"),
+         "environment was corrected, or the risk tier or data class rose after the vote"),
     [POLICY_LAPSE_VOTER] = "the voter lost the role or was suspended after voting"};
 
 enum policy_void policy_approval_cause(const struct policy_approvals *clause,

@@ -189,6 +189,21 @@ static enum tally_err try_rules(const struct trial *trial, const struct facts *f
     return err;
 }
 
+/* The data of a recipe's versions can have any class. */
+static enum tally_err try_classes(const struct trial *trial, struct view_maker *maker)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (maker->facts->governance.level < LEVEL_AGEING || !input_classes_matter(trial->policy))
+        return try_rules(trial, maker->facts);
+    for (uint32_t each = POLICY_CLASS_PUBLIC; each <= POLICY_CLASS_PERSONAL && err == TALLY_OK;
+         each++) {
+        maker->to->view.data_class = (enum policy_class)each;
+        err = try_rules(trial, maker->facts);
+    }
+    return err;
+}
+
 /* Builds the policy's view of the transition for its subject, and tries each tier and kind. */
 static enum tally_err try_subject(const struct trial *trial, struct view_maker *maker,
                                   uint8_t environment_kind)
@@ -218,7 +233,7 @@ static enum tally_err try_subject(const struct trial *trial, struct view_maker *
         for (size_t i = 0; i < COUNT(kinds) && err == TALLY_OK; i++) {
             view->tier = (enum policy_tier)tier;
             view->kind = kinds[i];
-            err = try_rules(trial, maker->facts);
+            err = try_classes(trial, maker);
         }
     }
     return err;

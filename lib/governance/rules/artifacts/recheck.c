@@ -200,7 +200,8 @@ static enum tally_err view_promotion(struct work *work, struct policy_view *ret_
 
         err = input_classes_find(work->inquiry.entries, &concerns.provenance, &classes);
         if (err != TALLY_OK) return err;
-        input_classes_view(&classes.value, ret_view);
+        /* A failure is permanent, so an unknown class must not cause one. */
+        ret_view->data_class = (enum policy_class)class_value_class(&classes.value);
     }
     return ancestry_view_promotion(&work->inquiry, &concerns.provenance, ret_view);
 }
