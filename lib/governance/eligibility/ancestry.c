@@ -237,6 +237,6 @@ enum tally_err ancestry_view_promotion(const struct inquiry *inquiry,
     view->event = policy_event_of(EVENT_STAGE_TRANSITIONED);
     view->subject = provenance->items[0].subject;
     view->kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind);
-    view->unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0;
+    view->unknown |= kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0;
     return ancestry_view(inquiry, provenance, view);
 }

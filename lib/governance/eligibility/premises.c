@@ -1,8 +1,9 @@
 /* Decides the promotion of an approved version again (premises.h).
  *
  * The policy is neither read nor decoded while it is the one that decided the promotion, and
- * the tier, the data class and the digest of the inputs are the same. An approval from below feature level 7 also needs the policy once any class is stated. Findings, deprecations and archiving have
- * warnings of their own, so the policy does not see newer ones.
+ * the tier, the data class and the digest of the inputs are the same. An approval from below
+ * feature level 7 also needs the policy once any class is stated. Findings, deprecations and
+ * archiving have warnings of their own, so the policy does not see newer ones.
  *
  * After an approval, evidence_counts() decides which results a clause counts. The evidence
  * clauses that hold in that way are removed from the decoded policy. The view has no results,

@@ -16,9 +16,9 @@ void premises_inputs_digest(const struct provenance *provenance, const struct po
  * this digest, so its definition must never change either.
  *
  * Invariant: the digest covers every fact that the recheck reads and that can change, because
- * premises_warn() skips the recheck while the digest is the same. The exceptions are the policy,
- * the tier and the data class, which it compares itself, and the results, which every check judges by the
- * approval's own clauses. The authors follow from the inputs. */
+ * premises_warn() skips the recheck while the digest is the same. The exceptions are the
+ * policy, the tier and the data class, which it compares itself, and the results, which every
+ * check judges by the approval's own clauses. The authors follow from the inputs. */
 void premises_digest(const struct provenance *provenance, const struct policy_view *view,
                      bool licensed, struct tally_hash *ret_digest);
 

@@ -211,7 +211,7 @@ enum { POLICY_EVENTS_COUNT = EVENT_TYPES_COUNT };
 const struct event_type_info *policy_event(uint32_t number);
 /* The facts (enum event_fact) by which rules can match events of this type. */
 uint32_t policy_event_facts(uint32_t number);
-/* From feature level 7 on, do events of this type have the data class of the version's inputs? */
+/* From feature level 7 on, do events of this type have the class of the version's data? */
 bool policy_event_has_inputs_class(uint32_t number);
 /* The number of a type of event. */
 uint32_t policy_event_of(enum event_type type);

@@ -777,8 +777,9 @@ static bool is_stop(const struct event *event)
     return event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN;
 }
 
-/* Anybody can raise a class by registering a copy, and must not block a rejection or a withdrawal
- * in that way. The class can therefore only permit one. The view must be complete otherwise. */
+/* Anybody can raise a class by registering a copy, and must not block a rejection or a
+ * withdrawal in that way. The class can therefore only permit one. The view must be complete
+ * otherwise. */
 static enum tally_err put_class_of_stop(struct view_maker *maker)
 {
     struct policy_decision decision;

@@ -1,6 +1,6 @@
 #include "governance/state/classes.h"
 
-#include "governance/policy/policy_words.h"
+enum { CLASS_MAX = 4 }; /* of DataClass in event.proto */
 
 #define FIRST_KEY         KEY_OF_TEXT('K', "class")
 #define SUBJECT_KEY(path) KEY_OF_PARTS('K', text_bytes("class"), text_bytes(path))
@@ -23,7 +23,7 @@ static const struct entry_key *extended(struct entry_key *key, uint64_t number, 
 static void code_class(struct codec *codec, uint8_t *data_class)
 {
     VALUE_NUMBER(codec, *data_class, 1);
-    value_check(codec, *data_class <= POLICY_CLASS_PERSONAL);
+    value_check(codec, *data_class <= CLASS_MAX);
 }
 
 static void code_stated(struct codec *codec, void *value)

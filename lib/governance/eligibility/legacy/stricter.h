@@ -13,8 +13,8 @@ TALLY_NODISCARD enum tally_err legacy_stricter_warn(struct inquiry *inquiry,
                                                     struct requirements *requirements,
                                                     struct warnings *warnings);
 /* Remove everything from a decoded policy that asks about more than the inputs of a promotion,
- * so that it denies only what the whole policy certainly would. Conditions on the data class stay
- * if `knows_class` is set. Errors: TALLY_E_NO_MEMORY. */
+ * so that it denies only what the whole policy certainly would. Conditions on the data class
+ * stay if `knows_class` is set. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err legacy_stricter_relax(struct arena *arena, bool knows_class,
                                                      struct policy *policy);
 

@@ -37,7 +37,8 @@ static enum tally_err add_lister(const struct entries *entries, const struct tal
     return classed_content_put(entries, file, &content);
 }
 
-/* Add a data set to the entries of its keys and files: those in `only`, or all if it is NULL. */
+/* Add a data set to the entries of its keys and files: those in `only`, or all if it is
+ * NULL. */
 static enum tally_err add_data_set(const struct entries *entries, const char *path,
                                    struct hash_index *only)
 {

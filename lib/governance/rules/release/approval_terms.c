@@ -327,7 +327,8 @@ static enum tally_err gather_kind(struct policy_view view, struct facts *facts)
     return err;
 }
 
-/* Depend on the corrections without which the data could have a class that the policy refuses. */
+/* Depend on the corrections without which the data could have a class that the policy
+ * refuses. */
 static enum tally_err gather_classes(const struct event *event, struct policy_view view,
                                      struct facts *facts)
 {

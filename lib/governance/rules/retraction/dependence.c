@@ -1,5 +1,5 @@
-/* A retracted subject keeps its own model, inputs, licence and class, so it shows what its content
- * would have without the retraction. */
+/* A retracted subject keeps its own model, inputs, licence and class, so it shows what its
+ * content would have without the retraction. */
 #include "governance/rules/retraction/dependence.h"
 
 #include "governance/eligibility/ancestry.h"
@@ -57,7 +57,8 @@ static bool contains(const struct provenance_item *item, const struct registrati
     return false;
 }
 
-/* Add those whose claims would reach the item. A base or data set inherits from older ones, but a data set also has the class of `newer` ones. */
+/* Add those whose claims would reach the item. A base or data set inherits from older ones, but
+ * a data set also has the class of `newer` ones. */
 static enum tally_err add_claimants(const struct entries *entries,
                                     const struct provenance_item *item,
                                     struct key_owners *of_keys, struct names *claimants,
