@@ -55,9 +55,11 @@ def listed(url, query):
 
 
 def deadlines_end_a_selection(url):
-    end = datetime.fromisoformat(ask(url, "name=scorer")[0]["uses"][0]["valid_until"])
+    use = ask(url, "name=scorer")[0]["uses"][0]
+    end, since = datetime.fromisoformat(use["valid_until"]), datetime.fromisoformat(use["since"])
     for query, change, before, after in (
         ("attention=true", end - timedelta(days=45), [], ["scorer"]),
+        ("attention=true&max_age=7d", since + timedelta(days=7, milliseconds=1), [], ["scorer"]),
         ("serving=refused", end, [], ["scorer"]),
         ("limit=1", end, ["other"], ["scorer"]),
     ):

@@ -458,6 +458,49 @@ START_TEST(an_approval_that_ends_soon_needs_attention)
 }
 END_TEST
 
+/* Requires that a/1 needs attention exactly if `report overdue` lists its monitoring, and that
+ * both state the same due time. Returns whether it does. */
+static bool is_silent(const char *day)
+{
+    char options[96];
+
+    (void)snprintf(options, sizeof options, "--model=a --max-age=5d --on=%s", day);
+    ck_assert_int_eq(cli_run("report overdue --from-log=log --jobs=1 --json %s", options), 0);
+    json_t *overdue = json_loads(cli_run_out, 0, NULL);
+    const json_t *row = out_find(json_object_get(overdue, "rows"), "what", "monitoring");
+    const bool listed = row != NULL;
+
+    ck_assert_uint_eq(ask(options), 1);
+    expect("0.attention", listed ? "true" : "false");
+    expect("0.uses.0.monitoring_overdue", listed ? "true" : "false");
+    expect("0.uses.0.warnings", "[]");
+    if (listed) expect("0.uses.0.monitoring_due", out_text_in(row, "due"));
+    json_decref(overdue);
+    return listed;
+}
+
+START_TEST(overdue_monitoring_needs_attention)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_wait(6); /* 20 November */
+    AS("everyone", 0, MONITOR "--to=2023-11-19T12:00:00Z --kind=drift --outcome=within");
+    AS("everyone", 0, MONITOR "--to=2023-11-02 --kind=quality --outcome=within");
+    cli_fleet_wait(5);
+    AS("everyone", 0, MONITOR "--to=2023-11-03 --kind=drift --outcome=within");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a1");
+    cli_fleet_export();
+    ck_assert(!is_silent("2023-11-18"));
+    ck_assert(is_silent("2023-11-19"));
+    ck_assert(!is_silent("2023-11-23"));
+    ck_assert(is_silent("2023-11-25"));
+    ck_assert_uint_eq(ask("--on=2023-11-25 --attention"), 0);
+    ck_assert_int_eq(cli_run(REPORT "--on=2024-02-18"), 0);
+    cli_must_print("a monitoring report was due at 2024-02-17T12:00:00");
+    ck_assert_int_eq(cli_run(REPORT "--on=2024-02-18 --csv"), 0);
+    cli_must_print("MONITORING OVERDUE");
+}
+END_TEST
+
 START_TEST(the_filter_uses_the_tier_that_applies)
 {
     AS("author", 0, "model create --model=h --owner=author --risk-tier=high");
@@ -545,6 +588,7 @@ int main(void)
     tcase_add_test(all, what_serves_but_may_not_run_comes_first);
     tcase_add_loop_test(all, a_warning_or_a_missing_owner_needs_attention, 0, 4);
     tcase_add_test(all, an_approval_that_ends_soon_needs_attention);
+    tcase_add_test(all, overdue_monitoring_needs_attention);
     tcase_add_test(all, the_filter_uses_the_tier_that_applies);
     tcase_add_test(all, the_changes_of_a_model_have_its_incidents);
     tcase_add_test(all, a_note_about_an_unknown_endpoint_stops_no_report);

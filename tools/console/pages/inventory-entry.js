@@ -113,7 +113,7 @@ function resultLine(text, result, { index, time, missed_threshold: missed }) {
 }
 
 /** @param {Json} use */
-function evidenceCell({ evaluations, monitoring, breaches, serving }) {
+function evidenceCell({ evaluations, monitoring, breaches, serving, monitoring_overdue: overdue, monitoring_due: due }) {
   /** @type {Json[]} */
   const earlier = breaches.filter((/** @type {Json} */ { index }) => index !== monitoring?.index);
   const isGood = (/** @type {Json} */ one) => Number(one.result !== 'failed' && !one.missed_threshold);
@@ -128,6 +128,7 @@ function evidenceCell({ evaluations, monitoring, breaches, serving }) {
     monitoring && resultLine(`Monitoring of ${monitoring.kind}`, monitoring.outcome, monitoring),
     earlier.map((one) => resultLine(`Monitoring of ${one.kind}`, 'breach', one)),
     serving && !monitoring && earlier.length === 0 && h.div({ class: 'quiet' }, 'No monitoring report'),
+    overdue && h.div({ class: 'no' }, 'A monitoring report was due on ', day(due)),
   ];
 }
 
@@ -191,6 +192,7 @@ export function modelEntry(item, now) {
         item.refused_count > 0 && badge('danger', 'Serving, but must not run', { variant: 'solid' }),
         differs && badge('danger', DIFFERS),
         days.length > 0 && endBadge('Permission to run ends', Math.min(...days)),
+        uses.some((use) => use.monitoring_overdue) && badge('warning', 'Monitoring overdue'),
         item.owner_missing && badge('warning', 'Owner missing'),
         item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
       ),

@@ -22,6 +22,7 @@
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
+#include "report/monitoring.h"
 #include "report/needs.h"
 #include "report/report.h"
 #include "report/serving.h"
@@ -132,15 +133,14 @@ static bool series_of(const struct report *report, const struct event *event,
     return true;
 }
 
-/* From feature level 5 on, a monitoring report is as old as its period. */
 static uint64_t time_about(const struct report *report, const struct event *event,
                            uint64_t recorded_ms)
 {
-    const bool by_period = event->type == EVENT_MONITORING_REPORTED &&
-                           ((const struct overdue *)report->state)->level >= LEVEL_EVIDENCE;
+    const struct overdue *overdue = report->state;
 
-    return by_period && event->monitoring.to_ms < recorded_ms ? event->monitoring.to_ms
-                                                              : recorded_ms;
+    return event->type == EVENT_MONITORING_REPORTED
+               ? monitoring_report_ms(overdue->level, event, recorded_ms)
+               : recorded_ms;
 }
 
 static enum tally_err note_newest(struct report *report, const struct replay_item *item)
@@ -306,10 +306,10 @@ static enum tally_err check_monitoring(struct report *report,
                                        const struct served *served)
 {
     const struct history *all = &((const struct overdue *)report->state)->newest;
+    struct monitoring monitoring = monitoring_begin(served);
     struct duty duty = {.what = "monitoring",
                         .subject = target->endpoint,
                         .note = "this artifact has no monitoring report",
-                        .due_ms = served->time_ms + report->max_age_ms,
                         .target = target,
                         .root = &served->manifest_root};
     enum tally_err err = TALLY_OK;
@@ -322,29 +322,16 @@ static enum tally_err check_monitoring(struct report *report,
             !hash_equal(&event->monitoring.manifest_root, duty.root) ||
             strcmp(event->subject, target->endpoint) != 0)
             continue;
-        const uint64_t due_ms = time_about(report, event, item->time_ms) + report->max_age_ms;
-
-        if (duty.event == NULL || due_ms > duty.due_ms) {
+        if (monitoring_add(&monitoring, item->index,
+                           time_about(report, event, item->time_ms))) {
             duty.note = "the newest report is too old";
-            duty.due_ms = due_ms;
             duty.event = &event->hash;
         }
         if (has_mark(report, BREACH, &event->hash)) err = add_breach(report, duty, item);
     }
+    duty.due_ms = monitoring_due_ms(&monitoring, report->max_age_ms);
     return err == TALLY_OK && report_moment(report) > duty.due_ms ? add_duty(report, &duty)
                                                                   : err;
-}
-
-/* An artifact that is serving at a target in several ways is checked once: as the first of
- * live, rollout and its newest observation. */
-static bool is_checked_otherwise(const struct endpoint *served, const struct served *item)
-{
-    const struct tally_hash *root = &item->manifest_root;
-
-    return (item->how != SERVED_LIVE && endpoint_find(served, SERVED_LIVE, root) != NULL) ||
-           (item->how == SERVED_OBSERVED &&
-            (endpoint_find(served, SERVED_ROLLOUT, root) != NULL ||
-             endpoint_find(served, SERVED_OBSERVED, root) != item));
 }
 
 /* The rollout of a live artifact as another version has its own evaluations. */
@@ -362,7 +349,8 @@ static enum tally_err check_target(struct report *report, const struct report_ta
 
     for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
         const struct served *item = &target->served.items[i];
-        const bool repeated = is_checked_otherwise(&target->served, item);
+        const bool repeated =
+            item->how != SERVED_ALIAS && item != monitoring_item(&target->served, item);
         struct eligibility eligibility;
 
         if (repeated && !is_other_version(&target->served, item)) continue;

@@ -18,12 +18,11 @@
 #include "log/audit/audit.h"
 #include "log/mirror/mirror.h"
 #include "report/moment.h"
+#include "report/monitoring.h"
 #include "report/report.h"
 #include "submit/submit_receipt.h"
 
 /* ---- options ---- */
-
-#define REPORT_MAX_AGE "90d" /* the default of --max-age */
 
 enum { THRESHOLD_S = 300 };
 
@@ -120,7 +119,7 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
     if (err == TALLY_OK)
         err = read_scope(cli, SUBJECT_ENVIRONMENT, report->scopes[REPORT_ENVIRONMENT].subject);
     if (err == TALLY_OK && cli_has(cli, "max-age") &&
-        !duration_parse(cli_text_or(cli, "max-age", REPORT_MAX_AGE), &report->max_age_ms))
+        !duration_parse(cli_text_or(cli, "max-age", MONITORING_MAX_AGE), &report->max_age_ms))
         return cli_invalid(
             cli, "--max-age=%s is not a valid duration; use a form such as 90d or 12h",
             cli_text(cli, "max-age"));
@@ -326,13 +325,16 @@ static const struct cli_option inventory_options[] = {
     FILTER("incidents", "WORD", "the models with (open) or without (none) an open incident"),
     OPTION_FLAG("attention",
                 "include only the models with a use that may not run, differs, has a warning "
-                "or ends within 45 days, with an open incident, or with a missing owner"),
+                "or ends within 45 days, with overdue monitoring, with an open incident, or "
+                "with a missing owner"),
+    OPTION_TEXT("max-age", "DURATION",
+                "maximum age of a monitoring report (default " MONITORING_MAX_AGE ")"),
     COMMON_OPTIONS};
 static const struct cli_option overdue_options[] = {
     AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
-    OPTION_TEXT("max-age", "DURATION",
-                "maximum age of an evaluation or a monitoring report (default " REPORT_MAX_AGE
-                ")"),
+    OPTION_TEXT(
+        "max-age", "DURATION",
+        "maximum age of an evaluation or a monitoring report (default " MONITORING_MAX_AGE ")"),
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,

@@ -137,7 +137,7 @@ static bool use_needs_attention(struct survey *survey, struct use *use)
 
     return answer != NULL && use_is_listed(survey, use) &&
            (use->differs || answer->check.answer != TALLY_OK || answer->warnings_count > 0 ||
-            ends_soon(survey, answer));
+            ends_soon(survey, answer) || use_monitoring_is_overdue(survey, use));
 }
 
 static bool needs_attention(struct survey *survey, struct model_uses *model)
@@ -219,13 +219,21 @@ static uint32_t drop_unlisted(struct survey *survey, struct model_uses *model)
     return count - model->uses.count;
 }
 
-enum rank { RANK_SERVES_REFUSED, RANK_DIFFERS, RANK_REFUSED, RANK_OTHER, RANKS };
+enum rank {
+    RANK_SERVES_REFUSED,
+    RANK_DIFFERS,
+    RANK_REFUSED,
+    RANK_UNMONITORED,
+    RANK_OTHER,
+    RANKS
+};
 
 static enum rank rank_of(struct survey *survey, struct use *use)
 {
     if (use_is_refused(survey, use))
         return use->target != NULL ? RANK_SERVES_REFUSED : RANK_REFUSED;
-    return use->differs ? RANK_DIFFERS : RANK_OTHER;
+    if (use->differs) return RANK_DIFFERS;
+    return use_monitoring_is_overdue(survey, use) ? RANK_UNMONITORED : RANK_OTHER;
 }
 
 /* What may not run comes first, so that a shortened list has it. */

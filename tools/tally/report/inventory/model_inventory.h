@@ -9,7 +9,7 @@
 #include "report/report.h"
 
 /* The strings are borrowed. A NULL or zero member selects everything. A new member also belongs
- * in the key of server/api/selections.c. */
+ * in the key of server/api/routes_inventory.c. */
 struct model_filter {
     const char *model, *owner; /* subjects */
     const char *name;          /* a part of the model's name in its subject, in any case */
@@ -49,6 +49,7 @@ struct model_page {
 };
 
 /* Lists the models in report->replay, which is a replay of report->reader, at report_moment().
+ * Monitoring is overdue after report->max_age_ms.
  * `store` is the document store, or NULL. Errors, with a text in report->refusal: those of the
  * reader, of report_continues() and of `take`. */
 TALLY_NODISCARD enum tally_err model_inventory_read(struct report *report,

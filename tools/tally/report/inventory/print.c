@@ -93,6 +93,8 @@ static void problem(FILE *to, const struct row *row, const struct column *column
         (void)fputs("ENDPOINT DIFFERS", to);
     else if (out_text_or_null(row->item, "owner_missing") != NULL)
         (void)fputs("OWNER MISSING", to);
+    else if (out_true_in(row->use, "monitoring_overdue"))
+        (void)fputs("MONITORING OVERDUE", to);
 }
 
 static void purpose(FILE *to, const struct row *row, const struct column *column)
@@ -224,6 +226,8 @@ static const struct column columns[] = {
     {"older_approvals", of_model, "older_approvals", NULL},
     {"checked_version", of_use, "checked_version", NULL},
     {"manifest_root", of_use, "manifest_root", NULL},
+    {"monitoring_due_utc", of_use, "monitoring_due", NULL},
+    {"monitoring_overdue", of_use, "monitoring_overdue", NULL},
 };
 
 /* Excel reads a file as UTF-8 only if it begins with a byte order mark. */
@@ -357,6 +361,9 @@ static void print_results(struct output *output, const json_t *use)
                  out_text_in(report, "period_end"));
     else if (out_text_in(use, "endpoint")[0] != '\0')
         out_line(output, "", "monitoring  none");
+    if (out_true_in(use, "monitoring_overdue"))
+        out_line(output, "  !!", "OVERDUE     a monitoring report was due at %s",
+                 out_text_in(use, "monitoring_due"));
     JSON_EACH (json_object_get(use, "breaches"), each) {
         out_line(output, "", "breach      %s at %s has not ended%s%s",
                  out_text_in(each, "kind"), out_text_in(each, "endpoint"),

@@ -8,6 +8,7 @@
 #include "governance/eligibility/provenance.h"
 #include "log/mirror/mirror.h"
 #include "report/inventory/model_inventory.h"
+#include "report/monitoring.h"
 #include "report/serving.h"
 
 /* A version or an artifact in one place. Strings are never NULL. */
@@ -22,6 +23,7 @@ struct use {
     bool ended;      /* of a use that does not serve: the version is retired or revoked */
     bool superseded; /* it is an approval, and the environment has a newer one */
     const struct tally_answer *answer; /* NULL until use_answer() is called */
+    struct monitoring monitoring;      /* zeros until it is needed */
 };
 struct uses {
     uint32_t count;
@@ -94,6 +96,8 @@ bool use_is_refused(struct survey *survey, struct use *use);
 bool use_is_listed(struct survey *survey, struct use *use);
 /* Returns the RiskTier that applies to its version, or 0. */
 uint32_t use_tier(struct survey *survey, struct use *use);
+/* Does it serve at an endpoint where its monitoring is overdue (report/monitoring.h)? */
+bool use_monitoring_is_overdue(struct survey *survey, struct use *use);
 /* Adds the open incidents that concern it to a list in survey->of_model. */
 void use_incidents(struct survey *survey, const struct use *use, struct names *found);
 struct json_t *use_json(struct survey *survey, struct use *use);

@@ -446,8 +446,6 @@ static void put_evaluations(struct survey *survey, struct inquiry *inquiry,
 
 /* ---- monitoring ---- */
 
-enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
-
 static void put_breaches(struct survey *survey, const struct concerns *concerns, json_t *list)
 {
     for (uint32_t i = 0; i < concerns->count; i++) {
@@ -462,43 +460,33 @@ static void put_breaches(struct survey *survey, const struct concerns *concerns,
     }
 }
 
-/* Returns the newest report on the artifact at its endpoint with from <= index < to, or 0. */
-static uint64_t find_report(struct survey *survey, const struct use *use, uint64_t from,
-                            uint64_t to)
+/* Returns false if the use is not at an endpoint, and after an error. */
+static bool read_monitoring(struct survey *survey, struct use *use)
 {
-    struct mirror_query query = {MIRROR_INPUT_HASH,  .text = use->target->endpoint,
-                                 .hash = &use->root, .type = EVENT_MONITORING_REPORTED,
-                                 .from = from,       .to = to};
-    struct mirror_matches on = survey_find(survey, query);
+    const struct report_target *target = use->target;
 
-    if (on.count == 0) return 0;
-    query.index = MIRROR_SUBJECT;
-    struct mirror_matches at = survey_find(survey, query);
-
-    while (on.count > 0 && at.count > 0) {
-        const uint64_t a = on.items[on.count - 1].index, b = at.items[at.count - 1].index;
-
-        if (a == b) return a;
-        if (a > b)
-            on.count--;
-        else
-            at.count--;
-    }
-    return 0;
+    if (target == NULL || target->endpoint[0] == '\0' || survey->err != TALLY_OK) return false;
+    return use->monitoring.index != 0 ||
+           survey_ok(survey, monitoring_read(survey->report->reader, survey_entries(survey),
+                                             survey->size, target->endpoint,
+                                             monitoring_item(&target->served, use->item),
+                                             &use->monitoring));
 }
 
-static json_t *monitoring_json(struct survey *survey, const struct use *use)
+bool use_monitoring_is_overdue(struct survey *survey, struct use *use)
+{
+    if (!read_monitoring(survey, use)) return false;
+    const uint64_t due_ms = monitoring_due_ms(&use->monitoring, survey->report->max_age_ms);
+
+    if (report_moment(survey->report) > due_ms) return true;
+    survey->changes_ms = time_earlier(survey->changes_ms, due_ms + 1);
+    return false;
+}
+
+static json_t *report_json(struct survey *survey, uint64_t index)
 {
     static const char *const outcomes[] = {"", "within", "warning", "breach", "measured"};
-    uint64_t index = 0, to = survey->size;
     struct judgement judgement;
-
-    for (uint64_t window = WINDOW_MIN; index == 0 && to > 0; window *= WINDOW_FACTOR) {
-        const uint64_t from = to > window ? to - window : 0;
-
-        index = find_report(survey, use, from, to);
-        to = from;
-    }
     const struct replay_item *item = index == 0 ? NULL : survey_record(survey, index);
 
     if (item == NULL ||
@@ -512,6 +500,19 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
         judgement.adverse ? "breach" : outcomes[outcome < COUNT(outcomes) ? outcome : 0],
         "period_end", out_json_time(item->event.monitoring.to_ms), "time",
         out_json_time(item->record.time_ms), "index", out_json_number(index));
+}
+
+static void put_monitoring(struct survey *survey, struct use *use, json_t *object)
+{
+    const uint64_t due_ms =
+        read_monitoring(survey, use)
+            ? monitoring_due_ms(&use->monitoring, survey->report->max_age_ms)
+            : 0;
+
+    survey_set(survey, object, "monitoring", report_json(survey, use->monitoring.newest));
+    survey_set(survey, object, "monitoring_due", out_json_time_or_null(due_ms));
+    survey_set(survey, object, "monitoring_overdue",
+               json_boolean(use_monitoring_is_overdue(survey, use)));
 }
 
 /* ---- the use ---- */
@@ -562,8 +563,7 @@ json_t *use_json(struct survey *survey, struct use *use)
     if (use->ended && use->environment[0] == '\0')
         survey_set(survey, object, "why", json_string("the version is revoked or retired"));
     if (read_facts(survey, use, &facts)) put_version(survey, &facts, object);
-    if (target != NULL && target->endpoint[0] != '\0')
-        survey_set(survey, object, "monitoring", monitoring_json(survey, use));
+    put_monitoring(survey, use, object);
     use_incidents(survey, use, &incidents);
     for (uint32_t i = 0; i < incidents.count; i++)
         out_append(object, "incidents", json_string(incidents.items[i]));

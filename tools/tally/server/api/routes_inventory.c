@@ -3,8 +3,10 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/text/duration.h"
 #include "output/out.h"
 #include "report/inventory/model_inventory.h"
+#include "report/monitoring.h"
 #include "server/api/guard.h"
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
@@ -62,6 +64,8 @@ SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a
        LIST("inputs", &input_schema, "Its lineage."),
        LIST("evaluations", &evaluation_schema, "Its evaluations."),
        PART("monitoring", &monitoring_schema, "The newest report at this endpoint.", OR_NULL),
+       TIME("monitoring_due", "When the next report at this endpoint is due.", OR_NULL),
+       FLAG("monitoring_overdue", "That time has passed."),
        LIST("breaches", &breach_schema, "The breaches of its weights at any endpoint."),
        TEXT("incidents", "The open incidents that concern this use.", .list = true));
 SCHEMA(purpose_schema, "InventoryPurpose",
@@ -122,9 +126,13 @@ SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&
              MAYBE),                                                                           \
         TEXT("incidents", "Only models with (open) or without (none) an open incident.",       \
              MAYBE),                                                                           \
+        TEXT("max_age",                                                                        \
+             "The maximum age of a monitoring report. The default is " MONITORING_MAX_AGE ".", \
+             MAYBE),                                                                           \
         FLAG("attention",                                                                      \
              "Only models with a use that may not run, differs, has a warning or ends "        \
-             "within 45 days, with an open incident, or with a missing owner.",                \
+             "within 45 days, with overdue monitoring, with an open incident, or with a "      \
+             "missing owner.",                                                                 \
              MAYBE)
 
 /* ---- remembered selections ---- */
@@ -221,6 +229,17 @@ static enum tally_err require_environment(struct request *request)
                : call_fail(call, TALLY_E_NOT_FOUND, "the log does not contain %s", subject);
 }
 
+static enum tally_err read_max_age(struct call *call, struct report *report)
+{
+    const char *given = call_text(call, "max_age");
+    const char *text = given == NULL ? MONITORING_MAX_AGE : given;
+
+    if (duration_parse(text, &report->max_age_ms)) return TALLY_OK;
+    return call_fail(call, TALLY_E_INVALID,
+                     "max_age=%.64s is not a valid duration; use a form such as 90d or 12h",
+                     text);
+}
+
 static enum tally_err read_models(struct request *request, struct model_page *page)
 {
     struct call *call = request->call;
@@ -230,10 +249,10 @@ static enum tally_err read_models(struct request *request, struct model_page *pa
     enum tally_err err = merkle_root_at(&tree, replay_size(call->replay), &root);
 
     if (err != TALLY_OK) return err;
-    json_t *key =
-        json_pack("[s, s?, s?, s?, s?, i, i, i, b]", OUT_HEX(root.bytes), filter->model,
-                  filter->owner, filter->name, filter->environment, (int)filter->tier,
-                  (int)filter->serving, (int)filter->incidents, filter->attention);
+    json_t *key = json_pack("[s, s?, s?, s?, s?, i, i, i, b, I]", OUT_HEX(root.bytes),
+                            filter->model, filter->owner, filter->name, filter->environment,
+                            (int)filter->tier, (int)filter->serving, (int)filter->incidents,
+                            filter->attention, (json_int_t)request->report.max_age_ms);
 
     page->selection = recall(key, &request->report);
     const bool is_new = page->selection.selected == NULL;
@@ -258,6 +277,7 @@ static enum tally_err serve(struct call *call,
     if (err == TALLY_OK) err = model_filter_read(call->parameters, "", filter, &call->diag);
     if (err == TALLY_OK) err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &filter->owner);
     if (err == TALLY_OK) err = call_environment(call, &filter->environment);
+    if (err == TALLY_OK) err = read_max_age(call, &request.report);
     if (err == TALLY_OK) err = list_open(call, &request.cursor);
     if (err == TALLY_OK) err = require_environment(&request);
     request.report.reader = call->reader;

@@ -24,6 +24,7 @@
 #include "server/notify/deadlines.h"
 #include "server/notify/message.h"
 #include "server/notify/mismatches.h"
+#include "server/notify/overdue_monitoring.h"
 #include "server/notify/settings.h"
 #include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
@@ -133,6 +134,7 @@ struct follow {
     const struct replay_item *batch[LIMIT_BLOCK_EVENTS]; /* that is not complete */
     uint32_t batch_count;
     uint64_t now_ms, scan_ms; /* wall time of a scan or the start; monotonic, of the next */
+    uint64_t monitoring_ms;   /* monotonic time of the next scan for overdue monitoring */
     bool behind;              /* it was reported that a feed is ahead of the log */
     bool fatal;
     struct arena *keys, *scratch; /* only while it resumes: for all keys; for one of them */
@@ -577,6 +579,12 @@ static enum tally_err announce_requests(struct follow *follow)
     return err;
 }
 
+/* Returns the monotonic time at which a scan that has just ended is repeated. */
+static uint64_t next_scan_ms(uint64_t begin_ms)
+{
+    return begin_ms + SCAN_EVERY_MS + SCAN_SHARE * (clock_monotonic_ms() - begin_ms);
+}
+
 static enum tally_err scan(struct follow *follow)
 {
     const uint64_t begin_ms = clock_monotonic_ms();
@@ -587,7 +595,27 @@ static enum tally_err scan(struct follow *follow)
                                         announce_pending, follow);
 
     if (err == TALLY_OK) err = announce_requests(follow);
-    follow->scan_ms = begin_ms + SCAN_EVERY_MS + SCAN_SHARE * (clock_monotonic_ms() - begin_ms);
+    follow->scan_ms = next_scan_ms(begin_ms);
+    return err;
+}
+
+/* The condition lasts, so even a new target learns of it. */
+static enum tally_err on_overdue_monitoring(void *context, const struct notify_topic *topic,
+                                            const json_t *message)
+{
+    return announce_pending(context, topic, false, message);
+}
+
+/* It has its own schedule, so that a large fleet does not delay the other deadlines. */
+static enum tally_err scan_monitoring(struct follow *follow)
+{
+    const uint64_t begin_ms = clock_monotonic_ms();
+
+    if (begin_ms < follow->monitoring_ms) return TALLY_OK;
+    const enum tally_err err =
+        overdue_monitoring_scan(&follow->log, clock_wall_ms(), on_overdue_monitoring, follow);
+
+    follow->monitoring_ms = next_scan_ms(begin_ms);
     return err;
 }
 
@@ -665,6 +693,7 @@ static enum tally_err end_round(struct follow *follow)
     }
     if (err != TALLY_OK) return err;
     err = scan(follow);
+    if (err == TALLY_OK) err = scan_monitoring(follow);
     if (err == TALLY_OK) err = mismatches_each(&follow->mismatches, on_open_mismatch, follow);
     if (follow->fatal) return err;
     /* If the mirror failed during the scan, the feeds stay open. They have noted the deadlines

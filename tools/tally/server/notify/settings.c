@@ -11,6 +11,7 @@
 #include "formats/event/event_types.h"
 #include "formats/record/validity.h"
 #include "governance/authority/person.h"
+#include "report/monitoring.h"
 
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 
@@ -40,6 +41,7 @@ static const struct config_field fields[] = {
     {FIELD(notify_settings, console, CONFIG_TEXT, 512)},
     {FIELD(notify_settings, metrics, CONFIG_TEXT, 256)},
     {FIELD(notify_settings, notice, CONFIG_TEXTS, NOTIFY_NOTICES_MAX)},
+    {FIELD(notify_settings, monitoring_max_age, CONFIG_TEXT, 32)},
     {FIELD(notify_settings, targets, CONFIG_MAPS, NOTIFY_TARGETS_MAX), .required = true,
      .table = &target_table},
 };
@@ -50,6 +52,7 @@ static const struct config_field section_fields[] = {
     CONFIG_KEY("folder", struct notify_settings, state, PATH, .min = 1, .max = 1024),
     {FIELD(notify_settings, console, CONFIG_TEXT, 512)},
     {FIELD(notify_settings, notice, CONFIG_TEXTS, NOTIFY_NOTICES_MAX)},
+    {FIELD(notify_settings, monitoring_max_age, CONFIG_TEXT, 32)},
     {FIELD(notify_settings, targets, CONFIG_MAPS, NOTIFY_TARGETS_MAX), .table = &target_table},
 };
 const struct config_table notify_section_table = {section_fields, COUNT(section_fields),
@@ -156,9 +159,17 @@ static void check_target(struct config *config, const struct notify_settings *se
     check_each(config, &target->waiting_for, is_principal, "is not the id of a principal");
 }
 
+static void read_duration(struct config *config, struct config_text value, uint64_t *ret_ms)
+{
+    if (!duration_parse(value.text, ret_ms) || *ret_ms < 1000)
+        config_fault(config, value.location,
+                     "'%s' is not a duration of at least 1s, such as 14d", value.text);
+}
+
 void notify_settings_check(struct config *config, struct notify_settings *settings)
 {
     const char *console = settings->console.text, *metrics = settings->metrics.text;
+    struct config_text max_age = settings->monitoring_max_age;
     struct address address;
 
     if (metrics != NULL && !address_parse(metrics, &address))
@@ -174,14 +185,11 @@ void notify_settings_check(struct config *config, struct notify_settings *settin
                          "'console' must be an address such as https://tally.example.com/, "
                          "without a user, a query or a fragment");
     }
-    for (uint32_t i = 0; i < settings->notice.count; i++) {
-        const struct config_text *notice = &settings->notice.items[i];
-        uint64_t *ms = &settings->notices_ms[settings->notices_count++];
-
-        if (!duration_parse(notice->text, ms) || *ms < 1000)
-            config_fault(config, notice->location,
-                         "'%s' is not a duration of at least 1s, such as 14d", notice->text);
-    }
+    if (max_age.text == NULL) max_age.text = MONITORING_MAX_AGE;
+    read_duration(config, max_age, &settings->monitoring_max_age_ms);
+    for (uint32_t i = 0; i < settings->notice.count; i++)
+        read_duration(config, settings->notice.items[i],
+                      &settings->notices_ms[settings->notices_count++]);
     if (settings->notices_count == 0) {
         settings->notices_ms[settings->notices_count++] = DELEGATIONS_NOTICE_MS;
         settings->notices_ms[settings->notices_count++] = DAY_MS;

@@ -45,16 +45,18 @@ struct notify_settings {
     struct config_text metrics;   /* only in the file */
     struct config_number enabled; /* only in the section */
     struct config_texts notice;
+    struct config_text monitoring_max_age;
     struct config_maps targets; /* of struct notify_target */
     uint64_t notices_ms[NOTIFY_NOTICES_MAX];
     uint32_t notices_count;
+    uint64_t monitoring_max_age_ms;
     struct config *config; /* of a file; it owns the strings above */
 };
 
 /* The keys of the section, for a field of the type CONFIG_MAP. Its key `folder` sets `state`.
  * The server supplies the defaults of `state` and `console`. */
 extern const struct config_table notify_section_table;
-/* Adds the faults of settings that config_read() has filled, and sets the notice periods. */
+/* Adds the faults of settings that config_read() has filled, and sets the durations. */
 void notify_settings_check(struct config *config, struct notify_settings *settings);
 
 /* Loads and checks the file. Close the settings even after an error. Errors, which are printed:
