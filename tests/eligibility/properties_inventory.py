@@ -39,14 +39,16 @@ def compare_filters(trial: Trial, rows: list[Json], random: Random) -> None:
     if rows != sorted(rows, key=lambda row: (not row["refused_count"], not row["model"], row["model"])):
         raise trial.violation("what must not run is not first", str([row["model"] for row in rows]))
     for row in rows:
-        troubled = any(use["may_run"] is False or use["warnings"] for use in row["uses"])
+        troubled = any(use["may_run"] is False or use["warnings"] or use["monitoring_overdue"] for use in row["uses"])
         if (troubled or row["incidents"] or "owner_missing" in row) and not row["attention"]:
             raise trial.violation("a model with a problem needs no attention", row["model"])
     tier = random.choice(TIERS[1:])
     highest = {row["model"]: max((each["tier"] for each in (row, *row["uses"])), key=TIERS.index) for row in rows}
+    word = random.choice(["personal", *(use["data_class"] for row in rows for use in row["uses"])])
     selections = {
         "--attention": [row for row in rows if row["attention"]],
         "--incidents=open": [row for row in rows if row["incidents"]],
+        f"--data-class={word}": [row for row in rows if any(use["data_class"] == word for use in row["uses"])],
         f"--tier={tier}": [row for row in rows if highest[row["model"]] == tier],
     }
     for option, expected in selections.items():

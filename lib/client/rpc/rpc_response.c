@@ -489,6 +489,13 @@ static const struct binding_row input_licence_rows[] = {
     TEXT(LICENCE, stated_by, stated_by),
 };
 
+#define INPUT_CLASS Tally__InputClass, struct tally_input_class
+static const struct binding_row input_class_rows[] = {
+    TEXT(INPUT_CLASS, input, input),
+    TEXT(INPUT_CLASS, data_class, data_class),
+    TEXT(INPUT_CLASS, stated_by, stated_by),
+};
+
 #define TRAINING Tally__TrainingContent, struct tally_training_content
 static const struct binding_row training_content_rows[] = {
     TEXT(TRAINING, data_set, data_set),
@@ -510,6 +517,7 @@ static const struct binding_row retraction_rows[] = {
     TEXT_LIST(RETRACTION, inputs, inputs, inputs_count),
     TEXT(RETRACTION, licence, licence),
     FLAG(RETRACTION, is_void, is_void),
+    TEXT(RETRACTION, data_class, data_class),
 };
 
 #define JUDGED Tally__VersionResult, struct tally_version_result
@@ -562,6 +570,8 @@ static const struct binding_row approvals_response_rows[] = {
     NESTED_LIST(APPROVALS, judged, judged, judged_count, JUDGED, version_result),
     TEXT_LIST(APPROVALS, authors, authors, authors_count),
     NESTED_LIST(APPROVALS, retractions, retractions, retractions_count, RETRACTION, retraction),
+    TEXT(APPROVALS, data_class, data_class),
+    NESTED_LIST(APPROVALS, classes, classes, classes_count, INPUT_CLASS, input_class),
     {BINDING_CUSTOM, .fill = fill_approvals, .take = take_approvals},
 };
 

@@ -1,4 +1,4 @@
-/* Remarks on the versions whose inputs, licences or risk tier an event changes.
+/* Remarks on the versions whose inputs, licences, data class or risk tier an event changes.
  *
  * What a registration or a run claims about some content applies to every version with that
  * content, until it is retracted. Each version is read without and with the event, by the
@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/policy/policy_words.h"
 #include "governance/rules/artifacts/registrations.h"
@@ -25,6 +26,7 @@ enum {
 struct side {
     struct provenance provenance;
     struct input_licences licences; /* only for a retraction */
+    struct input_classes classes;
     uint8_t tier;
     bool is_untraced;
     bool touched; /* it depends on an entry that the event writes */
@@ -44,6 +46,8 @@ static enum tally_err read_side(const struct claim_search *search, const struct 
     if (err == TALLY_OK) err = ancestry_applied_tier(&inquiry, &concerns, &ret_side->tier);
     if (err == TALLY_OK && event_retracts_registration(search->remarks->event))
         err = input_licences_find(&entries, &concerns.provenance, &ret_side->licences);
+    if (err == TALLY_OK)
+        err = input_classes_find(&entries, &concerns.provenance, &ret_side->classes);
     ret_side->is_untraced =
         err == TALLY_OK && ancestry_untraced(&inquiry, &concerns.provenance) != NULL;
     ret_side->touched = view.touched;
@@ -109,6 +113,8 @@ static void put_licences(struct changes *changes, const char *verb, const struct
 static void tell_changes(struct claim_search *search, const struct side *before,
                          const struct side *after, bool is_approved)
 {
+    const uint8_t old_class = class_value_class(&before->classes.value),
+                  new_class = class_value_class(&after->classes.value);
     char line[CHANGES_SIZE];
     struct changes changes = {.text = text_begin(line, sizeof line)};
 
@@ -116,6 +122,9 @@ static void tell_changes(struct claim_search *search, const struct side *before,
         text_put(&changes.text, "its risk tier goes from %s to %s",
                  policy_word_text(POLICY_WORD_TIER, before->tier),
                  policy_word_text(POLICY_WORD_TIER, after->tier));
+    if (old_class != new_class && begin_change(&changes))
+        text_put(&changes.text, "its data class goes from %s to %s", class_word(old_class),
+                 class_word(new_class));
     if (before->is_untraced && !after->is_untraced && begin_change(&changes))
         text_put(&changes.text, "it no longer counts as made from unnamed sources");
     put_inputs(&changes, "loses", before, after);
@@ -278,13 +287,14 @@ enum tally_err claim_search_end(struct claim_search *search)
         remarks_add(remarks, "the event changes %u versions, of which only %d are listed",
                     search->changed, VERSIONS_LISTED);
     if (search->expired)
-        remarks_add(remarks,
-                    "more versions may lose an input, a licence or a risk tier, because the "
-                    "node had no time to examine them all; 'tally report derived' lists those "
-                    "that use the content of %s",
-                    remarks->event->subject);
+        remarks_add(
+            remarks,
+            "more versions may lose an input, a licence, a data class or a risk tier, because "
+            "the node had no time to examine them all; 'tally report derived' lists those "
+            "that use the content of %s",
+            remarks->event->subject);
     else if (retracts && search->changed == 0)
-        remarks_add(remarks,
-                    "the event changes no input, licence or risk tier of another version");
+        remarks_add(remarks, "the event changes no input, licence or risk tier of another "
+                             "version, and no data class");
     return TALLY_OK;
 }

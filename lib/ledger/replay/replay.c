@@ -16,7 +16,9 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/mismatch.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/proof/status.h"
 #include "governance/state/content.h"
 #include "governance/state/member.h"
@@ -451,6 +453,20 @@ static enum tally_err read_older_findings(const struct entries *entries, const c
     return content_get(entries, &registration.keys.items[0], &content);
 }
 
+static enum tally_err read_classes(const struct entries *entries,
+                                   const struct eligibility_question *question)
+{
+    struct input_classes classes;
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
+
+    if (err == TALLY_OK)
+        err = verdict_find(&inquiry, question->version, question->environment, &verdict);
+    return err == TALLY_OK ? input_classes_find(entries, &verdict.concerns.provenance, &classes)
+                           : err;
+}
+
 enum tally_err replay_prove_answer(struct ledger_replay *replay,
                                    const struct eligibility_question *question,
                                    enum proof_limit limit, struct arena *arena,
@@ -478,6 +494,9 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     if (err == TALLY_OK && now.with_history && now.version != NULL &&
         governance.level >= LEVEL_AGEING)
         err = read_older_findings(&entries, now.version);
+    if (err == TALLY_OK && now.with_classes && now.version != NULL &&
+        governance.level >= LEVEL_AGEING)
+        err = read_classes(&entries, &now);
     /* A verifier may not know the endpoint, or the model that is deployed there. */
     if (err == TALLY_OK && now.endpoint != NULL) {
         now.endpoint = NULL;

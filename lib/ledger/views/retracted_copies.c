@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "crypto/hash.h"
+#include "governance/eligibility/input_classes.h"
+#include "governance/state/classes.h"
 #include "governance/state/licences.h"
 #include "governance/state/people.h"
 #include "governance/state/retraction.h"
@@ -83,6 +85,16 @@ static enum tally_err add_signers(const struct entries *entries, const struct ev
     return err;
 }
 
+/* The word for the newest statement, or "". */
+static const char *claimed_class(const struct stated_class *stated)
+{
+    const uint32_t count = stated->corrections_count;
+    const uint8_t newest =
+        count > 0 ? stated->corrections[count - 1].data_class : stated->data_class;
+
+    return newest == 0 ? "" : class_word(newest);
+}
+
 enum tally_err retracted_copies_put(struct store *store, const struct entries *entries,
                                     struct arena *scratch, const char *version,
                                     struct tally_approvals_result *result)
@@ -100,6 +112,7 @@ enum tally_err retracted_copies_put(struct store *store, const struct entries *e
         const struct registration *claimed = &copy->registration;
         struct names signers = {.count = 0};
         struct stated_licence licence;
+        struct stated_class stated;
         struct event event;
 
         arena_reset(scratch, 0);
@@ -107,6 +120,7 @@ enum tally_err retracted_copies_put(struct store *store, const struct entries *e
             ledger_read_event(store, claimed->retracted_index, scratch, &event, entries->diag);
         if (err == TALLY_OK) err = add_signers(entries, &event, &signers);
         if (err == TALLY_OK) err = licence_of_subject(entries, copy->subject, &licence);
+        if (err == TALLY_OK) err = class_of_subject(entries, copy->subject, &stated);
         if (err != TALLY_OK) return err;
         list[i] = (struct tally_retraction){.subject = copy->subject,
                                             .content_of = copy->content_of,
@@ -116,6 +130,7 @@ enum tally_err retracted_copies_put(struct store *store, const struct entries *e
                                             .inputs = claimed->inputs.items,
                                             .inputs_count = claimed->inputs.count,
                                             .licence = licence.text,
+                                            .data_class = claimed_class(&stated),
                                             .is_void = claimed->retraction_is_void};
     }
     result->retractions = list;

@@ -4,6 +4,7 @@
 
 #include "crypto/hash.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/state/data_files.h"
 #include "governance/state/registration.h"
@@ -118,6 +119,31 @@ static enum tally_err put_licences(const struct entries *entries,
                                                found.items[i].stated_by};
     result->licences = list;
     result->licences_count = count;
+    return TALLY_OK;
+}
+
+static enum tally_err put_classes(const struct entries *entries,
+                                  const struct provenance *provenance,
+                                  struct tally_approvals_result *result)
+{
+    struct input_classes found;
+    const enum tally_err err = input_classes_find(entries, provenance, &found);
+
+    if (err != TALLY_OK) return err;
+    const uint32_t count = (uint32_t)min_u64(found.count, LISTED_MAX);
+    struct tally_input_class *list = arena_zalloc(entries->arena, count, sizeof *list);
+
+    if (list == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct class_value *value = &found.items[i].value;
+        const uint8_t data_class = class_value_class(value);
+
+        list[i] = (struct tally_input_class){found.items[i].input, class_word(data_class),
+                                             data_class == 0 ? "" : value->stated_by};
+    }
+    result->data_class = class_word(class_value_class(&found.value));
+    result->classes = list;
+    result->classes_count = count;
     return TALLY_OK;
 }
 
@@ -258,5 +284,6 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
               : put_inputs(entries->arena, &concerns, result);
     if (err == TALLY_OK) err = put_authors(&inquiry, &concerns.provenance, result);
     if (err == TALLY_OK) err = put_licences(entries, &concerns.provenance, result);
+    if (err == TALLY_OK) err = put_classes(entries, &concerns.provenance, result);
     return err == TALLY_OK ? put_training(&inquiry, &concerns.provenance, result) : err;
 }

@@ -139,7 +139,11 @@ const mustStop = (use) => use.serving && !use.may_run;
 function usesTable(uses, omitted, now) {
   /** @param {Json} use */
   const row = (use) => {
-    const inputs = [use.hosted && h.div('Hosted: ', h.bdi(inert(use.hosted))), folded(use.inputs.map(inputLine))];
+    const inputs = [
+      use.hosted && h.div('Hosted: ', h.bdi(inert(use.hosted))),
+      folded(use.inputs.map(inputLine)),
+      note(`Data class: ${use.data_class ?? 'unknown'}`),
+    ];
     const cells = [versionCell(use), stateCell(use, now), approvalCell(use, now), inputs, evidenceCell(use)];
     return dataRow(HEADINGS, cells, mustStop(use) && 'danger');
   };
@@ -185,6 +189,7 @@ export function modelEntry(item, now) {
         h.h2(h.a({ href: subjectAddress(item.model) }, id)),
         described && described !== id && h.span({ class: 'note' }, h.bdi(described)),
         tier && riskBadge(tier),
+        uses.some((use) => use.data_class === 'personal') && badge('neutral', 'Personal data'),
         item.archived && badge('neutral', 'Archived'),
       ),
       h.div(

@@ -18,6 +18,7 @@ import { button, callout, capitalised, h, pageHeader } from '../ui/ui.js';
 const PAGE = 25;
 const DOWNLOAD_PAGE = 500;
 const TIERS = ['high', 'medium', 'low'].map((tier) => [tier, capitalised(tier)]);
+const CLASSES = ['personal', 'confidential', 'internal', 'public', 'unknown'].map((one) => [one, capitalised(one)]);
 /** Each choice of "Show", with its text and its parameters. @type {Map<string, [string, Filter]>} */
 const VIEWS = new Map([
   ['attention', ['Needs attention', { attention: 'true' }]],
@@ -132,6 +133,7 @@ export function inventoryPage(...parts) {
     h.label('Show', select('show', 'All models', views)),
     h.label('Owner', personSelect('owner')),
     h.label('Risk tier', select('tier', 'Any', TIERS)),
+    h.label('Data class', select('data_class', 'Any', CLASSES)),
     h.label('Environment', select('environment', 'Any', environments)),
     h.label('As of', date),
   );

@@ -35,6 +35,7 @@ function retractionCallout(retraction, version) {
       ['Claimed inputs', inputs.length > 0 && inputs.map((/** @type {string} */ one) => h.div(subjectLink(one)))],
       ['State of those inputs', retraction.input_states?.map((/** @type {string} */ one) => h.div({ class: 'no' }, inert(one)))],
       ['Claimed licence', licence && h.bdi(inert(licence))],
+      ['Claimed data class', retraction.data_class && inert(retraction.data_class)],
       ['Retracted by', signers.map((/** @type {string} */ one) => h.div(personLink(one)))],
       ['Reason', later(reasonOf(retraction))],
     ]),

@@ -47,6 +47,13 @@ function licenceOf({ subject, row, stated }, facts) {
   return subject.startsWith('model/') ? '\u2013' : badge('warning', 'None recorded');
 }
 
+/** @param {string} subject @param {any} facts */
+function classOf(subject, facts) {
+  const told = facts?.data_classes?.find((/** @type {any} */ { input }) => input === subject);
+  const source = told?.stated_by && told.stated_by !== subject && [', as stated for ', subjectLink(told.stated_by)];
+  return told && h.div({ class: 'note' }, `Class: ${inert(told.data_class)}`, source);
+}
+
 /** @param {NonNullable<Input['inherited']>} inherited */
 const inheritance = ({ how, from = '' }) =>
   h.div(
@@ -76,6 +83,7 @@ function inputTable(inputs, compared, facts) {
         row?.payload.name && h.div({ class: 'note' }, inert(row.payload.name)),
         row?.payload.hosted && h.div({ class: 'note' }, 'Hosted as ', h.code({ class: 'whole' }, row.payload.hosted)),
         inherited && inheritance(inherited),
+        classOf(subject, facts),
       ],
       KINDS[kindOf(input)],
       licenceOf(input, facts),
@@ -89,6 +97,7 @@ function inputTable(inputs, compared, facts) {
       [...inputs].sort((a, b) => kindOf(a).localeCompare(kindOf(b))).map(line),
     ),
     !hasData && h.p({ class: 'quiet' }, 'No training data is declared.'),
+    facts?.data_class && h.p('The data class of this version is ', h.b(inert(facts.data_class)), '. ', unverified()),
   ];
 }
 

@@ -139,6 +139,7 @@ const SENTENCES = {
       ' for ',
       it(row),
       row.payload.licence ? ` to the licence ${inert(row.payload.licence)}` : '',
+      row.payload.data_class ? ` to the data class ${word(row.payload.data_class)}` : '',
       row.payload.kind ? ` to the kind ${word(row.payload.kind)}` : '',
     ],
   ],

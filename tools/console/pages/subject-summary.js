@@ -52,6 +52,7 @@ function details(row, rows) {
   const corrected = rows.find(
     ({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind),
   );
+  const classed = rows.find(({ type, payload }) => type === 'correction.recorded' && payload.data_class) ?? row;
   const retracted = rows.find(({ payload }) => payload.retracts);
   const { name, source, revision, environment } = row.payload;
   const { licence, kind } = (corrected ?? row).payload;
@@ -61,6 +62,7 @@ function details(row, rows) {
     ['Kind', kind && row.type !== 'principal.registered' && capitalised(word(kind))],
     ['Environment', environment && subjectLink(`environment/${environment}`)],
     ['Licence', licence],
+    ['Stated data class', row.type === 'dataset.registered' && capitalised(word(classed.payload.data_class ?? 'none'))],
     ['Source', source],
     ['Revision', revision],
     ['Derived from', links(row.payload.derived_from)],

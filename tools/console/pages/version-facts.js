@@ -78,6 +78,7 @@ export function factsOf({ facts, registered }) {
     textFact('Hosted model', hosted && `${hosted}. Its identity rests on the provider's word.`),
     inputFact('Base model', [{ subject: base, state: facts.base.state }]),
     inputFact('Training data', facts.data),
+    textFact('Data class', facts.data_class),
     inputFact('Made from', facts.sources),
     licenceFact(facts.licences ?? []),
     textFact('Kind', word(kind)),

@@ -36,7 +36,7 @@ export const versionName = (text) => text.replace(/\bmodel\/([^/ ]+)\/version\/(
 // "VERSION_KIND_ADAPTER" as "adapter", "approval.granted" as "approval granted".
 export const word = (name) =>
   name
-    .replace(/^(?:[A-Z]+_(?:KIND|CAUSE|STATUS|FAULT|RESOLUTION|TIER|MODE)|[A-Z]+)_(?=[A-Z])/, '')
+    .replace(/^(?:[A-Z]+_(?:KIND|CAUSE|STATUS|FAULT|RESOLUTION|TIER|MODE|CLASS)|[A-Z]+)_(?=[A-Z])/, '')
     .replace(/[._]/g, ' ')
     .toLowerCase();
 

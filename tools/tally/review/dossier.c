@@ -27,6 +27,7 @@
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/state/subject.h"
 #include "log/cluster.h"
@@ -245,6 +246,8 @@ void dossier_compare(const struct json_t *dossier, const struct json_t *other,
         if (!json_equal(name, base) && !json_equal(name, old_base))
             out_push(changes, diff_input_change(input));
     }
+    add_change(changes, "data class", json_object_get(other, "data_class"),
+               json_object_get(dossier, "data_class"));
     compare_config(changes, json_object_get(other, "config"),
                    json_object_get(dossier, "config"));
     /* Whether a result that only one version has matters is left to the policy. */
@@ -599,6 +602,23 @@ static void add_licences(const struct tally_approvals_result *result, json_t *do
     out_put(dossier, "licences", list);
 }
 
+/* Add `data_class` and `data_classes`: [{input, data_class, stated_by}]. A node that sends no
+ * class is too old for a ledger that has any. */
+static void add_classes(const struct tally_approvals_result *result, json_t *dossier)
+{
+    const bool sent = result->data_class != NULL && result->data_class[0] != '\0';
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < result->classes_count; i++) {
+        const struct tally_input_class *item = &result->classes[i];
+
+        out_push_pack(list, "{s:s, s:s, s:s*}", "input", item->input, "data_class",
+                      item->data_class, "stated_by", text_or_null(item->stated_by));
+    }
+    out_set_text(dossier, "data_class", sent ? result->data_class : class_word(0));
+    out_put(dossier, "data_classes", list);
+}
+
 /* Adds to each retraction what is recorded against the inputs that were claimed. */
 static enum tally_err add_claimed_states(struct dossier_work *work)
 {
@@ -635,6 +655,7 @@ static enum tally_err read_known(struct dossier_work *work, const struct dossier
     if (err != TALLY_OK) return err;
     err = dossier_inputs_add(work, own->registered, result);
     add_licences(result, work->dossier);
+    add_classes(result, work->dossier);
     if (err == TALLY_OK) err = dossier_retractions_add(work->records, result, work->dossier);
     if (err == TALLY_OK) err = add_claimed_states(work);
     if (err == TALLY_OK) err = dossier_results_add(work, result);

@@ -24,6 +24,7 @@
  * `same_weights` is [{version, manifest_root}]: the other names that those two lists cover.
  * For prompts, those include the version that they are for, whose `config` they also have.
  * `inputs_incomplete` says why the version may have inputs that are not listed.
+ * `data_class` is the word for the class of its data, and `data_classes` has each data set's.
  * `limits` is [text]: sentences that say which of these lists may be incomplete, and why.
  *
  * A request's `model_card` has `template`: true if it is an unfilled template. */

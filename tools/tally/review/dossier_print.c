@@ -85,6 +85,27 @@ static void print_inputs(struct output *output, const json_t *facts)
         out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
 }
 
+/* Names the nearest data sets that have the version's class. */
+static void print_class(struct output *output, const json_t *facts)
+{
+    enum { NAMED_MAX = 3 };
+    const char *word = out_text_in(facts, "data_class");
+    size_t count = 0;
+
+    out_line(output, "  class", "the data class is %s", word);
+    JSON_EACH (json_object_get(facts, "data_classes"), item) {
+        const char *input = out_text_in(item, "input"), *by = out_text_in(item, "stated_by");
+
+        if (!out_is(item, "data_class", word) || count++ >= NAMED_MAX) continue;
+        if (by[0] == '\0' || strcmp(by, input) == 0)
+            out_line(output, "", "%s: %s", input, word);
+        else
+            out_line(output, "", "%s: %s, as stated for %s", input, word, by);
+    }
+    if (count > NAMED_MAX)
+        out_line(output, "", "and %zu more; --json lists them", count - NAMED_MAX);
+}
+
 static void print_authors(struct output *output, const json_t *facts)
 {
     const char *first = out_text_in(facts, "registered_by");
@@ -112,6 +133,7 @@ void dossier_print_origin(struct output *output, const json_t *facts)
         out_line(output, "  from", "%s, as its author states", out_text_in(facts, "location"));
     print_authors(output, facts);
     print_inputs(output, facts);
+    print_class(output, facts);
     dossier_retractions_print(output, facts);
 }
 

@@ -31,9 +31,10 @@ static enum tally_err add_retraction(struct records records,
         return fail(records.diag, TALLY_E_MALFORMED,
                     "the node did not return the retraction of %s; try again", known->subject);
     json_t *row = json_pack(
-        "{s:s, s:s, s:o, s:s*, s:o, s:b, s:o, s:o}", "subject", known->subject, "content_of",
-        known->content_of, "inputs", out_json_texts(known->inputs, known->inputs_count),
-        "licence", text_or_null(known->licence), "signers",
+        "{s:s, s:s, s:o, s:s*, s:s*, s:o, s:b, s:o, s:o}", "subject", known->subject,
+        "content_of", known->content_of, "inputs",
+        out_json_texts(known->inputs, known->inputs_count), "licence",
+        text_or_null(known->licence), "data_class", text_or_null(known->data_class), "signers",
         out_json_texts(known->signers, known->signers_count), "void", known->is_void, "index",
         out_json_number(known->index), "reason_digest", out_json_hash(reason->id.hash.bytes));
 
@@ -129,6 +130,8 @@ static void print_retraction(struct output *output, const char *version, const j
         out_line(output, "", "the state of %s", json_string_value(state));
     if (!out_is(row, "licence", ""))
         out_line(output, "", "it claimed the licence %s", out_text_in(row, "licence"));
+    if (!out_is(row, "data_class", ""))
+        out_line(output, "", "it claimed the data class %s", out_text_in(row, "data_class"));
     if (reason != NULL)
         document_view_print(output->out, "           ", reason, REASON_LINES_MAX);
     else

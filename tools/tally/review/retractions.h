@@ -1,10 +1,10 @@
 /* retractions - The part of a dossier (dossier.h) about retracted registrations that have
  * content of its version or of an input.
  *
- * `retractions` is [{subject, content_of, model, inputs, input_states, licence, signers, void,
- * index, by, time, event, reason_digest, reason}], oldest first, and is absent if it is empty.
- * The facts are unverified responses. Errors: those of the client, TALLY_E_NO_MEMORY. One
- * thread. */
+ * `retractions` is [{subject, content_of, model, inputs, input_states, licence, data_class,
+ * signers, void, index, by, time, event, reason_digest, reason}], oldest first, and is absent
+ * if it is empty. The facts are unverified responses. Errors: those of the client,
+ * TALLY_E_NO_MEMORY. One thread. */
 #ifndef REVIEW_RETRACTIONS_H
 #define REVIEW_RETRACTIONS_H
 

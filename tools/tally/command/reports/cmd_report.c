@@ -87,7 +87,12 @@ static enum tally_err read_scope(struct cli *cli, enum event_subject_kind kind, 
 
 static enum tally_err read_filters(struct cli *cli, struct report *report)
 {
-    static const char *const names[] = {"name", "tier", "serving", "incidents"};
+    static const char *const names[][2] = {/* option, member */
+                                           {"name", "name"},
+                                           {"tier", "tier"},
+                                           {"data-class", "data_class"},
+                                           {"serving", "serving"},
+                                           {"incidents", "incidents"}};
     const char *owner = cli_text(cli, "owner");
     char subject[LIMIT_SUBJECT_SIZE + 1];
     const enum tally_err err =
@@ -99,11 +104,11 @@ static enum tally_err read_filters(struct cli *cli, struct report *report)
     report->filters = json_pack("{s:s*, s:o*}", "owner", owner == NULL ? NULL : subject,
                                 "attention", cli_flag(cli, "attention") ? json_true() : NULL);
     for (size_t i = 0; i < COUNT(names); i++) {
-        const char *text = cli_text(cli, names[i]);
+        const char *text = cli_text(cli, names[i][0]);
 
         if (text != NULL &&
-            json_object_set_new(report->filters, names[i], json_string(text)) != 0)
-            return cli_invalid(cli, "--%s is not valid UTF-8", names[i]);
+            json_object_set_new(report->filters, names[i][1], json_string(text)) != 0)
+            return cli_invalid(cli, "--%s is not valid UTF-8", names[i][0]);
     }
     return TALLY_OK;
 }
@@ -319,6 +324,9 @@ static const struct cli_option inventory_options[] = {
     FILTER("owner", "NAME", "the models of this principal"),
     FILTER("tier", "WORD",
            "the models whose highest tier, with those of their uses, is low, medium or high"),
+    FILTER("data-class", "WORD",
+           "the models with a use whose data are public, internal, confidential, personal or "
+           "unknown"),
     FILTER("serving", "WORD",
            "the models that serve (yes), do not (no), or serve something that may not run "
            "(refused)"),

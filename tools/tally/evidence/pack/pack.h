@@ -90,6 +90,10 @@ struct pack_verdict {
     uint8_t tier; /* RiskTier of its approval, or as inherited; 0: the proof does not tell */
     uint32_t ancestors_count, ancestor_kinds;
     const char *const *ancestors; /* as in struct policy_view */
+    /* From edition 5 on: the word for the class of its data; NULL: the proof does not tell. */
+    const char *data_class;
+    uint8_t judged_class; /* by which the policy's rules match it today */
+    bool judged_as_unknown;
 };
 
 struct pack {

@@ -15,6 +15,7 @@
 #include "formats/event/level.h"
 #include "formats/note/tlogproof.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/proof/status_members.h"
 #include "governance/state/subject.h"
@@ -122,7 +123,28 @@ static enum tally_err take_ancestors(const struct inquiry *inquiry,
     return ancestry_tier(inquiry, &verdict->concerns, &to->tier);
 }
 
-/* Sets the tier and the ancestors of a verdict, and the uses of the records, from its proof. */
+static enum tally_err take_class(struct inquiry *inquiry, const struct verdict *verdict,
+                                 struct pack_verdict *to)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    struct policy_view view = {.unknown = 0};
+    struct input_classes classes;
+    enum tally_err err = input_classes_find(inquiry->entries, provenance, &classes);
+
+    if (err != TALLY_OK) return err == TALLY_E_PROOF ? TALLY_OK : err;
+    to->data_class = class_word(class_value_class(&classes.value));
+    if (!inquiry_at_level_7(inquiry)) return TALLY_OK;
+    if (verdict->stage.approved)
+        err = input_classes_view_approved(inquiry, provenance, &verdict->terms, NULL, &view,
+                                          NULL);
+    else
+        input_classes_view(&classes.value, &view);
+    to->judged_class = (uint8_t)view.data_class;
+    to->judged_as_unknown = (view.unknown & FACT_DATA_CLASS) != 0;
+    return err;
+}
+
+/* Sets what a verdict's version inherits, and the uses of the records, from its proof. */
 static enum tally_err take_results(struct tally_status *status, const struct pack *pack,
                                    struct pack_verdict *verdict)
 {
@@ -138,6 +160,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
         err =
             verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
     if (err == TALLY_OK) take_uses(pack, &found);
+    if (err == TALLY_OK && pack->edition >= 5) err = take_class(&inquiry, &found, verdict);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->arena, verdict);
     if (err == TALLY_OK) err = take_older(&entries, pack, &found);
     /* A proof has only the entries that its answer needed. */

@@ -209,6 +209,7 @@ struct page_event {
     bool refuted;          /* of an attestation.attached: its signature did not verify */
     bool withdrawn;        /* of a stage.transitioned: a later record withdrew this approval */
     bool corrects_licence; /* of a correction.recorded that was allowed */
+    bool corrects_class;   /* likewise, from edition 5 on */
     bool decides;          /* it is a decision, although not every event of its type is */
 
     /* From edition 5 on; NULL before. */

@@ -179,7 +179,9 @@ void page_claims(struct page *page, const struct page_event *registration)
     for (uint32_t i = 0; i < inputs.count; i++)
         html_between(page->to, i == 0 ? " It claimed to be made from " : ", ",
                      inputs.items[i].subject, i + 1 == inputs.count ? "." : "");
-    page_phrase(page, registration->item, "[ It claimed the licence {licence}.]");
+    page_phrase(
+        page, registration->item,
+        "[ It claimed the licence {licence}.][ It claimed the data class {data_class}.]");
     if (page->err != TALLY_E_NOT_FOUND) return;
     page->err = TALLY_OK;
     page_put(page, " This pack lacks a record that it names, so it may have claimed more.");

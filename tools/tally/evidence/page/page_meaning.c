@@ -26,6 +26,7 @@ enum meaning {
     OVERRIDDEN_FOR_VERSION,
     LICENCE_CORRECTED,
     KIND_CORRECTED,
+    CLASS_CORRECTED,
     RETRACTED,
     ORDINARY,
 };
@@ -66,6 +67,8 @@ static const struct page_words sentences[ORDINARY] = {
                            "the licence of {subject} to {licence}"},
     [KIND_CORRECTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
                         "the kind of {subject} to {kind}"},
+    [CLASS_CORRECTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
+                         "the data class of {subject} to {data_class}"},
     [RETRACTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "retracted", "retract",
                    "the registration of {subject} as entered in error"},
 };
@@ -92,6 +95,10 @@ static enum meaning of_correction(struct page *page, const struct event *event,
 
         if (to->allowed && registration != NULL) registration->retraction = to;
         return RETRACTED;
+    }
+    if (event->correction_recorded.data_class != 0) {
+        to->corrects_class = to->allowed && page->pack->edition >= 5;
+        return page->pack->edition >= 5 ? CLASS_CORRECTED : ORDINARY;
     }
     if (event_corrects_registration(event)) {
         to->kind = to->allowed ? event->correction_recorded.kind : 0;

@@ -150,6 +150,9 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
         put_identifier(page->to, reasons, verdict->reason);
     }
     page_put(page, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
+    if (page->pack->edition >= 5)
+        page_put(page, "<p>The class of its training data is %s.</p>\n",
+                 verdict->data_class != NULL ? verdict->data_class : "not proven");
     for (size_t i = 0; i < verdict->answer->warnings_count; i++) {
         const struct tally_warning *warning = &verdict->answer->warnings[i];
         const bool wider =
@@ -426,9 +429,12 @@ static enum row row_of(const struct page *page, const struct page_event *event)
 static void put_corrections(struct page *page, const struct page_event *registration)
 {
     for (const struct page_event *event = registration + 1; event < page->end; event++) {
-        if (!event->corrects_licence || strcmp(event->subject, registration->subject) != 0)
+        if (!(event->corrects_licence || event->corrects_class) ||
+            strcmp(event->subject, registration->subject) != 0)
             continue;
-        page_phrase(page, event->item, "; the licence was corrected to {licence}");
+        page_phrase(page, event->item,
+                    event->corrects_class ? "; the data class was corrected to {data_class}"
+                                          : "; the licence was corrected to {licence}");
         page_mark(page, event->index);
     }
 }
@@ -446,6 +452,8 @@ static void put_entry(struct page *page, enum row row, const struct page_event *
         page_phrase(page, item, "{subject}[, with the declared licence {licence}]");
         if (!page_has_field(page, item, "licence"))
             page_put(page, ", with no declared licence");
+        if (page->pack->edition >= 5)
+            page_phrase(page, item, "[, registered as {data_class} data]");
     }
     page_mark(page, event->index);
     if (row == ROW_INPUT || row == ROW_TEST_DATA) put_corrections(page, event);

@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
@@ -110,6 +111,17 @@ static void choose_for_answer(struct pack_work *work, const struct eligibility *
         pack_cite(work, eligibility->records[i]);
 }
 
+/* The data set that states the class need not be an input, because it can be a copy of one. */
+static void choose_class(struct pack_work *work, const struct entries *entries,
+                         const struct provenance *provenance)
+{
+    struct input_classes classes;
+
+    if (pack_work_ok(work, input_classes_find(entries, provenance, &classes)) &&
+        classes.value.stated_by != NULL)
+        pack_choose_subject(work, classes.value.stated_by);
+}
+
 /* Of the evaluations that an answer reads, these are required: the open failures, and those on
  * which the approval was based. */
 static void choose_grounds(struct pack_work *work, const char *version, const char *environment)
@@ -126,6 +138,7 @@ static void choose_grounds(struct pack_work *work, const char *version, const ch
         pack_choose(work, verdict.concerns.items[i].finding->index);
     for (uint32_t i = 0; i < verdict.terms.passes_count; i++)
         pack_choose(work, verdict.terms.passes[i].index);
+    choose_class(work, entries, &verdict.concerns.provenance);
 }
 
 static struct eligibility_question question_of(const struct pack_work *work,
@@ -135,6 +148,7 @@ static struct eligibility_question question_of(const struct pack_work *work,
                                          .environment = text_bytes(asked->environment),
                                          .version = asked->version,
                                          .with_history = true,
+                                         .with_classes = true,
                                          .time_ms = work->report->last_ms};
 }
 
@@ -275,6 +289,11 @@ static enum tally_err prove_answer(struct pack_work *work, const struct pack_ask
 
     if (err == TALLY_E_TOO_LARGE && question.with_history) {
         question.with_history = false;
+        err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL, work->other,
+                                  &extra, &work->diag);
+    }
+    if (err == TALLY_E_TOO_LARGE) {
+        question.with_classes = false;
         err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL, work->other,
                                   &extra, &work->diag);
     }

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/subject.h"
@@ -42,6 +43,17 @@ static enum tally_err read_word(const json_t *values, const char *prefix, const 
                 words[2] == NULL ? "" : words[1], words[words[2] == NULL ? 1 : 2]);
 }
 
+static enum tally_err check_class(const char *text, struct tally_diag *diag)
+{
+    if (text == NULL ||
+        strcmp(text, class_word((uint8_t)policy_word_value(POLICY_WORD_CLASS, text))) == 0)
+        return TALLY_OK;
+    return fail(
+        diag, TALLY_E_INVALID,
+        "'%.64s' is not a data class; use public, internal, confidential, personal or unknown",
+        text);
+}
+
 enum tally_err model_filter_read(const json_t *values, const char *prefix,
                                  struct model_filter *ret_filter, struct tally_diag *diag)
 {
@@ -55,11 +67,12 @@ enum tally_err model_filter_read(const json_t *values, const char *prefix,
     if (err == TALLY_OK) err = read_word(values, prefix, "incidents", states, &incidents, diag);
     *ret_filter = (struct model_filter){.name = out_text_or_null(values, "name"),
                                         .owner = out_text_or_null(values, "owner"),
+                                        .data_class = out_text_or_null(values, "data_class"),
                                         .tier = tier,
                                         .serving = serving,
                                         .incidents = incidents,
                                         .attention = out_true_in(values, "attention")};
-    return err;
+    return err == TALLY_OK ? check_class(ret_filter->data_class, diag) : err;
 }
 
 /* ---- facts about a model ---- */
@@ -107,6 +120,18 @@ static bool has_tier(struct survey *survey, struct model_uses *model, uint32_t t
             highest = applied;
     }
     return highest == tier;
+}
+
+static bool has_class(struct survey *survey, struct model_uses *model, const char *data_class)
+{
+    uses_complete(survey, model);
+    for (uint32_t i = 0; i < model->uses.count; i++) {
+        struct use *use = &model->uses.items[i];
+
+        if (strcmp(use_data_class(survey, use), data_class) == 0 && use_is_listed(survey, use))
+            return true;
+    }
+    return false;
 }
 
 /* Returns why nobody can act as the model's owner, or NULL if somebody can. */
@@ -199,6 +224,8 @@ static bool matches(struct survey *survey, struct model_uses *model, bool refuse
         if (model->uses.count == 0) return false;
     }
     if (filter->tier != 0 && !has_tier(survey, model, filter->tier)) return false;
+    if (filter->data_class != NULL && !has_class(survey, model, filter->data_class))
+        return false;
     if (filter->incidents != INCIDENTS_ANY &&
         (incidents_of(survey, model).count > 0) != (filter->incidents == INCIDENTS_OPEN))
         return false;

@@ -14,13 +14,15 @@ struct model_filter {
     const char *model, *owner; /* subjects */
     const char *name;          /* a part of the model's name in its subject, in any case */
     const char *environment;   /* its name */
+    const char *data_class;    /* the word for the class of any use, which may be "unknown" */
     uint32_t tier;             /* RiskTier */
     enum { SERVING_ANY, SERVING_YES, SERVING_NO, SERVING_REFUSED } serving;
     enum { INCIDENTS_ANY, INCIDENTS_OPEN, INCIDENTS_NONE } incidents;
     bool attention;
 };
-/* Reads the members name, owner, tier, serving, incidents and attention of an object, which may
- * be NULL. Errors: TALLY_E_INVALID, whose text puts `prefix` before the member's name. */
+/* Reads the members name, owner, tier, data_class, serving, incidents and attention of an
+ * object, which may be NULL. Errors: TALLY_E_INVALID, whose text puts `prefix` before the name
+ * of any member. */
 TALLY_NODISCARD enum tally_err model_filter_read(const struct json_t *values,
                                                  const char *prefix,
                                                  struct model_filter *ret_filter,

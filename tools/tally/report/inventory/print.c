@@ -228,6 +228,7 @@ static const struct column columns[] = {
     {"manifest_root", of_use, "manifest_root", NULL},
     {"monitoring_due_utc", of_use, "monitoring_due", NULL},
     {"monitoring_overdue", of_use, "monitoring_overdue", NULL},
+    {"data_class", of_use, "data_class", NULL},
 };
 
 /* Excel reads a file as UTF-8 only if it begins with a byte order mark. */
@@ -410,6 +411,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
     if (out_text_in(use, "hosted")[0] != '\0')
         out_line(output, "", "hosted      %s", out_text_in(use, "hosted"));
     JSON_EACH (json_object_get(use, "inputs"), each) print_input(output, each);
+    out_line(output, "", "data class  %s", out_text_in(use, "data_class"));
     print_results(output, use);
 }
 

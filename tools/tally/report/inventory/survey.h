@@ -96,6 +96,8 @@ bool use_is_refused(struct survey *survey, struct use *use);
 bool use_is_listed(struct survey *survey, struct use *use);
 /* Returns the RiskTier that applies to its version, or 0. */
 uint32_t use_tier(struct survey *survey, struct use *use);
+/* Returns the static word for the data class of its version. */
+const char *use_data_class(struct survey *survey, struct use *use);
 /* Does it serve at an endpoint where its monitoring is overdue (report/monitoring.h)? */
 bool use_monitoring_is_overdue(struct survey *survey, struct use *use);
 /* Adds the open incidents that concern it to a list in survey->of_model. */

@@ -10,6 +10,7 @@
 
 #include "base/count.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
@@ -112,6 +113,24 @@ uint32_t use_tier(struct survey *survey, struct use *use)
     if (!read_facts(survey, use, &facts)) return 0;
     survey->changes_ms = time_earlier(survey->changes_ms, facts.inquiry.changes_ms);
     return facts.tier;
+}
+
+static const char *class_of(struct survey *survey, const struct provenance *provenance)
+{
+    struct input_classes classes;
+    const bool found =
+        survey_ok(survey, input_classes_find(&survey->entries, provenance, &classes));
+
+    return class_word(found ? class_value_class(&classes.value) : 0);
+}
+
+const char *use_data_class(struct survey *survey, struct use *use)
+{
+    struct version_facts facts;
+
+    return read_facts(survey, use, &facts)
+               ? class_of(survey, &facts.verdict.concerns.provenance)
+               : class_word(0);
 }
 
 void use_incidents(struct survey *survey, const struct use *use, struct names *found)
@@ -528,6 +547,8 @@ static void put_version(struct survey *survey, struct version_facts *facts, json
                                verdict->stage.approved ? verdict->terms.expires_ms : 0),
                            "tier", policy_word_text(POLICY_WORD_TIER, facts->tier), "hosted",
                            hosted == NULL ? "" : hosted));
+    survey_set(survey, object, "data_class",
+               json_string(class_of(survey, &verdict->concerns.provenance)));
     put_inputs(survey, &verdict->concerns.provenance, json_object_get(object, "inputs"));
     put_evaluations(survey, &facts->inquiry, verdict, json_object_get(object, "evaluations"));
     put_breaches(survey, &verdict->concerns, json_object_get(object, "breaches"));
@@ -548,7 +569,7 @@ json_t *use_json(struct survey *survey, struct use *use)
     struct version_facts facts;
     json_t *object = json_pack(
         "{s:s, s:b, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:n, s:s, s:s, s:n, s:[], s:s, "
-        "s:[], s:s, s:n, s:n, s:s, s:s, s:[], s:[], s:n, s:[], s:[]}",
+        "s:[], s:s, s:n, s:n, s:s, s:s, s:s, s:[], s:[], s:n, s:[], s:[]}",
         "how", how_of(use), "serving", target != NULL, "environment", use->environment,
         "endpoint", target == NULL ? "" : target->endpoint, "alias",
         target == NULL ? "" : target->alias, "version", use->version, "manifest_root",
@@ -556,8 +577,8 @@ json_t *use_json(struct survey *survey, struct use *use)
         "observed", out_json_time_or_null(use->seen == NULL ? 0 : use->seen->time_ms),
         "differs", use->differs, "may_run", "reason", "", "why", "", "valid_until", "warnings",
         "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
-        "tier", "", "hosted", "", "inputs", "evaluations", "monitoring", "breaches",
-        "incidents");
+        "tier", "", "data_class", class_word(0), "hosted", "", "inputs", "evaluations",
+        "monitoring", "breaches", "incidents");
 
     if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
     if (use->ended && use->environment[0] == '\0')

@@ -36,6 +36,10 @@ SCHEMA(licence, "FactLicence", "The licence of an input.",
        TEXT("input", "The subject of the input."),
        TEXT("licence", "The licence, if one is recorded.", MAYBE),
        TEXT("stated_by", "The subject whose record states it.", MAYBE));
+SCHEMA(input_class, "FactClass", "The data class of an input.",
+       TEXT("input", "The subject of the data set."),
+       TEXT("data_class", "This is public, internal, confidential, personal or unknown."),
+       TEXT("stated_by", "The data set whose records state it.", MAYBE));
 
 /* ---- results ---- */
 
@@ -92,6 +96,7 @@ SCHEMA(retraction, "FactRetraction",
        TEXT("input_states", "What is recorded against those inputs, for people.", .list = true,
             MAYBE),
        TEXT("licence", "The licence that it claimed.", MAYBE),
+       TEXT("data_class", "The data class that it claimed.", MAYBE),
        TEXT("signers", "The principals who signed the retraction.", .list = true),
        FLAG("void", "The retraction depends on a compromised key, so the claims apply again."),
        HASH("reason_digest", "The digest of the document with the reason."),
@@ -114,6 +119,8 @@ SHARED_SCHEMA(facts_schema, "Facts", "The unverified facts about a version, for 
               LIST("data", &input, "Its data sets, including inherited ones."),
               LIST("sources", &input, "The versions that it is made from, and their bases."),
               TEXT("inputs_incomplete", "Why it may have inputs that are not listed.", MAYBE),
+              TEXT("data_class", "The class of its data, which can be unknown."),
+              LIST("data_classes", &input_class, "The classes of its data sets."),
               LIST("licences", &licence, "The licences of its inputs.", MAYBE),
               RESULTS_FIELDS(.optional = false),
               NUMBER("results_omitted", "The number of results that are not listed.", MAYBE),

@@ -60,6 +60,8 @@ SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a
        TIME("approved", "The time of its approval.", OR_NULL),
        TIME("approval_expires", "The expiry of its approval, which may have passed.", OR_NULL),
        TEXT("tier", "The highest risk tier of its model, its assessments and its sources."),
+       TEXT("data_class",
+            "The class of its data: public, internal, confidential, personal or unknown."),
        TEXT("hosted", "The identifier of a hosted model, or an empty string."),
        LIST("inputs", &input_schema, "Its lineage."),
        LIST("evaluations", &evaluation_schema, "Its evaluations."),
@@ -118,6 +120,10 @@ SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&
         TEXT("tier",                                                                           \
              "Only models whose highest tier, with those of their uses, is "                   \
              "low, medium or high.",                                                           \
+             MAYBE),                                                                           \
+        TEXT("data_class",                                                                     \
+             "Only models with a use whose data are public, internal, confidential, "          \
+             "personal or unknown.",                                                           \
              MAYBE),                                                                           \
         TEXT("environment", "Only what serves or is approved in this environment.", MAYBE),    \
         TEXT("serving",                                                                        \
@@ -249,10 +255,11 @@ static enum tally_err read_models(struct request *request, struct model_page *pa
     enum tally_err err = merkle_root_at(&tree, replay_size(call->replay), &root);
 
     if (err != TALLY_OK) return err;
-    json_t *key = json_pack("[s, s?, s?, s?, s?, i, i, i, b, I]", OUT_HEX(root.bytes),
-                            filter->model, filter->owner, filter->name, filter->environment,
-                            (int)filter->tier, (int)filter->serving, (int)filter->incidents,
-                            filter->attention, (json_int_t)request->report.max_age_ms);
+    json_t *key =
+        json_pack("[s, s?, s?, s?, s?, s?, i, i, i, b, I]", OUT_HEX(root.bytes), filter->model,
+                  filter->owner, filter->name, filter->data_class, filter->environment,
+                  (int)filter->tier, (int)filter->serving, (int)filter->incidents,
+                  filter->attention, (json_int_t)request->report.max_age_ms);
 
     page->selection = recall(key, &request->report);
     const bool is_new = page->selection.selected == NULL;

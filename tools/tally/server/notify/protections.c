@@ -104,7 +104,7 @@ static const struct row {
     {EVENT_READER_REVOKED, GOVERNANCE(" had a reader revoked"), ALWAYS, 0},
     {EVENT_POLICY_PUBLISHED, GOVERNANCE(" was published"), ALWAYS, 0},
     {EVENT_RETENTION_SET, GOVERNANCE(" had its retention set"), ALWAYS, 0},
-    {EVENT_CORRECTION_RECORDED, GOVERNANCE(" had its licence or kind corrected"),
+    {EVENT_CORRECTION_RECORDED, GOVERNANCE(" had its licence, data class or kind corrected"),
      IF_CORRECTS_REGISTRATION, 0},
 
     {EVENT_RECOVERY_ACKNOWLEDGED, REVERSAL(RECOVERY, " had its recovery acknowledged"), ALWAYS,

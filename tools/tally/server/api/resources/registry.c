@@ -5,6 +5,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/policy/policy_words.h"
 #include "output/out.h"
 #include "server/api/resources/resource.h"
@@ -191,6 +192,17 @@ SCHEMA(finding, "ItemFinding", "A finding that has not ended.",
 
 /* ---- bases and data sets ---- */
 
+static enum tally_err put_data_class(struct view *view, const struct provenance *provenance,
+                                     json_t *members)
+{
+    struct input_classes classes;
+    const enum tally_err err = input_classes_find(&view->entries, provenance, &classes);
+
+    if (err == TALLY_OK)
+        out_set_text(members, "data_class", class_word(class_value_class(&classes.value)));
+    return err;
+}
+
 static enum tally_err describe_input(struct view *view, const struct item *item)
 {
     struct registration registration;
@@ -211,6 +223,8 @@ static enum tally_err describe_input(struct view *view, const struct item *item)
     json_t *members = json_pack("{s:o}", "licences",
                                 view_texts(view, licences.texts.items, licences.texts.count));
 
+    if (err == TALLY_OK && event_subject_kind(item->subject, NULL) == SUBJECT_DATASET)
+        err = put_data_class(view, &concerns.provenance, members);
     accept_artifact(view, &concerns, state, members);
     return err;
 }
@@ -224,6 +238,10 @@ static const struct api_field bases_fields[] = {
          "Its licence after corrections. There are several only if a correction depends on a "
          "compromised key.",
          .list = true),
+    TEXT("data_class",
+         "Only for a data set: its class, with its sources and copies. This is public, "
+         "internal, confidential, personal or unknown.",
+         MAYBE),
 };
 static const struct api_field bases_filters[] = {ARTIFACT_FILTERS(input_states),
                                                  LIST_PARAMETERS};
