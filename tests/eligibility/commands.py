@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from events import TYPES
-from history import DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History, Question, Step
+from history import CLASSES, DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History, Question, Step
 
 # The option that takes a step's `word`, and the one that takes its `other` subject.
 WORD = {
@@ -44,7 +44,7 @@ def subject_options(step: Step) -> Iterator[tuple[str, str]]:
     parts = step.subject.split("/")
     if step.command == "register":
         yield from (("model", parts[1]), ("version", parts[3]))
-    elif step.command in ("set aside", "correct", "retract", "attest", "attest retract"):
+    elif step.command in ("set aside", "correct", "classify", "retract", "attest", "attest retract"):
         yield "subject", step.subject
     elif parts[0] not in ("policy", "ledger"):
         yield parts[-2], short(step.subject)
@@ -80,6 +80,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         yield from (("output-root" if group == "run" else "root", step.root), ("to", step.to_root))
     yield "metrics", ",".join(f"{name}{group and f'[{group}]'}={value}" for name, group, value in step.metrics)
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
+    yield "data-class", CLASSES[step.data_class] if step.data_class else ""
     yield "samples", str(step.samples or "")
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)
@@ -106,7 +107,8 @@ def line(command: str, pairs: Iterator[tuple[str, str]]) -> str:
 def command(step: Step, denied: bool) -> str:
     if step.command == "wait":
         return f"# step {step.id}: the clock reaches {moment(step.time)}"
-    text, notes = line("withdraw" if step.command == "close" else step.command, options(step)), [f"step {step.id}"]
+    name = {"close": "withdraw", "classify": "correct"}.get(step.command, step.command)
+    text, notes = line(name, options(step)), [f"step {step.id}"]
     if step.artifact:
         text += " " + step.artifact.root
         kinds = [(kind, getattr(step.artifact, kind)) for kind in ("primary", "secondary", "files")]

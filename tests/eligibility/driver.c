@@ -13,6 +13,7 @@
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/policy/policy.h"
 #include "governance/rule_table/rules.h"
@@ -393,6 +394,27 @@ static void put_results(struct driver *driver, const char *version)
     }
 }
 
+static struct class_value class_of(struct driver *driver, const char *subject)
+{
+    const struct entries entries =
+        entries_stored(driver->run.store, driver->scratch, &driver->diag);
+    struct input_classes classes;
+    struct concerns concerns;
+    struct inquiry inquiry;
+
+    driver_must(driver, inquiry_open(&entries, driver->run.chain.time_ms, &inquiry));
+    driver_must(driver, concerns_find(&inquiry, subject, NULL, &concerns));
+    driver_must(driver, input_classes_find(&entries, &concerns.provenance, &classes));
+    return classes.value;
+}
+
+static void put_class(struct driver *driver, const char *subject)
+{
+    const struct class_value value = class_of(driver, subject);
+
+    printf("%u %s", value.highest, class_word(class_value_class(&value)));
+}
+
 static void put_lineage(struct driver *driver, const char *subject)
 {
     const struct entries entries =
@@ -406,7 +428,7 @@ static void put_lineage(struct driver *driver, const char *subject)
     driver_must(driver, concerns_find(&inquiry, subject, NULL, &concerns));
     driver_must(driver, input_licences_find(&entries, &concerns.provenance, &licences));
     driver_must(driver, ancestry_applied_tier(&inquiry, &concerns, &tier));
-    printf("tier:%u", tier);
+    printf("tier:%u class:%u", tier, class_of(driver, subject).highest);
     for (uint32_t i = 1; i < concerns.provenance.count; i++)
         printf(" input:%s:%d", concerns.provenance.items[i].subject,
                (int)concerns.provenance.items[i].link);
@@ -470,6 +492,8 @@ static void reply(struct driver *driver, char *request)
         put_results(driver, request);
     } else if (strcmp(verb, "lineage") == 0) {
         put_lineage(driver, request);
+    } else if (strcmp(verb, "class") == 0) {
+        put_class(driver, request);
     } else if (strcmp(verb, "caps") == 0) {
         caps_put();
     } else if (strcmp(verb, "key") == 0) {

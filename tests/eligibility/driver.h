@@ -18,7 +18,8 @@
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   entries Q                      the number of entries in the status proof for a question
  *   results VERSION                the steps of the results in its list, in any order
- *   lineage SUBJECT                its inputs, licences, tier and open findings, one word each
+ *   lineage SUBJECT                its inputs, licences, tier, class and open findings
+ *   class SUBJECT                  the number of its highest stated data class, and its class
  *   impact SUBJECT                 list the versions that use it
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade

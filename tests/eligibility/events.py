@@ -8,6 +8,8 @@ from decimal import Decimal
 from typing import Any
 
 from history import (
+    ASSESSMENT,
+    CLASSES,
     DAY,
     ENDPOINTS,
     ENVIRONMENTS,
@@ -30,6 +32,7 @@ Json = dict[str, Any]
 TYPES = {
     "role grant": "role.granted", "role revoke": "role.revoked", "key revoke": "key.revoked",
     "key rotate": "key.rotated", "correct": "correction.recorded", "retract": "correction.recorded",
+    "classify": "correction.recorded",
     "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
     "environment register": "environment.registered", "endpoint register": "endpoint.registered",
     "base register": "base_model.registered", "base status": "base_model.status",
@@ -73,6 +76,10 @@ def number(text: str) -> Json:
     value = Decimal(text).normalize()
     exponent = min(int(value.as_tuple().exponent), 0)
     return {"value": int(value.scaleb(-exponent)), "exponent": exponent}
+
+
+def class_field(step: Step) -> Json:
+    return stated(data_class=step.data_class and "DATA_CLASS_" + CLASSES[step.data_class].upper())
 
 
 def metrics_key(limits: tuple[Limit, ...]) -> list[Json]:
@@ -127,7 +134,8 @@ def policy_file(policy: Policy) -> Json:
     def rule(effect: str, commands: tuple[str, ...], clause: Json, **match: list[str]) -> None:
         number = 1100 + len(rules)
         events = list(dict.fromkeys(TYPES[command] for command in commands))
-        rules.append({"id": number, effect: f"r{number}", "events": events, "clauses": [clause]} | match)
+        clauses = {"clauses": [clause]} if clause else {}
+        rules.append({"id": number, effect: f"r{number}", "events": events} | clauses | match)
 
     def two(role: str) -> Json:
         return {"approvals": {"role": [role], "count": 2, "meaning": ["author", "approve"]}}
@@ -167,6 +175,10 @@ def policy_file(policy: Policy) -> Json:
             gate({"evidence": {"kind": "safety", "max_age": f"{max_age // DAY}d"}}, tiers=[tier])
         if valid_for:
             gate({"valid_for": f"{valid_for // DAY}d"}, tiers=[tier])
+    if classes := [CLASSES[each] for each in policy.assessed_classes]:
+        gate({"evidence": evidence_keys(ASSESSMENT)}, data_classes=classes)
+    if classes := [CLASSES[each] for each in policy.forbidden_classes]:
+        rule("forbid", ("promote",), {}, environments=["production"], data_classes=classes)
     keep = {"keep_withdrawn": f"{policy.keep_withdrawn // DAY}d"} if policy.keep_withdrawn else {}
     declared = sorted({role for roles in PERMITS for role in roles})
     environments = sorted({"production", *(each.environment for each in policy.quality)})
@@ -216,7 +228,9 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"environment": ENDPOINTS[step.subject], "kind": "ENDPOINT_KIND_ONLINE"}
         case "base register" | "dataset register" | "code register":
             related = stated(derived_from=sorted(step.names), shares_files_with=sorted(step.shares))
-            return {"name": step.subject, "licence": step.licence} | related | identity
+            return {"name": step.subject, "licence": step.licence} | related | identity | class_field(step)
+        case "classify":
+            return class_field(step) | {"field": "data_class", "digest": digest("report")}
         case "correct":
             value = {"licence": step.licence} if subject else {"kind": "ENVIRONMENT_KIND_" + word}
             return value | {"field": next(iter(value)), "digest": digest("report")}
@@ -312,7 +326,7 @@ def references(step: Step, state: State) -> list[tuple[str, int]]:
         return [("TESTED_ON", subjects[name].index) for name in step.tested_on]
     if step.command == "set aside" and step.other:
         return [("CORRECTS", step.target), ("APPROVES", subjects[step.other].index)]
-    if step.command.endswith(("set aside", "retract", "correct")):
+    if step.command.endswith(("set aside", "retract", "correct", "classify")):
         return [("CORRECTS", step.target)]
     if step.command == "quarantine" and step.target:
         return [("CAUSED_BY", step.target)]
@@ -328,6 +342,8 @@ def event(step: Step, state: State, fields: Json) -> Json:
     }
     if refs := references(step, state):
         envelope["refs"] = [{"rel": "REL_" + rel, "event_hash": f"@{to}"} for rel, to in refs]
+    if step.command == "promote":
+        envelope |= class_field(step)
     if step.command.startswith(CLAIM_THE_HEAD):
         envelope["expected_head"] = ""
     if artifact := step.artifact:

@@ -65,7 +65,7 @@ class Registrations:
         people = [each for each in model.roles if each not in model.compromised and each != SERVICE]
         people = [each for each in people if not model.is_suspended(each)]
         if self.chance(0.97):
-            over = "" if command in ("set aside", "retract") else subject
+            over = "" if command in ("set aside", "retract", "classify") else subject
             people = [each for each in people if holds(model.roles, each, wanted, over)]
             narrow = [each for each in people if not holds(model.roles, each, wanted, "")]
             people = narrow if len(narrow) >= count and self.chance(0.55) else people

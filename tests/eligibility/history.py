@@ -9,6 +9,8 @@ START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
 DAY = 86_400_000
 NEWEST_LEVEL = 7
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
+CLASSES = ("unknown", "public", "internal", "confidential", "personal")
+UNKNOWN, PUBLIC, INTERNAL, CONFIDENTIAL, PERSONAL = range(len(CLASSES))
 
 # The kind of each environment, and the environment of each endpoint.
 ENVIRONMENTS = {"production": "production", "production-eu": "production", "qa": "staging"}
@@ -89,6 +91,9 @@ class Clause(NamedTuple):
     min_samples: int = 0
 
 
+ASSESSMENT = Clause(category="privacy")
+
+
 class Recipe(NamedTuple):
     """What the service may have approved. The service registers named data and runs the test."""
 
@@ -122,6 +127,8 @@ class Policy(NamedTuple):
     services: bool = False  # it permits delegations and recipes
     independent: bool = False  # authors do not count as approvers
     recipe_votes: int = 0  # if not 0, a service needs a recipe with so many approvers in place of votes
+    assessed_classes: tuple[int, ...] = ()  # the data classes for which production requires ASSESSMENT
+    forbidden_classes: tuple[int, ...] = ()  # in production
 
 
 @dataclass(slots=True)
@@ -154,6 +161,7 @@ class Step:
     report: str = ""  # of an evaluation
     replica: str = ""  # of an observation
     licence: str = ""
+    data_class: int = UNKNOWN  # of a data set, of its correction ("classify"), or of the event of a promotion
     code: int = 0  # the step that registered the code of a run
     scopes: tuple[str, ...] = ()  # of a delegation
     commands: tuple[str, ...] = ()  # of a delegation
@@ -202,7 +210,7 @@ PERMITS = {
         "model update", "model archive", "promote", "alias set", "alias remove", "deprecate",
         "retire",
     ),
-    ("reviewer",): ("quarantine", "release", "revoke", "set aside", "correct", "retract"),
+    ("reviewer",): ("quarantine", "release", "revoke", "set aside", "correct", "classify", "retract"),
     ("deployer",): (
         "deploy start", "deploy activate", "deploy fail", "deploy rollback", "deploy retire",
         "observe", "monitor", "incident open", "incident close", "breakglass open",

@@ -23,7 +23,7 @@ def retract(script: Script, subject: str, by: tuple[str, ...] = TWO) -> int:
 def deny(script: Script, rule: str, command: str, subject: str, by: tuple[str, ...] = TWO, **fields: Any) -> None:
     """Require that the model denies a step, and that the ledger does so by this rule."""
     session = script.session
-    if command in ("retract", "correct"):
+    if command in ("retract", "correct", "classify"):
         fields["target"] = session.model.lineage.subjects[subject].index
     decision = session.driver.call("dry " + session.encode(Step(0, command, by, subject, **fields)))
     if rule not in decision or script.generator.do(command, subject, by=by, **fields):

@@ -114,13 +114,15 @@ class Premises(Retractions):
                 if not all(accepts(lists[kind], each) for each in former):
                     yield last
 
-    def needed_retractions(self, step: Step, version: Subject) -> Iterator[Record]:
+    def made_claims_about(self, subject: Subject, version: Subject) -> bool:
         items = [version, *self.lineage.attested_inputs(version)]
+        reached = (each for each in items if subject.index < each.index or (each.is_version and subject.is_version))
+        return any((subject.own | subject.files) & (each.contains | each.files) for each in reached)
+
+    def needed_retractions(self, step: Step, version: Subject) -> Iterator[Record]:
         for subject, newest in {each.subject: each for each in self.all("retract")}.items():
             assert subject
-            reached = (each for each in items if subject.index < each.index or (each.is_version and subject.is_version))
-            content = subject.own | subject.files
-            if subject.counts or not any(content & (each.contains | each.files) for each in reached):
+            if subject.counts or not self.made_claims_about(subject, version):
                 continue
             is_riskier = subject.is_version and (
                 self.tier(subject) > self.tier(version) or (self.is_untraced(subject) and not self.is_untraced(version))

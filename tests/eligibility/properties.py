@@ -14,6 +14,7 @@ from typing import NamedTuple
 from properties_announcement import announcement
 from properties_applications import has_application, has_weights, hosting, inheritance, is_local_base, isolation
 from properties_authors import derivation, independence, refusals
+from properties_classes import classes, ends_history_with_classes
 from properties_impact import impact
 from properties_inventory import inventory
 from properties_judgement import has_failure, judgement
@@ -58,8 +59,10 @@ PROPERTIES = {
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
     "Reversal": Property(reversal, is_local_registration, 0.15),
     "Persistence": Property(persistence, lambda trace, position: position >= len(trace) - TRIES, 0.15),
+    "Classes": Property(classes, ends_history_with_classes, 0),  # see CLASS_PROPERTIES
     "Limits": Property(limits, lambda trace, position: position >= len(trace) - TRIES, 0.06),
 }
+CLASS_PROPERTIES = ("Classes", "Reversal")  # these are checked on every history with data classes
 
 
 def positions(session: Session, name: str) -> list[int]:
@@ -82,6 +85,11 @@ def check(session: Session, seed: int, only: str = "") -> None:
                 session.coverage[f"{name} applied"] += 1
                 session.coverage[f"{name} non-trivial"] += significant
                 break
+
+
+def check_with_classes(session: Session, seed: int) -> None:
+    for name in CLASS_PROPERTIES:
+        check(session, seed, name)
 
 
 def repeat(session: Session, violation: Violation) -> None:

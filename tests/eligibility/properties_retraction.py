@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from history import Artifact, Step
+from history import PERSONAL, Artifact, Step
 from properties_ledger import Trial, following, line_of
 from session import Played
 
@@ -28,7 +28,7 @@ def is_local_registration(trace: list[Played], position: int) -> bool:
 
 
 def register_in_error(trial: Trial) -> Step | None:
-    """Register the step's files with a further input, a higher tier or another licence."""
+    """Register the step's files with a further input, a higher tier or class, or another licence."""
     right, new = trial.at.step, trial.new_step
     subject, kind = f"{right.command.split()[0]}/wrong", right.command.split()[0]
     if right.command == "register":
@@ -39,12 +39,15 @@ def register_in_error(trial: Trial) -> Step | None:
         new("dataset register", AUTHOR, "dataset/unused", word="dataset", artifact=Artifact("unused")),
         new(right.command, AUTHOR, subject, word=kind, artifact=right.artifact, names=names, licence="LicenseRef-x"),
     ]
+    for each in steps:
+        if each.command == "dataset register":
+            each.data_class = PERSONAL
     return steps[-1] if all(trial.decide("event", each, trial.at) == "allowed" for each in steps) else None
 
 
 def reversal(trial: Trial) -> bool | None:
-    """A registration that is retracted at once leaves no input, licence or tier on older or newer subjects."""
-    right, kinds = trial.at.step, ("input", "licence", "tier")
+    """A registration that is retracted at once leaves no input, licence, tier or class on older or newer subjects."""
+    right, kinds = trial.at.step, ("input", "licence", "tier", "class")
     others = [*trial.earlier(*REGISTRATIONS), right]
     trial.open([*trial.before, trial.at])
     expected, had_effect = lineages(trial, others, *kinds), False

@@ -7,13 +7,14 @@ import subprocess
 from collections import Counter
 from collections.abc import Callable
 from copy import copy
-from functools import lru_cache
+from functools import lru_cache, partial
 from random import Random
 from typing import NamedTuple
 
 import caps
 import events
 from history import (
+    CLASSES,
     ENDPOINTS,
     ENVIRONMENTS,
     EXIT_STATUS,
@@ -33,6 +34,7 @@ from metamorphic import Observation, violation
 from result_lists import RESULTS
 
 Handler = Callable[[str], None]
+CHANGE_CLASSES = ("dataset register", "register", "run complete", "classify", "retract", "key revoke")
 
 
 class Failure(Exception):
@@ -224,6 +226,8 @@ class Session:
             model.apply(step)
             if step.command in RESULTS and model.level > 6:
                 self.check_results(step)
+            if model.has_classes and step.command in CHANGE_CLASSES:
+                self.check_classes(step)
         if step.command == "promote":
             root = model.lineage.subjects[step.subject].root
             self.watched[Question(root, step.environment, version=step.subject)] = None
@@ -240,6 +244,20 @@ class Session:
                 self.fail(step, "results: another list", f"{listed}, but the model has {expected}")
 
         self.driver.send("results " + step.subject, compare)
+
+    def check_classes(self, step: Step) -> None:
+        """Compare the highest stated class and the resulting class of every data set and version."""
+
+        def compare(name: str, expected: str, reply: str) -> None:
+            if reply != expected:
+                self.fail(step, "class: another class", f"{name} has {reply}, but {expected} in the model")
+
+        for name, each in self.model.lineage.subjects.items():
+            if each.counts and (each.is_version or each.kind == "dataset"):
+                value = self.model.class_value(each)
+                word = CLASSES[value.data_class]
+                self.coverage["class " + word] += 1
+                self.driver.send("class " + name, partial(compare, name, f"{value.highest} {word}"))
 
     def expect_answer(self, surface: str, step: Step, question: Question, expected: Answer) -> Handler:
         def compare(reply: str) -> None:

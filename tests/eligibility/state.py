@@ -43,6 +43,7 @@ class Record:
     containers: tuple[Subject, ...] = ()  # the training data that had every file of a source of its test data
     clears: bool = False  # a result that clears earlier failures
     place: str = "listed"  # of a result; otherwise "archived" or "dropped"
+    covered: int = 0  # of the correction of a class: the highest class that the data set inherited then
     emergency: Record | None = None  # the opening of the emergency that a quarantine used
 
     def binds_in(self, environment: str) -> bool:
