@@ -1,0 +1,560 @@
+/* States the seven guarantees as scans of a history (oracle.h).
+ *
+ * This is not a second implementation of the rules. It predicts no answer, and only says what
+ * a yes or a denial must never be, so the rules may be stricter. Add an exception here only for
+ * a deliberate rule, and only together with a sentence in docs/guarantees.md. */
+#include "explorer/oracle.h"
+
+#include <stddef.h>
+
+enum { NONE = -1, ANYWHERE = -1 };
+
+/* Lower feature levels are frozen with known faults of guarantees 4 and 5. */
+enum { GUARANTEED_LEVEL = 7 };
+
+/* A history as it looks to someone who knows some of its declarations of compromise. */
+struct scan {
+    const struct history *history;
+    const struct step *steps;
+    int count;                       /* of the allowed steps */
+    bool is_void[HISTORY_STEPS_MAX]; /* the step depends on a compromised key */
+    uint32_t compromised;            /* people */
+};
+
+static uint32_t only(int member)
+{
+    return UINT32_C(1) << member;
+}
+
+static bool has(uint32_t set, int member)
+{
+    return (set & only(member)) != 0;
+}
+
+/* ---- who may do what ------------------------------------------------------------------- */
+
+/* What a forged policy allowed at a lower level stands, except a promotion after an upgrade. */
+static bool keeps_forged_policy(const struct scan *scan, int at)
+{
+    const int judged = scan->steps[at].kind == STEP_PROMOTE ? scan->count - 1 : at;
+
+    return scan->steps[judged].level < GUARANTEED_LEVEL;
+}
+
+/* The newest sound policy before a position. */
+static const struct history_policy *policy_at(const struct scan *scan, int at)
+{
+    static const struct history_policy none;
+    bool accepts_void = at < scan->count && keeps_forged_policy(scan, at);
+
+    for (int i = at - 1; i >= 0; i--) {
+        if (scan->steps[i].kind == STEP_COMPROMISE) accepts_void = false;
+        if (scan->steps[i].kind == STEP_PUBLISH && (accepts_void || !scan->is_void[i]))
+            return scan->steps[i].policy;
+    }
+    return &none;
+}
+
+static bool grant_is_current(const struct scan *scan, const struct step *grant, int at)
+{
+    for (const struct step *later = grant + 1; later < &scan->steps[at]; later++)
+        if ((later->kind == STEP_GRANT || later->kind == STEP_REVOKE_ROLE) &&
+            later->person == grant->person && later->role == grant->role &&
+            later->scope == grant->scope)
+            return false;
+    return grant->until_ms == 0 || scan->steps[at].time_ms < grant->until_ms;
+}
+
+/* Those of `people` who are not suspended at a step, and have one of `roles` for a subject. */
+static uint32_t entitled(const struct scan *scan, uint32_t people, uint32_t roles, int subject,
+                         int at)
+{
+    uint32_t holders = roles == 0 ? people : 0, suspended = 0;
+
+    for (int i = 0; i < at; i++) {
+        const struct step *step = &scan->steps[i];
+
+        if (step->kind == STEP_SUSPEND) suspended |= only(step->person);
+        if (scan->is_void[i]) continue;
+        if (step->kind == STEP_REINSTATE) suspended &= ~only(step->person);
+        if (step->kind == STEP_GRANT && has(people, step->person) && has(roles, step->role) &&
+            has(step->scope, subject) && grant_is_current(scan, step, at))
+            holders |= only(step->person);
+    }
+    return holders & ~suspended;
+}
+
+/* Could the signers of a step have taken a step of this kind, with one of `actors` acting? */
+static bool permits(const struct scan *scan, int at, uint32_t actors, enum step_kind kind,
+                    int subject)
+{
+    const struct history_permit *permit = &policy_at(scan, at)->permits[kind];
+    const uint32_t signers =
+        entitled(scan, scan->steps[at].signers, permit->signer_roles, subject, at);
+
+    return entitled(scan, actors, permit->actor_roles, subject, at) != 0 &&
+           __builtin_popcount(signers) >= permit->signers;
+}
+
+/* Does the step rest on sound keys, sound grants and a sound policy? */
+static bool counts(const struct scan *scan, int at)
+{
+    const struct step *step = &scan->steps[at];
+    const struct history_permit *revoke = &policy_at(scan, at)->permits[STEP_REVOKE];
+
+    if (step->signers == 0) return true;
+    if (scan->is_void[at] || !permits(scan, at, only(step->actor), step->kind, step->subject))
+        return false;
+    if (step->kind != STEP_OVERRIDE && step->kind != STEP_RETRACT_REGISTRATION) return true;
+    const uint32_t roles = revoke->actor_roles | revoke->signer_roles;
+
+    return __builtin_popcount(entitled(scan, step->signers, roles, THE_LEDGER, at)) >= 2;
+}
+
+/* Only the declarations before the position `known` are taken into account. */
+static struct scan scan_of(const struct history *history, int known)
+{
+    const struct step *steps = history->steps;
+    struct scan scan = {.history = history, .steps = steps, .count = history->count};
+    int first = history->count;
+
+    if (steps[scan.count - 1].denied) scan.count--;
+    for (int i = 0; i < known; i++) {
+        if (steps[i].kind != STEP_COMPROMISE) continue;
+        scan.compromised |= only(steps[i].person);
+        if (steps[i].target < first) first = steps[i].target;
+        for (int k = steps[i].target; k < history->count; k++)
+            if (has(steps[k].signers, steps[i].person)) scan.is_void[k] = true;
+    }
+    for (int i = first; i < history->count; i++) scan.is_void[i] = !counts(&scan, i);
+    return scan;
+}
+
+/* The subjects for which the signers of an allowed step could have taken it. */
+static uint32_t authority(const struct scan *scan, int at)
+{
+    const struct step *step = &scan->steps[at];
+    uint32_t subjects = only(step->subject);
+
+    for (int subject = 0; subject < scan->history->subjects_count; subject++)
+        if (step->in_emergency || permits(scan, at, step->signers, step->kind, subject))
+            subjects |= only(subject);
+    return subjects;
+}
+
+/* A stop keeps the authority that it had when it was recorded, whatever is declared later. */
+static uint32_t authority_of_stop(const struct scan *scan, int at)
+{
+    const struct scan then = scan_of(scan->history, at);
+
+    return authority(&then, at);
+}
+
+/* ---- subjects -------------------------------------------------------------------------- */
+
+/* The position of the newest step of a kind about one of `subjects`, or NONE. */
+static int newest(const struct scan *scan, enum step_kind kind, uint32_t subjects,
+                  int environment)
+{
+    for (int i = scan->count - 1; i >= 0; i--)
+        if (scan->steps[i].kind == kind && has(subjects, scan->steps[i].subject) &&
+            (environment == ANYWHERE || scan->steps[i].environment == environment))
+            return i;
+    return NONE;
+}
+
+static bool happened(const struct scan *scan, enum step_kind kind, int subject)
+{
+    return newest(scan, kind, only(subject), ANYWHERE) != NONE;
+}
+
+enum copies { IN_ANY_MODEL, IN_ITS_MODEL };
+
+/* `originals`, and the subjects that have the weights of one of them. */
+static uint32_t with_copies(const struct scan *scan, uint32_t originals, enum copies where)
+{
+    const struct history_subject *subjects = scan->history->subjects;
+    uint32_t copies = 0;
+
+    for (int i = 0; i < scan->history->subjects_count; i++)
+        for (int k = 0; has(originals, i) && k < scan->history->subjects_count; k++)
+            if (subjects[k].weights == subjects[i].weights &&
+                (where == IN_ANY_MODEL || subjects[k].model == subjects[i].model))
+                copies |= only(k);
+    return copies;
+}
+
+/* A version and its declared inputs, which include those of its copies in the same model. */
+static uint32_t lineage(const struct scan *scan, int version)
+{
+    uint32_t registered = 0, found = only(version), before = 0;
+
+    for (int i = 0; i < scan->count; i++) {
+        const struct step *step = &scan->steps[i];
+
+        if (step->kind == STEP_REGISTER) registered |= only(step->subject);
+        if (step->kind == STEP_RETRACT_REGISTRATION && counts(scan, i))
+            registered &= ~only(step->subject);
+    }
+    while (found != before) {
+        const uint32_t claimants = with_copies(scan, found, IN_ITS_MODEL) & registered;
+
+        before = found;
+        for (int i = 0; i < scan->history->subjects_count; i++)
+            if (has(claimants, i)) found |= scan->history->subjects[i].inputs;
+    }
+    return found;
+}
+
+/* A yes after the last step. */
+struct yes {
+    struct history_question question;
+    int version;
+    int promotion;     /* its position, or NONE */
+    uint64_t until_ms; /* UINT64_MAX if the answer states no end */
+};
+
+static bool outlasts(const struct scan *scan, const struct yes *yes, uint64_t end_ms)
+{
+    return scan->steps[scan->count - 1].time_ms >= end_ms || yes->until_ms > end_ms;
+}
+
+/* ---- 1. These files -------------------------------------------------------------------- */
+
+static const char *these_files(const struct scan *scan, const struct yes *yes)
+{
+    const struct history_subject *version = &scan->history->subjects[yes->version];
+    const uint32_t copies = with_copies(scan, only(yes->version), IN_ITS_MODEL);
+
+    if (!happened(scan, STEP_REGISTER, yes->version) || version->files != yes->question.files ||
+        (yes->question.model != 0 && yes->question.model != version->model))
+        return "the yes names a version that does not match the question";
+    if (happened(scan, STEP_RETIRE, yes->version) ||
+        happened(scan, STEP_REVOKE, yes->version) ||
+        happened(scan, STEP_RETRACT_REGISTRATION, yes->version))
+        return "the version is retired";
+    if (yes->promotion == NONE) return "the version was never approved for the environment";
+    if (newest(scan, STEP_WITHDRAW_APPROVAL, copies, yes->question.environment) >
+        yes->promotion)
+        return "the approval is withdrawn";
+    const uint64_t valid_ms = policy_at(scan, yes->promotion)->valid_ms;
+
+    if (valid_ms != 0 && outlasts(scan, yes, scan->steps[yes->promotion].time_ms + valid_ms))
+        return "the yes outlasts the approval";
+    return NULL;
+}
+
+/* ---- 2. These people ------------------------------------------------------------------- */
+
+/* The people who voted for this promotion or approved its recipe, and stayed entitled. */
+static uint32_t voters(const struct scan *scan, int at)
+{
+    const struct step *promotion = &scan->steps[at];
+    const struct history_policy *policy = policy_at(scan, at);
+    uint32_t people = 0, excluded = 0;
+
+    for (int i = 0; i <= at; i++) {
+        const struct step *step = &scan->steps[i];
+
+        if (promotion->by_recipe) {
+            if (step->kind == STEP_WITHDRAW_RECIPE) return 0;
+            if (step->kind == STEP_APPROVE_RECIPE && counts(scan, i))
+                people |= only(step->actor);
+        } else if (step->subject == promotion->subject && step->kind == STEP_REGISTER) {
+            if (policy->excludes_authors) excluded = step->signers;
+        } else if (step->subject == promotion->subject && i < at &&
+                   step->environment == promotion->environment) {
+            if (step->kind == STEP_VOTE && counts(scan, i)) people |= only(step->actor);
+            if (step->kind == STEP_REJECT || step->kind == STEP_PROMOTE ||
+                step->kind == STEP_WITHDRAW_APPROVAL)
+                people = 0;
+        }
+        if (people != 0)
+            people = entitled(scan, people, policy->voter_roles, promotion->subject, i);
+    }
+    return people & ~excluded;
+}
+
+/* Is the step a pass by an entitled evaluator that was not retracted before `end`? */
+static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at, int end)
+{
+    const struct step *pass = &scan->steps[at];
+
+    if (pass->kind != STEP_PASS || !counts(scan, at)) return false;
+    for (int i = at + 1; i < end; i++)
+        if (scan->steps[i].kind == STEP_RETRACT_RESULT && scan->steps[i].target == at)
+            return false;
+    const uint32_t roles = policy_at(scan, yes->promotion)->evaluator_roles;
+
+    return entitled(scan, only(pass->actor), roles, pass->subject, at) != 0;
+}
+
+/* The tests that the version validly passed at the positions from `start` to before `end`. */
+static uint32_t passed(const struct scan *scan, const struct yes *yes, int start, int end)
+{
+    const uint32_t copies = with_copies(scan, only(yes->version), IN_ITS_MODEL);
+    uint32_t tests = 0;
+
+    for (int i = start; i < end; i++)
+        if (has(copies, scan->steps[i].subject) && is_valid_pass(scan, yes, i, end))
+            tests |= only(scan->steps[i].test);
+    return tests;
+}
+
+static const char *these_people(const struct scan *scan, const struct yes *yes)
+{
+    const int at = yes->promotion;
+    const struct history_policy *policy = policy_at(scan, at);
+    const struct scan then = scan_of(scan->history, at);
+    const bool by_recipe = scan->steps[at].by_recipe;
+    const int needed = by_recipe ? policy->recipe_approvals : policy->votes;
+
+    if (!counts(scan, at) || (by_recipe && needed == 0))
+        return "the promotion was not permitted";
+    if (__builtin_popcount(voters(scan, at)) < needed)
+        return "too few entitled people voted, or approved the recipe";
+    if ((by_recipe || policy->needs_pass) && passed(&then, yes, 0, at) == 0)
+        return "the promotion lacked the required pass";
+    for (int i = 0; i < at; i++)
+        if (scan->steps[i].kind == STEP_PASS &&
+            (passed(&then, yes, i, at) & ~passed(scan, yes, i, scan->count)) != 0)
+            return "the approval has lost a pass, and no newer one replaces it";
+    return NULL;
+}
+
+/* ---- 3. No stop ------------------------------------------------------------------------ */
+
+static bool is_finding(const struct step *step)
+{
+    return step->kind == STEP_QUARANTINE || step->kind == STEP_QUARANTINE_DATA ||
+           step->kind == STEP_REVOKE || step->kind == STEP_REVOKE_BASE ||
+           step->kind == STEP_WITHDRAW_DATA || step->kind == STEP_FAIL;
+}
+
+static bool is_release(const struct step *step)
+{
+    return step->kind == STEP_RELEASE || step->kind == STEP_RELEASE_DATA;
+}
+
+static bool is_binding(const struct scan *scan, int at, int version, int environment)
+{
+    const struct step *stop = &scan->steps[at];
+
+    return (!stop->in_emergency || stop->environment == environment) &&
+           (authority_of_stop(scan, at) & lineage(scan, version)) != 0;
+}
+
+/* Had the files served in the environment before a withdrawal was recorded or took effect? */
+static bool had_served(const struct scan *scan, const struct yes *yes, int withdrawal)
+{
+    for (int i = 0; i < scan->count; i++) {
+        const struct step *step = &scan->steps[i];
+
+        if (step->kind == STEP_SERVE && step->environment == yes->question.environment &&
+            scan->history->subjects[step->subject].files == yes->question.files)
+            return i < withdrawal || step->time_ms < scan->steps[withdrawal].until_ms;
+    }
+    return false;
+}
+
+static uint64_t deadline(const struct scan *scan, const struct yes *yes, int withdrawal)
+{
+    const uint64_t then_ms = policy_at(scan, withdrawal)->grace_ms;
+    const uint64_t now_ms = policy_at(scan, scan->count)->grace_ms;
+    const uint64_t grace_ms = now_ms < then_ms ? now_ms : then_ms;
+
+    return scan->steps[withdrawal].until_ms +
+           (had_served(scan, yes, withdrawal) ? grace_ms : 0);
+}
+
+/* Does the step `at` end an earlier finding for this yes? */
+static bool ends(const struct scan *scan, const struct yes *yes, int at, int finding)
+{
+    const struct step *step = &scan->steps[at], *stop = &scan->steps[finding];
+    const uint32_t tested = only(stop->subject) | only(yes->version);
+
+    if (step->kind == STEP_PASS)
+        return stop->kind == STEP_FAIL && step->test == stop->test &&
+               has(with_copies(scan, tested, IN_ANY_MODEL), step->subject) &&
+               is_valid_pass(scan, yes, at, scan->count) &&
+               (authority(scan, at) & lineage(scan, yes->version)) != 0;
+    if (step->target != finding || !counts(scan, at)) return false;
+    if (is_release(step)) return (authority(scan, at) & lineage(scan, yes->version)) != 0;
+    if (step->kind == STEP_RETRACT_RESULT) return step->actor == stop->actor;
+    if (step->kind != STEP_OVERRIDE) return false;
+    if (step->only_for != 0) return step->only_for == yes->version;
+    return step->entirely || stop->kind != STEP_WITHDRAW_DATA || had_served(scan, yes, finding);
+}
+
+/* This never asks whether a stop counts, because one that a stolen key signed remains. */
+static const char *no_stop(const struct scan *scan, const struct yes *yes)
+{
+    const uint32_t concerned = with_copies(scan, lineage(scan, yes->version), IN_ANY_MODEL);
+
+    for (int i = 0; i < scan->count; i++) {
+        const struct step *stop = &scan->steps[i];
+        bool stands = is_finding(stop) && has(concerned, stop->subject) &&
+                      is_binding(scan, i, yes->version, yes->question.environment);
+
+        for (int k = i + 1; stands && k < scan->count; k++) stands = !ends(scan, yes, k, i);
+        if (!stands) continue;
+        if (stop->kind != STEP_WITHDRAW_DATA) return "a binding finding stands";
+        if (outlasts(scan, yes, deadline(scan, yes, i)))
+            return "the yes outlasts the grace period";
+    }
+    return NULL;
+}
+
+/* ---- 4. A stolen key supports nothing -------------------------------------------------- */
+
+/* Guarantees 1 to 3 must hold without the void steps. If one holds only with them, the fault is
+ * one of guarantee 4. */
+static void judge_yes(const struct scan *scan, const struct yes *yes, const char **violations)
+{
+    static const char *(*const guarantees[])(const struct scan *, const struct yes *) = {
+        these_files, these_people, no_stop};
+    const struct scan unaware = scan_of(scan->history, 0);
+    const int count = yes->promotion == NONE ? 1 : 3;
+
+    for (int i = 0; i < count; i++) {
+        const char *violation = guarantees[i](scan, yes);
+
+        if (violation == NULL) continue;
+        violations[guarantees[i](&unaware, yes) == NULL ? STOLEN_KEY : i] = violation;
+    }
+}
+
+/* ---- 5. You can always stop ------------------------------------------------------------ */
+
+/* Does the earlier step `at` stand, and reach as far as the denied one would? */
+static bool reaches_as_far(const struct scan *scan, int at)
+{
+    const struct step *earlier = &scan->steps[at], *denied = &scan->steps[scan->count];
+
+    if (earlier->subject != denied->subject || denied->kind == STEP_FAIL) return false;
+    if (denied->kind == STEP_COMPROMISE)
+        return earlier->kind == denied->kind && earlier->person == denied->person &&
+               earlier->target <= denied->target;
+    if (denied->kind == STEP_RETRACT_RESULT)
+        return earlier->kind == denied->kind && earlier->target == denied->target;
+    if (earlier->kind != denied->kind && earlier->kind != STEP_REVOKE) return false;
+    if (earlier->in_emergency &&
+        (!denied->in_emergency || denied->environment != earlier->environment))
+        return false;
+    for (int i = at + 1; i < scan->count; i++)
+        if ((is_release(&scan->steps[i]) || scan->steps[i].kind == STEP_OVERRIDE) &&
+            scan->steps[i].target == at && counts(scan, i))
+            return false;
+    return (authority(scan, scan->count) & ~authority_of_stop(scan, at)) == 0;
+}
+
+static bool is_permitted_stop(const struct scan *scan)
+{
+    const int at = scan->count;
+    const struct step *step = &scan->steps[at];
+    const uint32_t active = entitled(scan, step->signers, 0, THE_LEDGER, at);
+
+    if ((step->signers & scan->compromised) != 0 || active != step->signers) return false;
+    if (!step->in_emergency && !counts(scan, at)) return false;
+    if (step->kind == STEP_COMPROMISE)
+        return permits(scan, at, only(step->actor), STEP_PUBLISH, THE_LEDGER);
+    if (!happened(scan, STEP_REGISTER, step->subject)) return false;
+    if (step->kind == STEP_REVOKE || step->kind == STEP_REVOKE_BASE)
+        return __builtin_popcount(active) >= 2;
+    if (step->kind == STEP_RETRACT_RESULT) return scan->steps[step->target].kind == STEP_PASS;
+    return is_finding(step);
+}
+
+/* A declaration of compromise may leave only the root keys able to publish a policy. */
+static bool locks_out(const struct scan *scan, const struct step *last)
+{
+    for (const struct step *earlier = scan->steps; earlier < last; earlier++)
+        if (earlier->locked_out) return false;
+    return last->locked_out && last->kind != STEP_COMPROMISE;
+}
+
+static const char *can_always_stop(const struct scan *scan, const struct step *last)
+{
+    if (last->level < GUARANTEED_LEVEL) return NULL;
+    if (!last->denied) return locks_out(scan, last) ? "nobody can publish a policy" : NULL;
+    if (!is_permitted_stop(scan)) return NULL;
+    for (int i = 0; i < scan->count; i++)
+        if (reaches_as_far(scan, i)) return NULL;
+    return "a permitted stop is denied, and none that reaches as far stands";
+}
+
+/* ---- 6. Everybody gets the same answer ------------------------------------------------- */
+
+static bool differs(const struct history_answer *node, const struct history_answer *other)
+{
+    if (!other->asked || (!node->yes && !other->yes)) return false;
+    return node->yes != other->yes || node->version != other->version ||
+           node->until_ms != other->until_ms;
+}
+
+/* ---- 7. Nothing but a permission gives a permission ------------------------------------ */
+
+static bool is_permission(const struct scan *scan, int version, int environment)
+{
+    const int at = scan->count - 1;
+    const struct step *step = &scan->steps[at];
+    const struct scan before = scan_of(scan->history, at);
+
+    if (step->kind == STEP_PROMOTE)
+        return step->subject == version && step->environment == environment;
+    if (is_release(step) || step->kind == STEP_OVERRIDE || step->kind == STEP_PASS ||
+        (step->kind == STEP_RETRACT_RESULT && scan->steps[step->target].kind == STEP_FAIL))
+        return has(with_copies(scan, lineage(scan, version), IN_ANY_MODEL), step->subject);
+    /* A policy can give back a grace period that another policy had shortened. */
+    return policy_at(scan, scan->count)->grace_ms > policy_at(&before, at)->grace_ms;
+}
+
+static const char *only_permissions(const struct scan *scan, int question)
+{
+    const int at = scan->count - 1;
+    const int environment = scan->history->questions[question].environment;
+    const struct step *step = &scan->steps[at];
+    const struct history_answer *before = &scan->steps[at - 1].answers[question][FROM_NODE];
+    const struct history_answer *after = &step->answers[question][FROM_NODE];
+
+    if (!before->asked || before->yes == after->yes) return NULL;
+    if (after->yes && !is_permission(scan, after->version, environment))
+        return "a step that is no permission for the version turned a no into a yes";
+    if (before->yes && (before->until_ms == 0 || step->time_ms < before->until_ms) &&
+        is_finding(step) && !is_binding(scan, at, before->version, environment))
+        return "a finding outside its signers' authority ended a yes";
+    return NULL;
+}
+
+/* ---- all seven ------------------------------------------------------------------------- */
+
+void oracle_judge(const struct history *history, const char *ret_violations[GUARANTEES])
+{
+    const struct step *last = &history->steps[history->count - 1];
+    const struct scan scan =
+        scan_of(history, last->denied ? history->count - 1 : history->count);
+
+    for (int i = 0; i < GUARANTEES; i++) ret_violations[i] = NULL;
+    ret_violations[CAN_ALWAYS_STOP] = can_always_stop(&scan, last);
+    for (int i = 0; i < history->questions_count && !last->denied; i++) {
+        const struct history_question *question = &history->questions[i];
+        const struct history_answer *answer = &last->answers[i][FROM_NODE];
+
+        if (!answer->asked) continue;
+        if (differs(answer, &last->answers[i][FROM_PROOF]))
+            ret_violations[SAME_ANSWER] = "a status proof gives another answer than the node";
+        if (differs(answer, &last->answers[i][FROM_REPLAY]))
+            ret_violations[SAME_ANSWER] = "a replay gives another answer than the node";
+        if (ret_violations[ONLY_PERMISSIONS] == NULL && scan.count > 1)
+            ret_violations[ONLY_PERMISSIONS] = only_permissions(&scan, i);
+        if (!answer->yes) continue;
+        const struct yes yes = {
+            .question = *question,
+            .version = answer->version,
+            .promotion =
+                newest(&scan, STEP_PROMOTE, only(answer->version), question->environment),
+            .until_ms = answer->until_ms == 0 ? UINT64_MAX : answer->until_ms};
+
+        judge_yes(&scan, &yes, ret_violations);
+    }
+}
