@@ -8,7 +8,9 @@
  *
  * A look-up therefore answers the question. A record depends on a compromised key if its
  * authorisation chain has, for that key's rotation chain, a record at or after the start of the
- * compromise. Revoking a key does not have to visit any record. */
+ * compromise. Revoking a key does not have to visit any record.
+ *
+ * A policy condition (state/policy_conditions.h) that has failed counts as a compromised key. */
 #ifndef AUTHORITY_COMPROMISE_H
 #define AUTHORITY_COMPROMISE_H
 
@@ -27,6 +29,7 @@ struct compromises {
     bool answers;                /* retractions of results are checked too (level 3 and up) */
     bool keeps_pass_retractions; /* retractions of passes always count (level 4 and up) */
     bool may_be_listed;          /* one entry can list all compromises (level 7 and up) */
+    bool of_every_key;           /* assume that every key is compromised since `from` */
 };
 
 static inline struct compromises compromises_of(const struct governance *governance)

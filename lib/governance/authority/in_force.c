@@ -44,16 +44,12 @@ static void survey(struct in_force *in_force)
     }
 }
 
-static enum tally_err load(const struct entries *entries, uint64_t version,
-                           struct in_force *in_force)
+enum tally_err in_force_load(const struct entries *entries, uint64_t version,
+                             struct in_force *in_force)
 {
     struct bytes bytes = {0};
-    enum tally_err err;
+    enum tally_err err = policy_get(entries, version, &in_force->digest, &bytes);
 
-    in_force->version = 0;
-    arena_reset(in_force->arena, 0);
-    if (version == 0) return TALLY_OK;
-    err = policy_get(entries, version, &in_force->digest, &bytes);
     if (err != TALLY_OK) return err;
     bytes = arena_copy(in_force->arena, bytes);
     if (bytes.data == NULL) return TALLY_E_NO_MEMORY;
@@ -81,11 +77,10 @@ enum tally_err in_force_compromise(const struct entries *entries,
 enum tally_err in_force_stand_in(const struct entries *entries,
                                  const struct compromises *compromises, uint64_t *version)
 {
-    enum { BACK_MAX = 64 };
     bool compromised = compromises->from != 0;
     uint64_t first = 1; /* that was not replaced */
 
-    for (int i = 0; i < BACK_MAX && compromised && *version > first; i++) {
+    for (int i = 0; i < POLICIES_BACK_MAX && compromised && *version > first; i++) {
         struct policy_note note;
         enum tally_err err = policy_note_get(entries, *version, &note);
 
@@ -93,9 +88,10 @@ enum tally_err in_force_stand_in(const struct entries *entries,
             err = compromise_check_record(entries, compromises, note.index, &compromised);
         if (err != TALLY_OK) return err;
         first = 1 + note.replaced_at_start;
-        if (compromised && *version > first) *version -= 1 + note.replaced;
+        if (compromised && *version > first)
+            *version = note.restored != 0 ? note.restored : *version - 1 - note.replaced;
     }
-    /* The last BACK_MAX versions are all compromised. */
+    /* The last POLICIES_BACK_MAX versions are all compromised. */
     if (compromised && *version > first) *version = first;
     return TALLY_OK;
 }
@@ -133,7 +129,10 @@ enum tally_err in_force_find(const struct entries *entries, const struct governa
         version = in_force->answer;
     }
     if (err != TALLY_OK || version == in_force->version) return err;
-    return load(entries, version, in_force);
+    in_force->version = 0;
+    in_force->others = NULL;
+    arena_reset(in_force->arena, 0);
+    return version == 0 ? TALLY_OK : in_force_load(entries, version, in_force);
 }
 
 enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,

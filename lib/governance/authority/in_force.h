@@ -12,6 +12,8 @@
 /* The grace period for withdrawn data under a policy that states none. */
 static const uint64_t default_grace_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
 
+enum { POLICIES_BACK_MAX = 64 }; /* versions that a search for an unaffected policy reads */
+
 /* The facts that are gathered only if a clause needs them. */
 enum {
     ASKS_FIELDS = 1,
@@ -32,6 +34,7 @@ struct in_force {
     /* The arguments and the result of the last call of in_force_stand_in(). */
     uint64_t asked, answer;
     uint32_t asked_key_compromises;
+    struct other_policy *others; /* the cache of rules/people/retrial.c, in `arena` */
 };
 
 /* Load the policy that decides a record with this time into *in_force. Errors: those of the
@@ -39,6 +42,9 @@ struct in_force {
 TALLY_NODISCARD enum tally_err in_force_find(const struct entries *entries,
                                              const struct governance *governance,
                                              uint64_t time_ms, struct in_force *in_force);
+/* Load any version but 0 into *in_force, whose arena must be set and is not reset. */
+TALLY_NODISCARD enum tally_err in_force_load(const struct entries *entries, uint64_t version,
+                                             struct in_force *in_force);
 /* Find only the version of that policy. */
 TALLY_NODISCARD enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
                                                 uint64_t *ret_version);

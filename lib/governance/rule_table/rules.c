@@ -523,6 +523,11 @@ static const struct rule_info rules[] = {
                "finding with 'tally override --entirely'",
      .since = LEVEL_AGEING,
      .unless = {RULE_CORRECTION_BY_TWO, RULE_CORRECTION_TARGET, RULE_SUBJECT_RETRACTED}},
+    {RULE_POLICY_FORGED, "policy_forged", AUTHORITY,
+     .text = "the policy in force depends on a compromised key, no earlier policy can replace "
+             "it, and only that policy allows the event",
+     .remedy = "have two admins or the root keys run 'tally policy publish'",
+     .since = LEVEL_AGEING},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

@@ -81,6 +81,29 @@ static enum tally_err gather_signers(const struct batch *batch, const struct eve
 
 /* ---- facts ---- */
 
+/* The policy's view, and the facts that are derived from it. */
+static enum tally_err gather_for_policy(const struct event *event, struct facts *facts)
+{
+    enum tally_err err = policies_gather(event, facts);
+
+    if (err == TALLY_OK) err = recipes_gather_match(event, facts);
+    if (err == TALLY_OK) err = approval_premises_gather(event, facts);
+    if (err == TALLY_OK) err = retraction_dependence_gather(event, facts);
+    if (err == TALLY_OK) err = approval_terms_gather(event, facts);
+    if (err == TALLY_OK) err = findings_gather(event, facts);
+    return err == TALLY_OK ? endings_gather(event, facts) : err;
+}
+
+enum tally_err govern_gather_again(const struct event *event, struct facts *facts)
+{
+    facts->facts.governed = (struct decide_governed){.policy = NULL};
+    enum tally_err err = recipes_gather(event, facts);
+
+    if (err == TALLY_OK) err = authorisation_gather(event, facts);
+    if (err == TALLY_OK) err = retractions_gather_signers(event, facts);
+    return err == TALLY_OK ? gather_for_policy(event, facts) : err;
+}
+
 /* Each module ignores the events that it is not responsible for. */
 static enum tally_err gather_modules(const struct batch *batch, const struct event *event,
                                      struct facts *facts)
@@ -112,13 +135,7 @@ static enum tally_err gather_modules(const struct batch *batch, const struct eve
                                           hash_equal(&facts->governance.recovery.event,
                                                      &event->recovery_acknowledged.recovery);
     if (err == TALLY_OK) err = votes_gather(event, facts);
-    if (err == TALLY_OK) err = policies_gather(event, facts);
-    if (err == TALLY_OK) err = recipes_gather_match(event, facts);
-    if (err == TALLY_OK) err = approval_premises_gather(event, facts);
-    if (err == TALLY_OK) err = retraction_dependence_gather(event, facts);
-    if (err == TALLY_OK) err = approval_terms_gather(event, facts);
-    if (err == TALLY_OK) err = findings_gather(event, facts);
-    return err == TALLY_OK ? endings_gather(event, facts) : err;
+    return err == TALLY_OK ? gather_for_policy(event, facts) : err;
 }
 
 enum tally_err govern_gather(struct govern *govern, const struct batch *batch,

@@ -169,6 +169,9 @@ void govern_close(struct govern *govern);
 TALLY_NODISCARD enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
                                              const struct event *event,
                                              struct facts *ret_facts);
+/* Gather again those facts of an allowed event that a policy decides on, after facts_bind() has
+ * given a copy of them another policy. */
+govern_step govern_gather_again;
 /* Apply an allowed event to the state. `facts` must be those of its decision. */
 TALLY_NODISCARD enum tally_err govern_change(struct govern *govern, const struct event *event,
                                              struct facts *facts);

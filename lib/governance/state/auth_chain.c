@@ -74,8 +74,8 @@ enum tally_err key_compromises_update(const struct entries *entries, uint32_t li
     struct key_compromises list = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < lines && err == TALLY_OK; i++) {
-        struct auth_chain_item item = {.line = i + 1};
+    for (uint32_t i = 0; i <= lines && err == TALLY_OK; i++) {
+        struct auth_chain_item item = {.line = i < lines ? i + 1 : LINE_OF_CONDITIONS};
 
         err = key_compromise_get(entries, item.line, &item.index);
         if (err == TALLY_OK && item.index != UINT64_MAX)

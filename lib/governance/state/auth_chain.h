@@ -18,6 +18,9 @@ struct auth_chain_item {
     uint32_t line;  /* a key rotation chain; see struct ledger_key */
     uint64_t index; /* the newest record that it signed and that this record depends on */
 };
+/* A higher line stands for a policy condition (policy_conditions.h), and this one for all of
+ * them (authority/grounds.c). */
+#define LINE_OF_CONDITIONS UINT32_C(0x80000000)
 struct auth_chain {
     uint32_t count;
     struct auth_chain_item items[AUTH_CHAIN_MAX]; /* sorted by `line`, without duplicates */
@@ -47,7 +50,8 @@ struct key_compromises {
 };
 TALLY_NODISCARD enum tally_err key_compromises_get(const struct entries *entries,
                                                    struct key_compromises *ret_list);
-/* Store the list again from the entries of the rotation chains 1 to `lines`. */
+/* Store the list again from the entries of the rotation chains 1 to `lines`, and from that of
+ * LINE_OF_CONDITIONS. */
 TALLY_NODISCARD enum tally_err key_compromises_update(const struct entries *entries,
                                                       uint32_t lines);
 

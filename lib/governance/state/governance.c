@@ -88,12 +88,19 @@ static void code_note(struct codec *codec, void *value)
     VALUE_NUMBER(codec, note->index, 8);
     value_hash(codec, &note->digest);
     VALUE_NUMBER(codec, note->keep_withdrawn_ms, 8);
-    if (codec->reads) note->replaced = note->replaced_at_start = note->unchanged_for = 0;
     if (!value_continues(codec, note->replaced != 0 || note->replaced_at_start != 0)) return;
     VALUE_NUMBER(codec, note->replaced, 8);
     VALUE_NUMBER(codec, note->replaced_at_start, 8);
     VALUE_NUMBER(codec, note->unchanged_for, 8);
+    VALUE_NUMBER(codec, note->replaced_ms, 8);
+    VALUE_NUMBER(codec, note->restored, 8);
     value_check(codec, note->replaced != 0 || note->replaced_at_start != 0);
+}
+
+enum tally_err policy_note_put(const struct entries *entries, uint64_t version,
+                               const struct policy_note *note)
+{
+    return value_put(entries, NOTE_KEY(version), code_note, note);
 }
 
 enum tally_err policy_put(const struct entries *entries, uint64_t version,
@@ -108,12 +115,13 @@ enum tally_err policy_put(const struct entries *entries, uint64_t version,
     bytes_put(&writer, note->digest.bytes, sizeof note->digest.bytes);
     bytes_put(&writer, policy.data, policy.size);
     err = entry_put(entries, KEY_OF_NUMBER('g', "", version, 8), bytes_of(value, size));
-    return err == TALLY_OK ? value_put(entries, NOTE_KEY(version), code_note, note) : err;
+    return err == TALLY_OK ? policy_note_put(entries, version, note) : err;
 }
 
 enum tally_err policy_note_get(const struct entries *entries, uint64_t version,
                                struct policy_note *ret_note)
 {
+    *ret_note = (struct policy_note){.index = 0};
     return value_require(entries, NOTE_KEY(version), "summary of a policy", code_note,
                          ret_note);
 }

@@ -50,9 +50,14 @@ struct policy_note {
     uint64_t replaced;          /* the number of such versions directly before this one */
     uint64_t replaced_at_start; /* the number of those before the first that was not */
     uint64_t unchanged_for;     /* of a cancellation: records since its rules were published */
+    uint64_t replaced_ms; /* when the version directly before it was due, if it replaced that */
+    uint64_t
+        restored; /* of a forged policy: the replaced version that stands in for it; or 0 */
 };
 TALLY_NODISCARD enum tally_err policy_put(const struct entries *entries, uint64_t version,
                                           const struct policy_note *note, struct bytes policy);
+TALLY_NODISCARD enum tally_err policy_note_put(const struct entries *entries, uint64_t version,
+                                               const struct policy_note *note);
 /* A missing version is TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err policy_note_get(const struct entries *entries, uint64_t version,
                                                struct policy_note *ret_note);

@@ -85,7 +85,7 @@ static void code_premises(struct codec *codec, struct premises *premises)
     }
 }
 
-static void code_terms(struct codec *codec, void *value)
+void value_code_terms(struct codec *codec, void *value)
 {
     struct terms *terms = value;
     struct requirements *required = &terms->requirements;
@@ -138,13 +138,13 @@ enum tally_err terms_get(const struct entries *entries, const char *version,
 {
     *ret_terms = (struct terms){.changed_index = 0};
     return value_get(entries, TERMS_KEY(version, environment),
-                     "entry with the terms of an approval", code_terms, ret_terms);
+                     "entry with the terms of an approval", value_code_terms, ret_terms);
 }
 
 enum tally_err terms_put(const struct entries *entries, const char *version,
                          struct bytes environment, const struct terms *terms)
 {
-    return value_put(entries, TERMS_KEY(version, environment), code_terms, terms);
+    return value_put(entries, TERMS_KEY(version, environment), value_code_terms, terms);
 }
 
 enum tally_err transition_environment_get(const struct entries *entries,

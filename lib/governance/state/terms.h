@@ -113,6 +113,7 @@ TALLY_NODISCARD enum tally_err terms_add_pass(struct arena *arena, struct terms 
                                               const struct approval_pass *pass);
 /* Does the approval depend on a result of this kind and suite? */
 bool terms_depend_on(const struct terms *terms, uint8_t kind, struct bytes suite);
+value_code value_code_terms; /* they must be the last part of a value */
 /* Zeros if the version was never approved there. */
 TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const char *version,
                                          struct bytes environment, struct terms *ret_terms);

@@ -245,6 +245,7 @@ void policies_decide(const struct decide_governed *governed, struct failures *fa
     deny_if(failures, governed->too_many, RULE_FACTS_LIMIT);
     deny_if(failures, governed->machine_names, RULE_PERSON_REQUIRED);
     deny_if(failures, governed->quorum_missing, RULE_QUORUM);
+    deny_if(failures, governed->only_forged, RULE_POLICY_FORGED);
     if (governed->policy == NULL) return;
     deny_if(failures, governed->machine_alone, RULE_RESPONSIBILITY);
 }

@@ -30,7 +30,8 @@ struct decide_governed {
     bool machine_alone;             /* a service or robot acts, without a person's signature */
     bool machine_names;             /* a service or robot is the actor of principal.named */
     bool quorum_missing; /* it adds a policy administrator, without the required signatures */
-    bool role_known;     /* role.granted: the policy names the role */
+    bool only_forged; /* the policy is known to be forged, and nothing else allows the event */
+    bool role_known;  /* role.granted: the policy names the role */
 };
 
 govern_step policies_gather;

@@ -186,13 +186,14 @@ static enum tally_err gather_obstacles(const struct event *event, struct facts *
     return err == TALLY_OK ? add_obstacles(facts, &findings) : err;
 }
 
-/* Only signers who have the authority can make the nodes read every registration. */
-static enum tally_err gather_retraction(const struct event *event, struct facts *facts)
+enum tally_err retractions_gather_signers(const struct event *event, struct facts *facts)
 {
     struct decide_retraction *retraction = &facts->facts.retraction;
     struct registration subject;
     struct names authors;
     uint32_t persons = 0;
+
+    if (!event_retracts_registration(event)) return TALLY_OK;
     enum tally_err err = artifacts_count_signers(event, facts, &persons);
 
     if (err == TALLY_OK) err = registration_get(facts->entries, event->subject, &subject);
@@ -206,7 +207,19 @@ static enum tally_err gather_retraction(const struct event *event, struct facts 
     err = find_authors(facts, event->subject, &authors);
     if (err == TALLY_OK) err = artifacts_count_others(event, facts, &authors, &persons);
     retraction->by_authors = persons == 0;
-    return err == TALLY_OK ? gather_obstacles(event, facts) : err;
+    return err;
+}
+
+/* Only signers who have the authority can make the nodes read every registration. */
+static enum tally_err gather_retraction(const struct event *event, struct facts *facts)
+{
+    const struct decide_retraction *retraction = &facts->facts.retraction;
+    const enum tally_err err = retractions_gather_signers(event, facts);
+
+    if (err != TALLY_OK || retraction->uses_retracted || retraction->lacks_signers ||
+        retraction->wrong_target)
+        return err;
+    return gather_obstacles(event, facts);
 }
 
 enum tally_err retractions_gather(const struct event *event, struct facts *facts)

@@ -18,6 +18,8 @@ struct decide_retraction {
 /* Set facts->facts.retraction, and list the causes in facts->failure_text. Call it after
  * artifacts_gather(). */
 govern_step retractions_gather;
+/* The part of it that depends on the policy: judge the signers of a retraction. */
+govern_step retractions_gather_signers;
 void retractions_decide(const struct decide_retraction *retraction, struct failures *failures);
 /* Apply a retraction, or store what a later one needs. Call it before summaries_change(). */
 govern_step retractions_change;
