@@ -13,8 +13,11 @@ static enum tally_err check_items(const struct entries *entries,
     struct key_compromises listed = {.count = 0};
     enum tally_err err =
         compromises->may_be_listed ? key_compromises_get(entries, &listed) : TALLY_OK;
+    /* The list only tells whether any policy condition has failed. */
+    const bool reads_conditions = err == TALLY_OK && listed.count > 0 &&
+                                  listed.items[listed.count - 1].line == LINE_OF_CONDITIONS;
 
-    *ret_compromised = false;
+    *ret_compromised = compromises->of_every_key && count > 0;
     for (uint32_t i = 0; i < count && err == TALLY_OK && !*ret_compromised; i++) {
         const struct auth_chain_item *item = &items[i];
         uint64_t since = UINT64_MAX;
@@ -23,7 +26,8 @@ static enum tally_err check_items(const struct entries *entries,
         if (*ret_compromised || item->index < compromises->from) continue;
         for (uint32_t k = 0; k < listed.count; k++)
             if (listed.items[k].line == item->line) since = listed.items[k].index;
-        if (listed.count == 0) err = key_compromise_get(entries, item->line, &since);
+        if (listed.count == 0 || (reads_conditions && item->line > LINE_OF_CONDITIONS))
+            err = key_compromise_get(entries, item->line, &since);
         *ret_compromised = err == TALLY_OK && item->index >= since;
     }
     return err;

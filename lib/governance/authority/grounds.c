@@ -23,6 +23,19 @@ enum tally_err grounds_merge(struct arena *arena, struct grounds *grounds,
     return err;
 }
 
+/* Each policy brings new conditions, so one item stands for all of them. Its index is just below
+ * the entry of its line, which counts down whenever a condition fails. */
+static enum tally_err generalise_condition(const struct entries *entries,
+                                           struct auth_chain_item *item)
+{
+    if (item->line < LINE_OF_CONDITIONS) return TALLY_OK;
+    item->line = LINE_OF_CONDITIONS;
+    const enum tally_err err = key_compromise_get(entries, item->line, &item->index);
+
+    item->index--;
+    return err;
+}
+
 enum tally_err grounds_add(const struct entries *entries, const struct compromises *compromises,
                            uint64_t index, struct grounds *grounds)
 {
@@ -36,5 +49,7 @@ enum tally_err grounds_add(const struct entries *entries, const struct compromis
     const struct grounds own = {chain.count, chain.items};
 
     err = compromise_check_grounds(entries, compromises, &own, &compromised);
+    for (uint32_t i = 0; i < chain.count && err == TALLY_OK; i++)
+        err = generalise_condition(entries, &chain.items[i]);
     return err != TALLY_OK || compromised ? err : grounds_merge(entries->arena, grounds, own);
 }

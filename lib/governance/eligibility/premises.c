@@ -488,6 +488,53 @@ enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verd
     return warn(&retrial, warnings);
 }
 
+/* The tier stays that of the approval, because another team can raise it. */
+static enum tally_err decide_by_honest(struct inquiry *inquiry, struct verdict *verdict,
+                                       uint64_t version)
+{
+    struct terms *terms = &verdict->terms;
+    struct retrial retrial;
+    enum tally_err err = begin(inquiry, verdict, &retrial);
+
+    retrial.version = version;
+    retrial.view.tier = (enum policy_tier)terms->tier;
+    if (err == TALLY_OK) err = read_policy(&retrial);
+    if (err == TALLY_OK)
+        err = evidence_open(inquiry, &verdict->concerns.provenance, terms, &retrial.evidence);
+    if (err == TALLY_OK) err = put_circumstances(&retrial);
+    if (err == TALLY_OK) err = decide_again(&retrial);
+    if (err != TALLY_OK) return err;
+    const uint64_t lifetime_ms = policy_valid_for_ms(&retrial.policy, &retrial.view);
+
+    if (!retrial.decision.allowed)
+        verdict->reasons |= REASON(KEY_COMPROMISED);
+    else if (lifetime_ms != 0)
+        terms->expires_ms =
+            time_earlier(terms->expires_ms, time_after(verdict->stage.time_ms, lifetime_ms));
+    return TALLY_OK;
+}
+
+enum tally_err premises_judge_forged(struct inquiry *inquiry, struct verdict *verdict)
+{
+    const struct compromises *compromises = &inquiry->compromises;
+    uint64_t version = verdict->stage.policy;
+    bool is_forged = false;
+
+    if (!inquiry_at_level_7(inquiry) || verdict->terms.of_level_7 || version == 0 ||
+        compromises->from == 0 || verdict->stage.index < compromises->from)
+        return TALLY_OK;
+    enum tally_err err = in_force_stand_in(inquiry->entries, compromises, &version);
+
+    if (err == TALLY_OK)
+        err = in_force_compromise(inquiry->entries, compromises, version, &is_forged);
+    if (err != TALLY_OK || (!is_forged && version == verdict->stage.policy)) return err;
+    if (!is_forged && terms_have_premises(&verdict->terms) &&
+        verdict->stage.policy - version < POLICIES_BACK_MAX)
+        return decide_by_honest(inquiry, verdict, version);
+    verdict->reasons |= REASON(KEY_COMPROMISED);
+    return TALLY_OK;
+}
+
 enum tally_err premises_warn_of_inputs(struct inquiry *inquiry, const struct verdict *verdict,
                                        struct warnings *warnings)
 {

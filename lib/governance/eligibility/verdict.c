@@ -16,6 +16,7 @@
 #include "governance/eligibility/legacy/hosted.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
+#include "governance/eligibility/premises.h"
 #include "governance/state/application.h"
 #include "governance/state/shortlist.h"
 
@@ -153,6 +154,8 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
         verdict->reasons |= REASON(NOT_APPROVED);
         return TALLY_OK;
     }
+    err = premises_judge_forged(inquiry, verdict);
+    if (err != TALLY_OK) return err;
     inquiry_expect(inquiry, terms->expires_ms);
     if (terms->expires_ms != 0 && terms->expires_ms <= inquiry->time_ms)
         verdict->reasons |= REASON(APPROVAL_EXPIRED);

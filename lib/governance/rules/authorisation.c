@@ -42,6 +42,20 @@ static uint64_t asked_elsewhere(const struct policy *policy, const struct event 
     return roles;
 }
 
+uint64_t authorisation_roles(const struct policy *policy, const struct event *event)
+{
+    return policy_gate_roles(policy, policy_event_of(event->type)) |
+           asked_elsewhere(policy, event);
+}
+
+static bool is_asked(const struct event *event, const struct facts *facts,
+                     const struct held_role *role, uint64_t asked)
+{
+    return facts->in_force->version == 0
+               ? role_may(role->role, event->type)
+               : (role_bit(&facts->in_force->policy, role) & asked) != 0;
+}
+
 /* Depend on the signer's key and registration, and on each role that could be why the event is
  * allowed. `asked` has the bits of the roles that the policy requires, if one is in force. */
 static enum tally_err add_signer(const struct event *event, const struct ledger_key *key,
@@ -58,13 +72,14 @@ static enum tally_err add_signer(const struct event *event, const struct ledger_
         err = compromise_check_principal(facts->entries, &facts->compromises, &signer, &known);
     if (!known) facts->facts.trust.unconfirmed = true;
     if (err == TALLY_OK) err = authorisation_add_record(facts, signer.registered_index);
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING &&
+        signer.reinstated_index != 0 && !signer.suspended)
+        err = authorisation_add_record(facts, signer.reinstated_index);
     for (uint32_t i = 0; err == TALLY_OK && i < signer.roles_count; i++) {
         const struct held_role *role = &signer.roles[i];
 
         if (!role_covers(role->scope, event->subject)) continue;
-        if (facts->in_force->version == 0
-                ? role_may(role->role, event->type)
-                : (role_bit(&facts->in_force->policy, role) & asked) != 0)
+        if (is_asked(event, facts, role, asked))
             err = authorisation_add_record(facts, role->granted_index);
     }
     return err;
@@ -142,20 +157,123 @@ enum tally_err authorisation_gather(const struct event *event, struct facts *fac
     return err;
 }
 
+static bool compares_units(const struct policy *policy, const struct policy_view *view)
+{
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            if (rule->clauses[k].type == POLICY_CLAUSE_APPROVALS &&
+                rule->clauses[k].approvals.distinct != POLICY_DISTINCT_PERSON &&
+                policy_matches(policy, rule, view))
+                return true;
+    }
+    return false;
+}
+
+enum tally_err authorisation_gather_units(struct facts *facts)
+{
+    const struct policy *policy = facts->facts.governed.policy;
+    const struct policy_view *view = &facts->view.view;
+    struct principal *principal = &facts->view.person;
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level < LEVEL_AGEING || facts->auth_chain == NULL || policy == NULL ||
+        !compares_units(policy, view))
+        return TALLY_OK;
+    for (uint32_t i = 0; i < view->approvals_count && err == TALLY_OK; i++) {
+        const struct policy_person *person = &view->persons[view->approvals[i].person];
+        bool found;
+
+        if (person->unit[0] == '\0' && person->site[0] == '\0') continue;
+        err = principal_get(facts->entries, person->id, &found, principal);
+        if (err == TALLY_OK) err = authorisation_add_record(facts, principal->updated_index);
+    }
+    return err;
+}
+
+static bool may_have_failure(const struct content *content)
+{
+    for (uint32_t i = 0; i < content->findings.count; i++)
+        if (content->findings.items[i].kind == FINDING_FAILURE) return true;
+    return content->older != NULL && content->older->newest_index != 0;
+}
+
+enum tally_err authorisation_uses_authority(const struct event *event,
+                                            const struct facts *facts, bool *ret_uses)
+{
+    struct provenance provenance;
+
+    *ret_uses = event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED;
+    if (!evidence_adds(event) || !evidence_clears(event, facts)) return TALLY_OK;
+    const enum tally_err err = provenance_read_current(facts->entries, facts->governance.level,
+                                                       event->subject, NULL, NULL, &provenance);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < provenance.count; i++)
+        for (uint32_t k = 0; k < provenance.items[i].registration.keys.count; k++)
+            *ret_uses |= may_have_failure(&provenance.items[i].contents[k]);
+    return err;
+}
+
+enum tally_err authorisation_gather_scopes(const struct event *event, struct facts *facts)
+{
+    const struct policy *policy = facts->facts.governed.policy;
+    struct principal *signer = &facts->view.person;
+    struct indexes grants = {.count = 0};
+    bool matters = false;
+    enum tally_err err = TALLY_OK;
+
+    /* A single scope covers the subject, and so do its grants. */
+    if (facts->governance.level < LEVEL_AGEING || facts->auth_chain == NULL ||
+        facts->authority.count < 2)
+        return TALLY_OK;
+    const uint64_t asked =
+        policy == NULL ? 0 : policy_gate_roles(policy, policy_event_of(event->type));
+
+    for (uint32_t i = 0; i < facts->signers_count && err == TALLY_OK; i++) {
+        err = compromise_principal_get(facts->entries, &facts->compromises,
+                                       facts->signers[i].key.principal, signer);
+        for (uint32_t k = 0; err == TALLY_OK && k < signer->roles_count; k++) {
+            const struct held_role *role = &signer->roles[k];
+
+            if (!role_covers(role->scope, event->subject) &&
+                is_asked(event, facts, role, asked))
+                err = indexes_add(facts->entries->arena, &grants, role->granted_index);
+        }
+    }
+    if (err == TALLY_OK && grants.count > 0)
+        err = authorisation_uses_authority(event, facts, &matters);
+    for (uint32_t i = 0; matters && i < grants.count && err == TALLY_OK; i++)
+        err = authorisation_add_record(facts, grants.items[i]);
+    return err;
+}
+
 void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature)
 {
     if (facts->auth_chain != NULL && !add_item(facts->auth_chain, signature))
         facts->facts.trust.too_deep = true;
 }
 
-enum tally_err authorisation_add_record(struct facts *facts, uint64_t index)
+static enum tally_err add_chain(struct facts *facts, enum auth_chain_tag tag, uint64_t index)
 {
     struct auth_chain other;
-    const enum tally_err err = auth_chain_get(facts->entries, CHAIN_OF_RECORD, index, &other);
+    const enum tally_err err = auth_chain_get(facts->entries, tag, index, &other);
 
     for (uint32_t i = 0; err == TALLY_OK && i < other.count; i++)
         authorisation_add_signature(facts, &other.items[i]);
     return err;
+}
+
+enum tally_err authorisation_add_record(struct facts *facts, uint64_t index)
+{
+    return add_chain(facts, CHAIN_OF_RECORD, index);
+}
+
+enum tally_err authorisation_add_ending(struct facts *facts, uint64_t index)
+{
+    const enum tally_err err = add_chain(facts, CHAIN_OF_RECORD, index);
+
+    return err == TALLY_OK ? add_chain(facts, CHAIN_OF_EARLY_RELEASE, index) : err;
 }
 
 enum tally_err authorisation_change(const struct event *event, const struct facts *facts)

@@ -6,6 +6,7 @@
 #include "governance/rules/artifacts/result_uses.h"
 #include "governance/rules/artifacts/summaries.h"
 #include "governance/rules/authorisation.h"
+#include "governance/rules/people/forgeries.h"
 #include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/answer_budget.h"
 #include "governance/rules/release/approval_terms.h"
@@ -90,7 +91,9 @@ static enum tally_err gather_for_policy(const struct event *event, struct facts 
     if (err == TALLY_OK) err = approval_premises_gather(event, facts);
     if (err == TALLY_OK) err = retraction_dependence_gather(event, facts);
     if (err == TALLY_OK) err = approval_terms_gather(event, facts);
+    if (err == TALLY_OK) err = authorisation_gather_units(facts);
     if (err == TALLY_OK) err = findings_gather(event, facts);
+    if (err == TALLY_OK) err = authorisation_gather_scopes(event, facts);
     return err == TALLY_OK ? endings_gather(event, facts) : err;
 }
 
@@ -174,6 +177,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     if (err == TALLY_OK) err = subjects_gather(event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* a truncated event has no content */
     err = gather_modules(batch, event, facts);
+    if (err == TALLY_OK) err = forgeries_gather(govern, event, facts);
     return err == TALLY_OK ? answer_budget_gather(event, facts) : err;
 }
 
@@ -238,11 +242,12 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
                              struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    enum tally_err err = TALLY_OK;
 
     facts_bind(facts, govern);
+    enum tally_err err = forgeries_add_condition(govern, event, facts);
+
     /* event_check() guarantees one REL_CORRECTS, and decide() that it was not retracted yet. */
-    if (event_type_info(event->type)->effect == EFFECT_RETRACTS)
+    if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err =
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
     if (err == TALLY_OK) err = authorisation_change(event, facts);
@@ -264,6 +269,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
         err = evidence_retract(event, facts);
     if (err == TALLY_OK) err = summaries_change(event, facts);
     if (err == TALLY_OK) err = people_change(event, facts);
+    if (err == TALLY_OK) err = forgeries_undo(event, facts);
     if (err == TALLY_OK) err = retractions_void(event, facts);
     return err == TALLY_OK ? change_ledger(event, facts) : err;
 }

@@ -396,8 +396,6 @@ static enum tally_err change_key(const struct event *event, struct facts *facts)
         since = min_u64(since, facts->facts.key.compromised_since);
     if (since == 0) since = 1; /* genesis was not signed with such a key */
     err = key_compromise_put(facts->entries, facts->key.line, since);
-    if (err == TALLY_OK && governance->level >= LEVEL_AGEING)
-        err = key_compromises_update(facts->entries, governance->lines);
     governance->key_compromises++;
     if (governance->compromised_from == 0 || since < governance->compromised_from)
         governance->compromised_from = since;

@@ -263,6 +263,7 @@ static enum tally_err note_replaced(const struct facts *facts, struct policy_not
 
     if (err != TALLY_OK) return err;
     note->replaced = facts->governance.newest - previous;
+    if (note->replaced > 0) note->replaced_ms = facts->governance.effective_ms;
     if (previous == 0) {
         note->replaced_at_start = note->replaced;
         return TALLY_OK;

@@ -184,6 +184,9 @@ enum tally_err approval_terms_make(const struct event *event, const struct facts
                                           !terms->complete, facts->entries->arena,
                                           &terms->requirements);
     }
+    const uint64_t lifetime_ms = requirements_lifetime_ms(&terms->requirements);
+
+    if (lifetime_ms != 0) terms->expires_ms = time_after(facts->govern->time_ms, lifetime_ms);
     if (err == TALLY_OK && requested && !terms->complete)
         err = legacy_terms_add_listed(facts->entries, event, &facts->request, terms);
     if (err == TALLY_OK) err = recipes_terms(facts, terms);
@@ -301,6 +304,35 @@ static enum tally_err gather_grants(const struct policy_view *view, const struct
     return err;
 }
 
+/* A clause asks for the roles that a recorder has now, and a result depends only on those that
+ * preceded it. From feature level 7 on, depend on the later ones that the promotion needs. */
+static enum tally_err gather_late_grants(const struct policy_view *view,
+                                         struct policy_person *person, struct facts *facts)
+{
+    struct principal *recorder = &facts->view.person;
+    uint64_t oldest = UINT64_MAX;
+
+    for (uint32_t i = 0; i < view->results_count; i++)
+        if (view->results[i].by == person - view->persons && !view->results[i].retracted)
+            oldest = min_u64(oldest, view->results[i].index);
+    if (oldest == UINT64_MAX || facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    enum tally_err err =
+        compromise_principal_get(facts->entries, &facts->compromises, person->id, recorder);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < recorder->roles_count; i++) {
+        struct held_role *role = &recorder->roles[i];
+        bool kept = true;
+
+        if (role_is_live(role, view->now_ms) && role_covers(role->scope, view->subject))
+            err = compromise_role_kept(facts->entries, &facts->compromises,
+                                       text_bytes(person->id), role, oldest, false, &kept);
+        if (err == TALLY_OK && !kept &&
+            !drop_if_needless(facts->govern, view, recorder, role, person))
+            err = authorisation_add_record(facts, role->granted_index);
+    }
+    return err;
+}
+
 /* A policy can be stricter for any kind. A former kind is replaced by the newest correction
  * that is not compromised, or by the next one if all later ones are. */
 static enum tally_err gather_kind(struct policy_view view, struct facts *facts)
@@ -375,6 +407,8 @@ enum tally_err approval_premises_gather(const struct event *event, struct facts 
             if (bytes_equal(vote->by, text_bytes(persons[k].id)))
                 err = gather_grants(&view, vote, &persons[k], facts);
     }
+    for (uint32_t i = 0; i < view.persons_count && err == TALLY_OK; i++)
+        err = gather_late_grants(&view, &persons[i], facts);
     for (uint32_t i = 0; i < licences->count; i++) all[i] = licences->items[i];
     view.licences = all;
     for (uint32_t i = 0; i < licences->former_count && err == TALLY_OK; i++) {
@@ -487,9 +521,7 @@ enum tally_err approval_terms_put(const struct event *event, const struct facts 
     const struct bytes environment = text_bytes(event->environment);
     struct terms terms;
     enum tally_err err = approval_terms_make(event, facts, &terms);
-    const uint64_t lifetime_ms = requirements_lifetime_ms(&terms.requirements);
 
-    if (lifetime_ms != 0) terms.expires_ms = time_after(facts->govern->time_ms, lifetime_ms);
     if (err == TALLY_OK && !hash_is_zero(&event->transition.request))
         err = add_voters(entries, event, &facts->request, &terms);
     if (err == TALLY_OK) err = make_premises(event, facts, &terms.premises);

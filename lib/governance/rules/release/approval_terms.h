@@ -8,7 +8,7 @@
 #include "governance/rules/govern.h"
 #include "governance/state/terms.h"
 
-/* The terms that the transition would store, without its voters and its end. */
+/* The terms that the transition would store, without its voters and premises. */
 TALLY_NODISCARD enum tally_err approval_terms_make(const struct event *event,
                                                    const struct facts *facts,
                                                    struct terms *ret_terms);

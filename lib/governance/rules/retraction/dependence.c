@@ -2,8 +2,10 @@
  * content would have without the retraction. */
 #include "governance/rules/retraction/dependence.h"
 
+#include "base/text/text.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
+#include "governance/eligibility/training_data.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
 #include "governance/state/data_files.h"
@@ -90,22 +92,114 @@ static enum tally_err add_claimants(const struct entries *entries,
     return err;
 }
 
-static enum tally_err refuses_licences(const struct facts *facts,
-                                       const struct provenance *claimed, bool *ret_refuses)
+/* ---- the promotion with the claims of a retracted subject ---- */
+
+static enum tally_err add_licences(const struct facts *facts, const struct provenance *claimed,
+                                   struct policy_view *view)
 {
-    struct policy_view view = facts->view.view;
-    struct policy_decision decision;
     struct input_licences all;
     enum tally_err err = input_licences_find(facts->entries, claimed, &all);
 
-    for (uint32_t i = 0; i < view.licences_count && err == TALLY_OK; i++)
-        err = ARENA_APPEND(facts->entries->arena, all.items, all.count, view.licences[i]);
+    for (uint32_t i = 0; i < view->licences_count && err == TALLY_OK; i++)
+        err = ARENA_APPEND(facts->entries->arena, all.items, all.count, view->licences[i]);
     if (err != TALLY_OK) return err;
-    view.licences = all.items;
-    view.licences_count = all.count;
-    policy_decide(facts->facts.governed.policy, &view, &decision, NULL);
-    *ret_refuses = !decision.allowed;
+    view->licences = all.items;
+    view->licences_count = all.count;
     return TALLY_OK;
+}
+
+/* The view begins with the listed results, from the last slot to the first. */
+static enum tally_err add_training_data(const struct facts *facts,
+                                        const struct provenance *claimed,
+                                        struct policy_view *view)
+{
+    const struct entries *entries = facts->entries;
+    const struct tally_hash *list =
+        registration_results(&facts->usage.provenance.items[0].registration);
+    struct policy_result *results =
+        arena_zalloc(entries->arena, view->results_count, sizeof *results);
+    struct test_data_list tested;
+    uint32_t count = 0;
+
+    if (results == NULL) return TALLY_E_NO_MEMORY;
+    view->results = memcpy(results, view->results, view->results_count * sizeof *results);
+    enum tally_err err = results_count(entries, list, &count);
+
+    if (err == TALLY_OK) err = test_data_get(entries, list, &tested);
+    for (uint32_t i = 0; i < count && i < view->results_count && err == TALLY_OK; i++)
+        if (results[i].training_data == NULL)
+            err = training_data_find(entries, facts->governance.level, claimed, &tested,
+                                     count - 1 - i, &results[i].training_data);
+    return err;
+}
+
+/* Is the item an established input of the claimant, but not of the version? */
+static bool is_hidden(const struct provenance *version, const struct provenance_item *input)
+{
+    const struct provenance_item *own = provenance_find(version, input->subject);
+
+    return provenance_by_makers(input) && (own == NULL || !provenance_by_makers(own));
+}
+
+/* The claimant itself would be an ancestor only as the origin of a base. */
+static bool is_hidden_ancestor(const struct provenance *version,
+                               const struct provenance *claimed, uint32_t position)
+{
+    const struct provenance_item *item = &claimed->items[position];
+
+    if (item->what != ITEM_VERSION) return false;
+    if (position > 0) return is_hidden(version, item);
+    for (uint32_t i = 0; i < version->established_count; i++)
+        if (version->items[i].what == ITEM_BASE &&
+            contains(&version->items[i], &item->registration))
+            return true;
+    return false;
+}
+
+static enum tally_err add_ancestors(const struct facts *facts, const struct provenance *claimed,
+                                    struct policy_view *view)
+{
+    const struct inquiry inquiry = facts_inquiry(facts);
+    struct arena *arena = facts->entries->arena;
+    struct names all = {.count = 0}, authors = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < claimed->count && err == TALLY_OK; i++) {
+        const uint8_t kind = claimed->items[i].registration.kind;
+
+        if (!is_hidden_ancestor(&facts->usage.provenance, claimed, i)) continue;
+        view->ancestor_kinds |= kind > POLICY_KIND_QUANTISED ? UINT32_MAX : UINT32_C(1) << kind;
+        err = ARENA_APPEND(arena, all.items, all.count, claimed->items[i].subject);
+    }
+    if (all.count == 0) return err;
+    for (uint32_t i = 0; i < view->ancestors_count && err == TALLY_OK; i++)
+        err = ARENA_APPEND(arena, all.items, all.count, view->ancestors[i]);
+    view->ancestors = all.items;
+    view->ancestors_count = all.count;
+    if (err == TALLY_OK) err = ancestry_authors(&inquiry, claimed, &authors);
+    for (uint32_t i = 0; i < authors.count; i++) /* principal/<id> or giver/<id> */
+        for (uint32_t k = 0; k < view->persons_count; k++)
+            if (strcmp(text_last_segment(authors.items[i]),
+                       text_last_segment(view->persons[k].id)) == 0)
+                view->authors |= UINT64_C(1) << k;
+    return err;
+}
+
+/* Add the claims to the view. A recipe refuses every input that a version does not declare. */
+static enum tally_err refuses_claims(const struct facts *facts,
+                                     const struct provenance *claimed, struct policy_view *view,
+                                     bool *ret_refuses)
+{
+    struct policy_decision decision = {.allowed = false};
+    enum tally_err err = add_licences(facts, claimed, view);
+
+    if (err == TALLY_OK) err = add_training_data(facts, claimed, view);
+    if (err == TALLY_OK) err = add_ancestors(facts, claimed, view);
+    if (err == TALLY_OK) policy_decide(facts->facts.governed.policy, view, &decision, NULL);
+    *ret_refuses = !decision.allowed;
+    for (uint32_t i = 1; view->by_recipe && i < claimed->count; i++)
+        *ret_refuses |= is_hidden(&facts->usage.provenance, &claimed->items[i]);
+    return err;
 }
 
 static enum tally_err depend_if_class_refused(struct facts *facts, const char *claimant)
@@ -129,16 +223,18 @@ static enum tally_err depend_if_class_refused(struct facts *facts, const char *c
 static enum tally_err depend_if_stricter(struct facts *facts, const char *claimant)
 {
     struct inquiry inquiry = facts_inquiry(facts);
+    struct policy_view view = facts->view.view;
     struct concerns claimed;
     bool is_stricter = false;
     uint8_t tier = 0;
     enum tally_err err = concerns_find_assessments(&inquiry, claimant, NULL, &claimed);
 
-    if (err == TALLY_OK) err = refuses_licences(facts, &claimed.provenance, &is_stricter);
+    if (err == TALLY_OK) err = refuses_claims(facts, &claimed.provenance, &view, &is_stricter);
     if (err != TALLY_OK) return err;
     const struct provenance_item *subject = claimed.provenance.items;
+    const bool has_ancestors = view.ancestors_count > facts->view.view.ancestors_count;
 
-    if (subject->what == ITEM_VERSION && !is_stricter) {
+    if ((subject->what == ITEM_VERSION || has_ancestors) && !is_stricter) {
         err = ancestry_applied_tier(&inquiry, &claimed, &tier);
         is_stricter = tier > (uint8_t)facts->view.view.tier ||
                       (ancestry_untraced(&inquiry, &claimed.provenance) != NULL &&

@@ -201,6 +201,7 @@ struct comparison {
     const struct catalogued *subject;
     struct indexes lost; /* the findings that are among the obstacles already */
     struct obstacles *obstacles;
+    struct arena *arena; /* of the obstacles */
 };
 
 /* Find the concerns of an approval, or with a NULL environment those of a new one. */
@@ -242,12 +243,73 @@ static const char *noun_of(const struct finding *finding)
     }
 }
 
+/* Add the overrides, releases, retractions and passes that end a finding for the subject. */
+static enum tally_err add_endings(const struct comparison *comparison,
+                                  const struct finding *finding, const struct concerns *present)
+{
+    const struct inquiry *inquiry = &comparison->before;
+    struct indexes *endings = &comparison->obstacles->endings;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK; i++) {
+        const struct ending *ending = &finding->endings[i];
+        bool compromised = false;
+
+        if (text_begins(ending->version, "model/") &&
+            strcmp(ending->version, comparison->subject->path) != 0)
+            continue;
+        err = compromise_check_ending(inquiry->entries, &inquiry->compromises, ending->index,
+                                      &compromised);
+        if (err == TALLY_OK && !compromised)
+            err = indexes_add(comparison->arena, endings, ending->index);
+    }
+    work_compare(present->clearings_count);
+    for (uint32_t i = 0; i < present->clearings_count; i++) {
+        const struct concern *cleared = &present->clearings[i];
+
+        if (cleared->finding->index != finding->index) continue;
+        for (uint32_t k = 0; k < cleared->remedy.passes.count && err == TALLY_OK; k++)
+            err = indexes_add(comparison->arena, endings, cleared->remedy.passes.items[k]);
+    }
+    return err;
+}
+
+/* Find the concerns as if no finding had ended. */
+static enum tally_err find_all_concerns(const struct inquiry *state, const char *subject,
+                                        const char *environment, struct concerns *ret_concerns)
+{
+    struct inquiry inquiry = inquiry_of(state->entries, &state->governance, state->time_ms);
+
+    inquiry.compromises.from = 1;
+    inquiry.compromises.of_every_key = true;
+    const enum tally_err err = find_concerns(&inquiry, subject, environment, ret_concerns);
+
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+/* A finding that has ended is no obstacle, but its ending can turn out to be forged. */
+static enum tally_err compare_ended(const struct comparison *comparison,
+                                    const char *environment, const struct concerns *present)
+{
+    const char *subject = comparison->subject->path;
+    struct concerns before, after;
+    enum tally_err err = find_all_concerns(&comparison->before, subject, environment, &before);
+
+    if (err != TALLY_OK || before.count == 0) return err;
+    err = find_all_concerns(&comparison->after, subject, environment, &after);
+    for (uint32_t i = 0; i < before.count && err == TALLY_OK; i++)
+        if (before.items[i].reason != REASON_NONE && !is_kept(&before.items[i], &after))
+            err = add_endings(comparison, before.items[i].finding, present);
+    return err;
+}
+
 static enum tally_err compare_in(struct comparison *comparison, const char *environment)
 {
     const char *subject = comparison->subject->path;
     struct concerns before, after;
     enum tally_err err = find_concerns(&comparison->before, subject, environment, &before);
 
+    if (err == TALLY_OK) err = compare_ended(comparison, environment, &before);
     if (err != TALLY_OK || before.count == 0) return err;
     err = find_concerns(&comparison->after, subject, environment, &after);
     for (uint32_t i = 0; i < before.count && err == TALLY_OK; i++) {
@@ -301,7 +363,8 @@ enum tally_err obstacles_of_findings(const struct inquiry *now, const struct ent
             .before = inquiry_of(&old_state, &now->governance, now->time_ms),
             .after = inquiry_of(&new_state, &now->governance, now->time_ms),
             .subject = each,
-            .obstacles = obstacles};
+            .obstacles = obstacles,
+            .arena = after->arena};
 
         err = compare(&comparison);
         arena_reset(scratch, 0);

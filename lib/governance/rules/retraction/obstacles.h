@@ -9,7 +9,8 @@
 /* Initialise it with zeros. */
 struct obstacles {
     uint32_t count, listed_count;
-    char text[960]; /* as many as fit, separated by "; " */
+    char text[960];         /* as many as fit, separated by "; " */
+    struct indexes endings; /* the records without which there would be further obstacles */
 };
 
 /* Add the approvals of the subject, where it serves, and the subjects that name it. */

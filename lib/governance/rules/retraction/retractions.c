@@ -5,6 +5,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/retraction/obstacles.h"
 #include "governance/rules/retraction/rebuild.h"
@@ -180,6 +181,8 @@ static enum tally_err gather_obstacles(const struct event *event, struct facts *
         err = retract(&after, &catalogue, subject, facts->govern->index, &changed);
     if (err == TALLY_OK)
         err = obstacles_of_findings(&now, &after, &catalogue, changed, &findings);
+    for (uint32_t i = 0; i < findings.endings.count && err == TALLY_OK; i++)
+        err = authorisation_add_ending(facts, findings.endings.items[i]);
     facts->facts.retraction.in_use = uses.count > 0;
     facts->facts.retraction.ends_finding = findings.count > 0;
     if (err == TALLY_OK) err = add_obstacles(facts, &uses);
