@@ -3,7 +3,9 @@
 
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "governance/state/auth_chain.h"
+#include "governance/state/governance.h"
 #include "governance/state/people.h"
 #include "report/needs.h"
 #include "report/report.h"
@@ -13,12 +15,20 @@ struct compromised {
     uint64_t since, revoked;
 };
 
+/* Why an event that no compromised key signed in its window has a row. */
+enum cause { CAUSE_NONE, CAUSE_KEY, CAUSE_POLICY, CAUSE_UNJUDGED };
+static const char *const cause_texts[] = {[CAUSE_KEY] = "rests on what a stolen key signed",
+                                          [CAUSE_POLICY] = "allowed only by a forged policy",
+                                          [CAUSE_UNJUDGED] =
+                                              "recorded under a forged policy; review it"};
+
 struct compromises {
     struct compromised *keys;
     uint32_t count;
     const struct compromised *current; /* the key whose rows are being added */
     uint64_t size;                     /* the index of the last event, plus 1 */
-    uint8_t *pending; /* a bit for each record: it depends on a compromise and has no row yet */
+    uint64_t upgrade;                  /* the record that raised the feature level to 7, or 0 */
+    uint8_t *causes;                   /* enum cause of each record that has no row yet */
 };
 
 /* No record before the start of a compromise is signed in its window or depends on it. */
@@ -47,6 +57,9 @@ static enum tally_err compromised(struct report *report, const struct replay_ite
 
     if (item->record.kind != RECORD_EVENT) return TALLY_OK;
     all->size = item->record.index + 1;
+    if (report_allowed(item) && event->type == EVENT_LEDGER_UPGRADED &&
+        event->upgraded.level == LEVEL_AGEING)
+        all->upgrade = item->record.index;
     if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
         event->key_revoked.compromised) {
         const struct compromised key = {event->key_revoked.key_id,
@@ -77,12 +90,51 @@ static enum tally_err check_signer(struct ledger_replay *replay,
     return replay_compromised(replay, key.enrolled_index, ret_depends, diag);
 }
 
+/* Has the record's own policy condition failed? */
+static enum tally_err check_condition(const struct entries *entries, uint64_t index,
+                                      bool *ret_failed)
+{
+    struct auth_chain chain;
+    uint64_t since = UINT64_MAX;
+    enum tally_err err = auth_chain_get(entries, CHAIN_OF_RECORD, index, &chain);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < chain.count; i++)
+        if (chain.items[i].line > LINE_OF_CONDITIONS && chain.items[i].index == index)
+            err = key_compromise_get(entries, chain.items[i].line, &since);
+    *ret_failed = since != UINT64_MAX;
+    return err;
+}
+
+/* Did a forged policy allow a change of a model, or a permission before the upgrade to feature
+ * level 7? The ledger has not asked the honest policy about those. */
+static enum tally_err check_unjudged(struct report *report, const struct replay_item *item,
+                                     bool *ret_unjudged, struct tally_diag *diag)
+{
+    const struct compromises *all = report->state;
+    const struct entries *entries = replay_entries(report->replay, diag);
+    const uint64_t policy = item->record.event.decision.policy_version;
+    struct auth_chain chain;
+    struct policy_note note;
+    enum tally_err err = TALLY_OK;
+
+    *ret_unjudged = false;
+    chain.count = 0;
+    if (!report_allowed(item) || policy == 0) return TALLY_OK;
+    if (item->record.index < all->upgrade)
+        err = auth_chain_get(entries, CHAIN_OF_RECORD, item->record.index, &chain);
+    if (err != TALLY_OK || (chain.count == 0 && item->event.type != EVENT_MODEL_UPDATED))
+        return err;
+    err = policy_note_get(entries, policy, &note);
+    if (err != TALLY_OK) return err;
+    return replay_compromised(report->replay, note.index, ret_unjudged, diag);
+}
+
 static enum tally_err find_compromise(struct report *report, const struct replay_item *item)
 {
     const struct compromises *all = report->state;
     const uint64_t index = item->record.index;
     struct tally_diag diag;
-    bool depends = false;
+    bool depends = false, by_policy = false;
     enum tally_err err = replay_compromised(report->replay, index, &depends, &diag);
 
     /* The ledger stores no authorisation chain for most types of event. */
@@ -90,7 +142,14 @@ static enum tally_err find_compromise(struct report *report, const struct replay
          i++)
         err = check_signer(report->replay, &item->record.event.signers[i].key_id, index,
                            &depends, &diag);
-    if (depends) all->pending[index / 8] |= (uint8_t)(1U << index % 8);
+    if (err != TALLY_OK) return err;
+    if (depends) {
+        err = check_condition(replay_entries(report->replay, &diag), index, &by_policy);
+        all->causes[index] = by_policy ? CAUSE_POLICY : CAUSE_KEY;
+    } else {
+        err = check_unjudged(report, item, &by_policy, &diag);
+        all->causes[index] = by_policy ? CAUSE_UNJUDGED : CAUSE_NONE;
+    }
     return err;
 }
 
@@ -100,8 +159,8 @@ static enum tally_err find_compromises(struct report *report)
 {
     struct compromises *all = report->state;
 
-    all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
-    if (all->pending == NULL) return TALLY_E_NO_MEMORY;
+    all->causes = arena_zalloc(report->arena, all->size + 1, 1);
+    if (all->causes == NULL) return TALLY_E_NO_MEMORY;
     return all->count == 0 ? TALLY_OK : report_each_kept(report, find_compromise);
 }
 
@@ -136,7 +195,7 @@ static enum tally_err compromised_row(struct report *report, const struct replay
 
     if (index < compromised->since || index > compromised->revoked) return TALLY_OK;
     if (!revocation && !signed_by(&item->record, &compromised->key_id)) return TALLY_OK;
-    all->pending[index / 8] &= (uint8_t)~(1U << index % 8); /* prevents a second row */
+    all->causes[index] = CAUSE_NONE; /* prevents a second row */
     return add_row(report, item, compromised,
                    revocation ? "the revocation" : "signed in the window");
 }
@@ -145,10 +204,9 @@ static enum tally_err compromised_row(struct report *report, const struct replay
 static enum tally_err derived_row(struct report *report, const struct replay_item *item)
 {
     const struct compromises *all = report->state;
-    const uint64_t index = item->record.index;
+    const uint8_t cause = all->causes[item->record.index];
 
-    if ((all->pending[index / 8] >> index % 8 & 1) == 0) return TALLY_OK;
-    return add_row(report, item, NULL, "rests on what a stolen key signed");
+    return cause == CAUSE_NONE ? TALLY_OK : add_row(report, item, NULL, cause_texts[cause]);
 }
 
 /* Lists the events of each window [since, revocation], and then the events that depend on
