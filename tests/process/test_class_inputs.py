@@ -78,7 +78,9 @@ def a_class_is_never_dropped() -> None:
     by("ada", again + "personal", "only 'tally correct'", fails=True)
     by("ada", again + "secret", "confidential", fails=True)
     by("ada", "dataset register --dataset=copy --data-class=public new.csv", "counts as confidential")
-    by("bo", CORRECT + "dataset/copy --data-class=internal", "because dataset/new states")
+    by("bo", CORRECT + "dataset/copy --data-class=internal", "dataset/new states that class; if that class is wrong")
+    retention = "retention set --subject=dataset/old --retention=standard --with=keys/bo"
+    by("ada", retention + " --data-class=public", "no effect on approvals")
     by("ada", "dataset register --dataset=part --derived-from=old --data-class=public part.csv", "stays unknown")
     by("bo", CORRECT + "base/llama --data-class=public", "only dataset/NAME", fails=True)
     by("bo", CORRECT + "dataset/new --data-class=public --licence=mit", "one fact", fails=True)
@@ -91,7 +93,7 @@ def a_class_is_never_dropped() -> None:
 
 
 def denials_name_the_data() -> None:
-    remedy = "tally correct --subject=dataset/old --data-class=CLASS"
+    remedy = "tally correct --subject=dataset/old --data-class=CLASS --file=REASONS --with=KEY"
     by("ada", "request m/2 --environment=production", "declares its data")
     by("dan", "request m/1 --environment=production", "open_to_all does not apply because", fails=True)
     by("ada", "request m/1 --environment=production", remedy)

@@ -610,7 +610,7 @@ const char *policy_text_class(const struct policy_rule *rule, const struct polic
     else if (data != NULL)
         text_put(&text,
                  "the data class of %s is unknown; two people can state it with 'tally correct "
-                 "--subject=%s --data-class=CLASS'",
+                 "--subject=%s --data-class=CLASS --file=REASONS --with=KEY'",
                  data, data);
     else
         text_put(&text, "the data class is unknown unless a version declares its data with "

@@ -606,11 +606,13 @@ static enum tally_err judge_class(struct remarks *remarks, uint32_t stated)
     if (err != TALLY_OK) return err;
     if (classes.value.highest > stated)
         remarks_add(
-            remarks,
-            "%s counts as %s, and not as %s, because %s states that class; 'tally correct' "
-            "lowers a class, and the same content needs it under every name",
+            remarks, "%s counts as %s, and not as %s, because %s states that class; %s",
             subject, class_word(classes.value.highest), class_word((uint8_t)stated),
-            classes.value.stated_by);
+            classes.value.stated_by,
+            remarks->event->type == EVENT_CORRECTION_RECORDED
+                ? "if that class is wrong, correct that data set too"
+                : "'tally correct' can lower the class of an edition, but an unchanged copy "
+                  "keeps the class of its original");
     else if (class_value_class(&classes.value) == 0 && classes.value.unclassified != NULL)
         remarks_add(
             remarks,
@@ -665,6 +667,13 @@ static enum tally_err judge_outcome(struct remarks *remarks)
 
         return err == TALLY_OK ? remarks_of_data_set(remarks) : err;
     }
+    case EVENT_RETENTION_SET:
+        if (event->retention_set.data_class != 0 &&
+            remarks->facts->governance.level >= LEVEL_AGEING)
+            remarks_add(remarks,
+                        "the data class of a retention period has no effect on approvals "
+                        "or the inventory; 'tally correct' sets the class of a data set");
+        return TALLY_OK;
     case EVENT_RUN_STARTED:
         tell_if_long(remarks, &remarks->facts->usage.provenance);
         return TALLY_OK;
