@@ -333,6 +333,10 @@ static int recover(const struct options *options)
            "--subject=ledger/%s --kind=witness-lost --file=REPORT --key=KEY\n",
            options->data, (unsigned long long)recovered.last_block,
            (unsigned long long)recovered.signed_size, recovered.ledger);
+    if (recovered.lacks_signed)
+        printf("Warning: the log lacks records that this node has signed. The node accepts no "
+               "events until another member has sent them. If no member has them, the ledger "
+               "needs a disaster recovery; see docs/operations/backup-and-recovery.md.\n");
     return 0;
 }
 

@@ -62,6 +62,7 @@ TALLY_NODISCARD enum tally_err run_check(const char *data, struct run_checked *r
 struct run_recovered {
     char ledger[LIMIT_NAME_SIZE + 1]; /* the ledger's name */
     uint64_t last_block, signed_size;
+    bool lacks_signed; /* the log ends before `signed_size` records */
 };
 /* Recreate a stopped node's missing or damaged safety file from its database and the remains of
  * the old file and journal. Any later votes and cosignatures are forgotten, so the operator

@@ -71,6 +71,8 @@ def after_a_power_cut(lost: str) -> None:
             check(result.status == 0, result.text)
         if lost == "journal":
             check(f"signed up to {len(records)} records" in result.out, "what was signed is forgotten: " + result.text)
+            check("disaster recovery" in result.text, "the loss of signed records is not reported: " + result.text)
+            appends_nothing(cluster)
             return
         cluster.local("restart", "--node=n1")
         cluster.wait()
@@ -80,6 +82,15 @@ def after_a_power_cut(lost: str) -> None:
         if lost == "page":
             check(" wal_tail_dropped " in events, "the torn log is not reported:\n" + events)
             a_synced_page_is_lost(cluster, data)
+
+
+def appends_nothing(cluster: Cluster) -> None:
+    """New records would take the numbers of the signed ones."""
+    cluster.local("restart", "--node=n1")
+    support.until(lambda: " log_cut_short " in pathlib.Path(cluster.path("n1.log")).read_text(encoding="utf-8"),
+                  "the node knows that its log is short")
+    result = cluster.append("author", model("fork"), "--timeout=2")
+    check(result.status != 0, "the node starts a second history: " + result.text)
 
 
 def a_synced_page_is_lost(cluster: Cluster, data: pathlib.Path) -> None:

@@ -183,6 +183,28 @@ enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *
  * reaches. Only the other members can tell whether it once reached further and what else was
  * cosigned, and the node asks them when it starts. */
 
+/* Does the log still have as many records as the node signed? It applies the missing blocks to
+ * `ledger`, which the caller must not flush. */
+static enum tally_err reaches_signed(struct store *store, struct ledger *ledger,
+                                     uint64_t signed_size, bool *ret_reaches,
+                                     struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && ledger_size(ledger) < signed_size &&
+           ledger_applied(ledger) < store_last(store)) {
+        struct ledger_block_result result;
+        struct store_block *block = NULL;
+        size_t count = 0;
+
+        err = store_read(store, ledger_applied(ledger) + 1, 1, SIZE_MAX, &block, &count, diag);
+        if (err == TALLY_OK) err = ledger_apply(ledger, block->data, false, &result, diag);
+        free(block);
+    }
+    *ret_reaches = ledger_size(ledger) >= signed_size;
+    return err;
+}
+
 /* Add the database's state to the remains of the safety file. */
 static enum tally_err complete_from_log(struct store *store,
                                         struct safety_file_data *safety_file,
@@ -191,6 +213,7 @@ static enum tally_err complete_from_log(struct store *store,
     const struct store_hard_state state = job_hard_state(store, &safety_file->log);
     struct ledger *ledger = NULL;
     struct block_header header;
+    bool is_whole = false;
     enum tally_err err = job_header(store, store_last(store), &header, diag);
 
     if (err == TALLY_OK) err = ledger_open(store, &ledger, diag);
@@ -204,8 +227,15 @@ static enum tally_err complete_from_log(struct store *store,
         safety_file->signed_size = ledger_boundary(ledger).size;
         safety_file->signed_root = ledger_boundary(ledger).root;
     }
+    err = reaches_signed(store, ledger, safety_file->signed_size, &is_whole, diag);
+    /* Signed blocks were committed. A node whose safety file names a block beyond its log
+     * does not lead until another member has sent that block. */
+    if (!is_whole) {
+        safety_file->log.last_index++;
+        safety_file->log.last_hash = (struct tally_hash){0};
+    }
     ledger_close(ledger);
-    return TALLY_OK;
+    return err;
 }
 
 static enum tally_err reconstruct_safety_file(const char *data, const struct node_keys *keys,
@@ -233,7 +263,8 @@ static enum tally_err reconstruct_safety_file(const char *data, const struct nod
     if (err == TALLY_OK) err = complete_from_log(store, ret_safety_file, diag);
     if (err == TALLY_OK) {
         strcpy(ret_recovered->ledger, identity.name);
-        ret_recovered->last_block = ret_safety_file->log.last_index;
+        ret_recovered->last_block = store_last(store);
+        ret_recovered->lacks_signed = ret_safety_file->log.last_index > store_last(store);
         ret_recovered->signed_size = ret_safety_file->signed_size;
     }
     store_close(store);
