@@ -278,6 +278,17 @@ def the_copy_follows_clients_and_the_trust_file():
         until(lambda: b" auditor " not in proof(), "the witness is no longer asked")
 
 
+def readiness_follows_the_authority():
+    right = Path("ledger.trust").read_text()
+    replace("nodes.ca", right)
+    with running("gateway", f"--listen={HOST}:7700", f"--monitoring={HOST}:7790", "--tokens=tokens", "--ca=nodes.ca"):
+        wait_for_readiness(200, "ready")
+        replace("nodes.ca", Path("readers.ca").read_text())
+        wait_for_readiness(503, "cannot reach")
+        replace("nodes.ca", right)
+        wait_for_readiness(200, "ready")
+
+
 def readiness_needs_a_node(node):
     with running("gateway", f"--listen={HOST}:7700", f"--monitoring={HOST}:7790", "--tokens=tokens"):
         wait_for_readiness(200, "ready")
@@ -302,6 +313,7 @@ def main():
             secrets_can_overlap()
             the_parts_share_one_copy()
             the_copy_follows_clients_and_the_trust_file()
+            readiness_follows_the_authority()
             readiness_needs_a_node(node)
         finally:
             node.terminate()

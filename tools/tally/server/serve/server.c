@@ -55,7 +55,8 @@
 /* The state of /readyz, which begins zeroed. One thread at a time. */
 struct readiness {
     struct tally_client *client;
-    uint64_t asked_ms; /* monotonic */
+    uint64_t generation; /* of the files that `client` has read: api_generation() */
+    uint64_t asked_ms;   /* monotonic */
     const char *reason;
     struct tally_hash ledger_id; /* of the nodes, if `reason` is NULL */
 };
@@ -373,6 +374,25 @@ static const char *readiness_of_clock(const struct tally_status_result *status)
     return NULL;
 }
 
+/* An open connection outlasts a change of the files that authenticate it, so the probe
+ * reconnects when the API does. Both keep their connections if the new files are unusable. */
+static enum tally_err readiness_connect(struct api *api, const struct cluster_options *options,
+                                        struct readiness *readiness)
+{
+    struct tally_client *client = NULL;
+    uint64_t generation = 0;
+
+    if (api != NULL) (void)api_generation(api, &generation, NULL);
+    if (readiness->client != NULL && generation == readiness->generation) return TALLY_OK;
+    const enum tally_err err = cluster_connect(options, true, &client, NULL);
+
+    if (err != TALLY_OK) return readiness->client == NULL ? err : TALLY_OK;
+    tally_client_close(readiness->client);
+    readiness->client = client;
+    readiness->generation = generation;
+    return TALLY_OK;
+}
+
 /* Returns NULL, or a static sentence that says what is wrong. It waits 2 seconds for a
  * response, and asks at most once a second. */
 static const char *readiness_of_nodes(const struct server *server, struct readiness *readiness)
@@ -386,8 +406,7 @@ static const char *readiness_of_nodes(const struct server *server, struct readin
     if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
         return readiness->reason;
     options.timeout_ms = TIMEOUT_MS;
-    if (readiness->client == NULL)
-        err = cluster_connect(&options, true, &readiness->client, NULL);
+    err = readiness_connect(server->api, &options, readiness);
     /* The read of the log is linearizable, so it fails on a node that is cut off. */
     if (err == TALLY_OK) err = tally_client_log(readiness->client, &query, &log, NULL);
     if (err == TALLY_OK || (err == TALLY_E_ACCESS && !server_reads_log(server->settings)))
