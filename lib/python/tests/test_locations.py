@@ -4,6 +4,7 @@ import asyncio
 import gzip
 import hashlib
 import io
+import itertools
 import json
 import sys
 import tarfile
@@ -192,6 +193,15 @@ def test_the_markers_of_directories_are_not_files():
 )
 def test_credentials_are_removed(location, shown):
     assert public(location) == (shown or location)
+
+
+@pytest.mark.parametrize("scheme", ["s3", "https", "oci"])
+def test_no_part_of_a_query_remains(scheme):
+    users = "", "token@", "me:secret@", "me:se/c?r@et@"
+    places = "host.test", "host.test:9000", "host.test/a", "host.test:9000/a"
+    for user, place in itertools.product(users, places):
+        for query in map("".join, itertools.product("@:/?q", repeat=4)):
+            assert public(f"{scheme}://{user}{place}?{query}") == f"{scheme}://{place}"
 
 
 @pytest.mark.parametrize(

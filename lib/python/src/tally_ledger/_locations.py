@@ -40,8 +40,8 @@ _HUB = re.compile(
     r"(@(?P<revision>refs/(pr|convert)/[\w.-]+|[^/@]+))?(/(?P<inside>.*?))?/*"
 )
 _CREDENTIALS = re.compile(
-    r"(?<=s3://)[^/:]*:.*@"  # a key and its secret, which may contain slashes
-    r"|(?<=://)[^/:\[]*:(?!\d+/|:).*?@(?![^/]*@)"  # the same, unless it is a host and a port
+    r"(?<=s3://)[^/:?]*:[^?]*@"  # a key and its secret, which may contain slashes
+    r"|(?<=://)[^/:?\[]*:(?!\d+[/?]|:)[^@]*@([^/?]*@)?"  # the same, but no host and port
     r"|(?<=://)(?<!hf://)(?<!abfs://)(?<!abfss://)[^/?]*@"  # a user, but no model or container
     r"|\?.*"
 )
