@@ -43,7 +43,7 @@ tally_area(artifacts
     process/test_tool_runs process/test_result_tools)
 tally_area(rules
   TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/sample
-    eligibility/many_versions "limits/.*"
+    eligibility/many_versions "explorer/(sample|itself)" "limits/.*"
     "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|hosted|hosted_questions|odd_events|p256|policy_report|prompts|replicas|root|workflow)"
   PROGRAMS eligibility_driver replica)
 
@@ -127,6 +127,6 @@ tally_area(released
 
 # Only `tests/run --thorough` has the static checks, the thread sanitizer, the long simulations and the peers.
 list(FILTER tests_without_area EXCLUDE
-  REGEX "^(gate|threads/|mutation/|peers/|(sim/seeds|sim/replay|eligibility/histories|process/python_sdist)$)")
+  REGEX "^(gate|threads/|mutation/|peers/|(sim/seeds|sim/replay|eligibility/histories|explorer/searches|process/python_sdist)$)")
 tally_test(gate/areas 60 ONCE
   COMMAND sh -c "[ $# = 0 ] || ! echo \"add these tests to an area in tests/areas.cmake: $*\"" sh ${tests_without_area})

@@ -162,6 +162,15 @@ foreach(program eligibility_driver eligibility_driver_small)
   target_link_options(${program} PRIVATE -Wl,--wrap=clock_wall_ms)
 endforeach()
 
+# The explorer always has the small caps.
+file(GLOB sources CONFIGURE_DEPENDS explorer/*.c)
+add_library(explorer_objects OBJECT ${sources})
+target_link_libraries(explorer_objects PRIVATE tally_support)
+add_executable(explorer $<TARGET_OBJECTS:explorer_objects>)
+target_link_libraries(explorer PRIVATE $<TARGET_FILE:tally_support> $<TARGET_FILE:tally_ledger> tally_small_caps
+  PkgConfig::CHECK ${STATIC_sqlite3} m)
+add_dependencies(explorer tally_support tally_ledger)
+
 file(GLOB sources CONFIGURE_DEPENDS ageing/*.c)
 tally_program(ageing "${sources}")
 

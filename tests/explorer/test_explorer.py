@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Tests the explorer itself: it finds the known faults of feature level 5, and it notices a search that proves nothing."""
+
+import os
+import pathlib
+import shlex
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+EXPLORER = pathlib.Path(os.environ.get("TALLY_BIN_DIR", ROOT / "build/release/bin")).resolve() / "explorer"
+VIOLATION, TROUBLE = 1, 2
+
+
+def explore(*arguments: str, status: int = 0) -> str:
+    done = subprocess.run([EXPLORER, *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == status, f"{arguments} gave {done.returncode}:\n{done.stdout}{done.stderr}"
+    return done.stdout + done.stderr
+
+
+class FaultsOfLevel5(unittest.TestCase):
+    def rediscover(self, scenario: str, *actions: str) -> None:
+        """The search is not told the actions. It must print a command that replays them."""
+        report = explore(*scenario.split(), "--level=5", f"--depth={len(actions)}", "--keep-going", status=VIOLATION)
+        commands = [line for line in report.splitlines() if line.endswith(f"--replay='{'; '.join(actions)}'")]
+        self.assertEqual(len(commands), 1, report)
+        replay = shlex.split(commands[0].removeprefix(str(EXPLORER)))
+        self.assertIn("VIOLATION of guarantee 4", explore(*replay, status=VIOLATION))
+        for level in (6, 7):
+            explore(*replay, f"--level={level}")
+
+    def test_the_compromise_of_a_successor_overwrites_an_earlier_one(self) -> None:
+        self.rediscover(
+            "--search=keys --policy=strict --start=approved",
+            "vic rotate",
+            "adam+bea compromise vic old-key",
+            "adam+bea compromise vic",
+        )
+
+    def test_a_vote_does_not_depend_on_the_role_that_only_the_promotion_requires(self) -> None:
+        self.rediscover(
+            "--search=grants --policy=open",
+            "adam+cal grant nat approver",
+            "nat vote scorer/1",
+            "dev promote scorer/1",
+            "adam+bea compromise cal",
+        )
+
+    def test_an_honest_renewal_hides_a_compromised_grant(self) -> None:
+        self.rediscover(
+            "--search=grants --policy=open",
+            "adam+cal grant nat approver",
+            "nat vote scorer/1",
+            "adam+bea grant nat approver 5d",
+            "adam+bea compromise cal",
+            "dev promote scorer/1",
+        )
+
+    def test_an_override_does_not_depend_on_the_role_that_may_revoke(self) -> None:
+        self.rediscover(
+            "--search=overrides --policy=open --start=quarantined",
+            "adam+cal grant nat reviewer",
+            "ria+nat override scorer/1 quarantine",
+            "adam+bea compromise cal",
+        )
+
+
+class Reports(unittest.TestCase):
+    def search(self, start: str, actions: str, *arguments: str, status: int = 0) -> str:
+        """Add a search of depth 3 to the world, and run it."""
+        row = f"name: added, depth: 3, policies: [strict], starts: [{start}], questions: [scorer/1]"
+        text = (ROOT / "tests/explorer/world.yaml").read_text()
+        with tempfile.TemporaryDirectory() as folder:
+            world = pathlib.Path(folder, "world.yaml")
+            world.write_text(f"{text}  - {{{row}, actions: [{actions}]}}\n")
+            return explore(f"--world={world}", "--search=added", *arguments, status=status)
+
+    def test_every_history_is_counted_once(self) -> None:
+        # Two actions give 15 sequences. The last result is a failure in 7 of them.
+        for arguments in ((), ("--minutes=10", "--depth=3", "--jobs=2")):
+            report = self.search("approved", "eva pass scorer/1, eva fail scorer/1", "--sample=1", *arguments)
+            self.assertRegex(report, r"total +1 +3 +15 +0 +53.3 % +15\n")
+
+    def test_an_action_that_is_never_allowed_fails_the_search(self) -> None:
+        report = self.search("approved", "eva pass scorer/1, nat quarantine scorer/1", status=TROUBLE)
+        self.assertIn("'nat quarantine scorer/1' was never allowed", report)
+
+    def test_a_search_without_a_yes_fails(self) -> None:
+        self.assertIn("never got a yes", self.search("requested", "eva pass scorer/1", status=TROUBLE))
+
+    def test_a_misspelt_action_is_named(self) -> None:
+        self.assertIn("unknown word 'scorer/9'", self.search("approved", "eva pass scorer/9", status=TROUBLE))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,298 @@
+# What the explorer searches. It reads this file when it starts, so a change needs no build.
+#
+# An action is "SIGNER+SIGNER VERB WORD..." or "wait 5d". The first signer is the actor, and verbs.c lists the verbs.
+# Each event comes one second after the step before it. The words are:
+#
+#   a subject, a role, a policy   what the action is about
+#   a person                      whom it is about; by default the actor
+#   an environment, a test        by default the first of the list
+#   a model                       the scope of a role
+#   5d                            when a role, a recipe or an emergency expires, or a withdrawal takes effect
+#   a verb                        the kind of step to which the action refers, such as the `fail` that it retracts
+#   oldest                        it refers to the oldest such step about its subject, and not to the newest
+#   from                          "exempt A from B fail" overrides the failure of B for the version A
+#   old-key                       the compromised key is the one before the rotation
+#   last-signature                the key is compromised from its last signature on, and not from its first
+#
+# A question names a subject, which stands for its files, and perhaps an environment and a model.
+
+roles: [admin, approver, author, deployer, evaluator, reviewer]
+environments: [production, staging]
+tests: [accuracy, bias, latency]
+models: [scorer, ranker]
+
+people:
+  - {name: adam, roles: [admin]}
+  - {name: bea, roles: [admin]}
+  - {name: cal, roles: [admin]} # the admin whose key is stolen
+  - {name: ann, roles: [author, approver, evaluator]}
+  - {name: dev, roles: [deployer]}
+  - {name: eva, roles: [evaluator]}
+  - {name: eli, roles: [evaluator]}
+  - {name: val, roles: [approver]}
+  - {name: vic, roles: [approver]}
+  - {name: ria, roles: [reviewer]}
+  - {name: rob, roles: [reviewer]}
+  - {name: job, roles: [author, deployer], service: true}
+  - {name: nat} # a newcomer without a role
+  - {name: sam} # sam and sue get roles for scorer
+  - {name: sue}
+  - {name: ted} # ted and tia get roles for ranker
+  - {name: tia}
+
+subjects:
+  - {name: base/b}
+  - {name: dataset/train}
+  - {name: dataset/extra}
+  - {name: scorer/1, inputs: [base/b, dataset/train]}
+  - {name: scorer/2, inputs: [base/b, dataset/train]} # the service trains it
+  - {name: scorer/again, files_of: scorer/1, inputs: [base/b, dataset/train]}
+  - {name: scorer/third, files_of: scorer/1, inputs: [base/b, dataset/train]}
+  - {name: scorer/mistake, files_of: scorer/1, inputs: [base/b, dataset/extra]}
+  - {name: ranker/1, weights_of: scorer/1, inputs: [base/b]}
+  - {name: ranker/merge, inputs: [base/b, scorer/1]}
+
+# A permit covers the event types of its verbs, and anybody may record the other types. Votes and approvals of the
+# recipe need the role approver, and a required pass the role evaluator.
+policies:
+  - name: strict
+    votes: 2
+    excludes_authors: true
+    needs_pass: true
+    valid_days: 30
+    grace_days: 10
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise], role: admin, signers: 2}
+      - {verbs: [upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [register, request, retire], role: author}
+      - {verbs: [pass, retract], role: evaluator}
+      - {verbs: [vote, reject, withdraw-approval, approve-recipe, withdraw-recipe], role: approver}
+      - {verbs: [promote, deploy, activate, open-emergency], role: deployer}
+      - {verbs: [quarantine, quarantine-data, withdraw-data, override], role: reviewer}
+      - {verbs: [revoke, revoke-base, release, release-data], role: reviewer, signers: 2}
+  - name: small # one person suffices for most things
+    votes: 1
+    grace_days: 30
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise, upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [pass, retract], role: evaluator}
+      - {verbs: [vote, reject, approve-recipe], role: approver}
+      - {verbs: [quarantine, quarantine-data, withdraw-data, override, revoke, revoke-base, release, release-data],
+         role: reviewer}
+  - name: open # the permits for votes, results and corrections name no role
+    votes: 1
+    needs_pass: true
+    grace_days: 10
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise], role: admin, signers: 2}
+      - {verbs: [upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [quarantine, quarantine-data, withdraw-data, revoke, revoke-base, release, release-data],
+         role: reviewer}
+  - name: lax # what an attacker would publish
+    grace_days: 90
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise, upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [quarantine], role: reviewer}
+  - name: misspelt # no publication can satisfy it, because the field is delay_ms
+    grace_days: 10
+    permits:
+      - {verbs: [publish, grant, reinstate, compromise, upgrade, suspend, revoke-role], role: admin}
+      - {verbs: [quarantine], role: reviewer}
+    further_rule: "require: notice, events: [policy.published], clauses: [{field: {name: delay, at_least: 1000}}]"
+
+# The admins are locked out if all of these would be denied.
+publications: [adam+bea publish lax, adam+cal publish lax, bea+cal publish lax, adam+nat publish lax,
+  bea+nat publish lax, cal+nat publish lax, adam publish lax, bea publish lax, cal publish lax, nat publish lax]
+
+starts:
+  - name: registered
+    actions: [adam add-environment production, adam add-environment staging, dev add-endpoint production,
+      ann add-model scorer, ann add-model ranker, ann register-base base/b, ann register-data dataset/train,
+      ann register-data dataset/extra, ann register scorer/1, ann register ranker/1,
+      adam+bea grant sam reviewer scorer, adam+bea grant sue reviewer scorer,
+      adam+bea grant ted reviewer ranker, adam+bea grant tia reviewer ranker,
+      adam+bea grant tia evaluator ranker, adam+bea grant tia approver ranker]
+  - name: requested
+    from: registered
+    actions: [eva pass scorer/1, ann request-with-pass scorer/1]
+  - name: voted
+    from: requested
+    actions: [val vote scorer/1]
+  - name: approved # both teams' versions
+    from: voted
+    actions: [vic vote scorer/1, dev promote scorer/1,
+      eva pass ranker/1, ann request ranker/1, val vote ranker/1, tia vote ranker/1, dev promote ranker/1]
+  - name: live # and approved for staging, where an emergency is open
+    from: approved
+    actions: [dev deploy scorer/1, dev activate scorer/1,
+      ann request scorer/1 staging, val vote scorer/1 staging, vic vote scorer/1 staging, dev promote scorer/1 staging,
+      dev open-incident staging, dev open-emergency staging 1d]
+  - name: quarantined
+    from: approved
+    actions: [ria quarantine scorer/1]
+  - name: failed
+    from: approved
+    actions: [eva fail scorer/1]
+  - name: merged
+    from: approved
+    actions: [ann register-merge ranker/merge, eva pass ranker/merge, ann request ranker/merge,
+      val vote ranker/merge, tia vote ranker/merge, dev promote ranker/merge]
+  - name: mistaken # dataset/extra has become an input of scorer/1
+    from: approved
+    actions: [ann register scorer/mistake]
+  - name: trained # the recipe has one approval
+    from: approved
+    actions: [ann add-code, ann propose-recipe scorer/2 eva 300d, val approve-recipe, job+dev start-run scorer/2,
+      job+dev complete-run scorer/2, job+dev register-output scorer/2, eva pass scorer/2]
+  - name: crowded # the lists of results and findings are at their small caps
+    from: approved
+    actions: [eva fail scorer/1, eva pass scorer/1, eva fail scorer/1 bias, eva pass scorer/1 bias,
+      ria quarantine scorer/1, ria+rob release scorer/1, ted quarantine ranker/1]
+  - name: repeated # one more promotion overflows the shortlist of the files
+    from: approved
+    actions: [ann register scorer/again, ann request scorer/again, val vote scorer/again, vic vote scorer/again,
+      dev promote scorer/again,
+      ann register scorer/third, ann request scorer/third, val vote scorer/third, vic vote scorer/third]
+
+# A search tries every sequence of its actions and attempts, under each of its policies and from each of its starts.
+# Each action must be allowed somewhere within `depth` steps, but an attempt need not. A search without actions has
+# those of all searches before it. One with a `level` begins there, and judges the histories that have upgraded.
+searches:
+  - name: votes
+    depth: 4
+    policies: [strict, open]
+    starts: [requested, voted]
+    questions: [scorer/1, scorer/1 staging, scorer/1 ranker]
+    actions: [ann request scorer/1, val vote scorer/1, vic vote scorer/1, ann vote scorer/1, vic reject scorer/1,
+      dev promote scorer/1, val withdraw-approval scorer/1, eva retract scorer/1 pass, adam revoke-role val approver,
+      adam suspend val, adam+bea reinstate val, ann retire scorer/1, wait 30d]
+    attempts: [tia vote scorer/1, nat vote scorer/1]
+  - name: results
+    depth: 4
+    policies: [strict, open]
+    starts: [approved]
+    questions: [scorer/1, ranker/1]
+    actions: [eva pass scorer/1, eva fail scorer/1, eva pass scorer/1 bias, ann pass scorer/1, nat pass scorer/1,
+      tia fail ranker/1, tia pass ranker/1, eva retract scorer/1 pass, eva retract scorer/1 oldest pass,
+      eva retract scorer/1 fail, ria+rob override scorer/1 fail, adam+bea compromise eva last-signature]
+    attempts: [ann retract scorer/1 fail]
+  - name: teams
+    depth: 4
+    policies: [strict, small]
+    starts: [live]
+    questions: [scorer/1, ranker/1, scorer/1 staging]
+    actions: [ria quarantine scorer/1, sam quarantine scorer/1, ted quarantine ranker/1, ria quarantine ranker/1,
+      dev emergency-quarantine scorer/1 staging, ria+rob release scorer/1, ria+rob release scorer/1 oldest,
+      sam+sue release scorer/1, ted+tia release ranker/1, ted+tia revoke ranker/1, ria+rob revoke ranker/1,
+      ria+rob override ranker/1 revoke, ria+rob exempt ranker/1 from scorer/1 quarantine]
+    attempts: [ted+tia release scorer/1, sam+sue override scorer/1 quarantine]
+  - name: data
+    depth: 4
+    policies: [strict, small]
+    starts: [approved]
+    questions: [scorer/1, ranker/1]
+    actions: [ria withdraw-data dataset/train, ria withdraw-data dataset/train 5d, ria quarantine-data dataset/train,
+      ria+rob release-data dataset/train, ria+rob override dataset/train withdraw-data,
+      ria+rob override-entirely dataset/train, ria+rob exempt scorer/1 from dataset/train withdraw-data,
+      dev deploy scorer/1, adam+bea publish open, adam+cal publish lax, adam+bea compromise cal, wait 10d]
+  - name: sources
+    depth: 4
+    policies: [strict]
+    starts: [merged]
+    questions: [ranker/merge, scorer/1]
+    actions: [sam quarantine scorer/1, sam+sue release scorer/1, ria+rob revoke scorer/1,
+      ria+rob override scorer/1 revoke, ria+rob revoke-base base/b, ria+rob exempt scorer/1 from base/b revoke-base,
+      eva fail scorer/1, eva pass scorer/1, tia pass ranker/merge, ria quarantine-data dataset/train,
+      ann retire scorer/1]
+  - name: recipe
+    depth: 4
+    policies: [strict, open]
+    starts: [trained]
+    questions: [scorer/2]
+    actions: [vic approve-recipe, nat approve-recipe, val withdraw-recipe, job+dev promote-by-recipe scorer/2,
+      eva fail scorer/2, eva retract scorer/2 pass, val withdraw-approval scorer/2, adam revoke-role val approver,
+      adam+cal grant nat approver, adam+cal publish lax, adam+bea compromise cal, adam+bea compromise val]
+  - name: retraction
+    depth: 4
+    policies: [strict, open]
+    starts: [mistaken]
+    questions: [scorer/1]
+    actions: [ria+rob retract-registration scorer/mistake, ria+nat retract-registration scorer/mistake,
+      ria quarantine-data dataset/extra, ria+rob release-data dataset/extra, ria quarantine scorer/mistake,
+      ria+rob exempt scorer/1 from dataset/extra quarantine-data, adam+cal grant nat reviewer, adam+cal publish lax,
+      adam+bea compromise cal, adam+bea compromise rob]
+    attempts: [ria+rob retract-registration scorer/1]
+  - name: keys
+    depth: 4
+    policies: [strict]
+    starts: [voted, approved]
+    questions: [scorer/1]
+    actions: [vic rotate, adam+bea compromise vic, adam+bea compromise vic old-key, adam+bea compromise dev,
+      adam+bea compromise eva, ann request scorer/1, val vote scorer/1, vic vote scorer/1, dev promote scorer/1,
+      eli pass scorer/1]
+  - name: grants
+    depth: 5
+    policies: [small, open]
+    starts: [requested]
+    questions: [scorer/1]
+    actions: [adam+cal grant nat approver, adam+bea grant nat approver 5d, adam revoke-role nat approver,
+      nat vote scorer/1, dev promote scorer/1, adam+bea compromise cal, wait 10d]
+  - name: overrides
+    depth: 4
+    policies: [strict, open]
+    starts: [quarantined, failed]
+    questions: [scorer/1]
+    actions: [adam+cal grant nat reviewer, adam+cal publish lax, ria+nat override scorer/1 quarantine,
+      ria+nat override scorer/1 fail, nat+ria release scorer/1, nat pass scorer/1, eva retract scorer/1 fail,
+      adam+bea compromise cal, adam+bea compromise ria, adam+bea compromise eva last-signature]
+  - name: forgery
+    depth: 5
+    policies: [strict, open]
+    starts: [requested]
+    questions: [scorer/1]
+    actions: [adam+cal publish lax, adam publish small, adam grant nat approver, ann request scorer/1,
+      nat vote scorer/1, val vote scorer/1, dev promote scorer/1, adam+bea compromise cal]
+  - name: admins
+    depth: 3
+    policies: [strict, small]
+    starts: [approved]
+    questions: [scorer/1]
+    actions: [adam+bea suspend cal, adam+bea suspend bea, adam+bea reinstate cal, adam+bea revoke-role adam admin,
+      adam+bea grant bea admin 5d, adam+cal grant nat admin, adam+bea compromise cal, adam+bea compromise bea,
+      adam+bea publish open, adam+cal publish lax, wait 10d]
+    attempts: [adam+bea publish misspelt]
+  - name: caps
+    depth: 4
+    policies: [strict]
+    starts: [crowded]
+    questions: [scorer/1, ranker/1]
+    actions: [eva fail scorer/1, eva pass scorer/1, eva fail scorer/1 latency, eli pass scorer/1, tia fail ranker/1,
+      eva retract scorer/1 pass, ria quarantine scorer/1, ria+rob release scorer/1, adam+bea compromise rob]
+  - name: shortlist
+    depth: 4
+    policies: [strict]
+    starts: [repeated]
+    questions: [scorer/1]
+    actions: [dev promote scorer/third, ann retire scorer/1, ann retire scorer/again, ann retire scorer/third,
+      val withdraw-approval scorer/again, ria quarantine scorer/1, ria+rob exempt scorer/1 from scorer/1 quarantine,
+      ann register scorer/mistake, wait 30d]
+  - name: upgrade
+    level: 6
+    depth: 4
+    policies: [strict]
+    starts: [voted, live, crowded]
+    questions: [scorer/1]
+    actions: [adam upgrade, ann request scorer/1, vic vote scorer/1, dev promote scorer/1, eva fail scorer/1,
+      eva pass scorer/1, eva retract scorer/1 pass, ria quarantine scorer/1, ria+rob release scorer/1,
+      adam+cal publish lax, adam+bea compromise cal, adam+bea compromise rob]
+  - name: all
+    depth: 2
+    policies: [strict, small, open]
+    starts: [voted, live, trained]
+    questions: [scorer/1, ranker/1, scorer/2, scorer/1 staging]
+  - name: all-upgraded
+    level: 6
+    depth: 2
+    policies: [strict, open]
+    starts: [live]
+    questions: [scorer/1, ranker/1]
