@@ -494,6 +494,18 @@ static bool differs(const struct history_answer *node, const struct history_answ
 
 /* ---- 7. Nothing but a permission gives a permission ------------------------------------ */
 
+/* An input that another model names for the same weights can stop the version too. */
+static bool is_related(const struct scan *scan, int subject, int version)
+{
+    const uint32_t copies = with_copies(scan, lineage(scan, version), IN_ANY_MODEL);
+
+    for (int i = 0; i < scan->history->subjects_count; i++)
+        if (has(copies, i) && happened(scan, STEP_REGISTER, i) &&
+            has(lineage(scan, i), subject))
+            return true;
+    return false;
+}
+
 static bool is_permission(const struct scan *scan, int version, int environment)
 {
     const int at = scan->count - 1;
@@ -504,7 +516,7 @@ static bool is_permission(const struct scan *scan, int version, int environment)
         return step->subject == version && step->environment == environment;
     if (is_release(step) || step->kind == STEP_OVERRIDE || step->kind == STEP_PASS ||
         (step->kind == STEP_RETRACT_RESULT && scan->steps[step->target].kind == STEP_FAIL))
-        return has(with_copies(scan, lineage(scan, version), IN_ANY_MODEL), step->subject);
+        return is_related(scan, step->subject, version);
     /* A policy can give back a grace period that another policy had shortened. */
     return policy_at(scan, scan->count)->grace_ms > policy_at(&before, at)->grace_ms;
 }
