@@ -145,7 +145,7 @@ def policy_file(policy: Policy) -> Json:
 
     for roles, commands in (*PERMITS.items(), *(SERVICE_PERMITS.items() if policy.services else ())):
         rule("permit", commands, {"actor_role": roles})
-    rule("require", ("revoke", "release"), two("reviewer"))
+    rule("require", ("revoke", "release") if policy.releasers > 1 else ("revoke",), two("reviewer"))
     rule("require", ("dataset release",), two("steward"))
     if policy.guarded:
         rule("require", ("quarantine",), two("reviewer"), subjects=[policy.guarded])

@@ -7,12 +7,13 @@ subjects that are likely to matter. Some of its steps are denied on purpose.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from random import Random
 
 from generator_applications import ApplicationRegistrations
-from generator_registrations import MODELS, TEAMS, NothingToChoose
-from history import DAY, ENDPOINTS, Policy, Step, Test
+from generator_registrations import ADMINS, MODELS, TEAMS, NothingToChoose
+from history import DAY, ENDPOINTS, FORGERS, Policy, Step, Test
 from lineage import Subject
 from state import Record, finding_of
 
@@ -318,7 +319,31 @@ class Generator(ApplicationRegistrations):
     def compromise_key(self) -> None:
         commands = ("approve", "evaluate", "set aside", "release", "dataset release", "evaluate retract", "correct")
         step = self.pick(self.pick([self.model.all(each) for each in commands if self.model.all(each)])).step
-        self.do("key revoke", "principal/" + self.pick(step.by), target=step.id)
+        signer = self.pick([each for each in step.by if each not in (*ADMINS, *FORGERS)])
+        self.do("key revoke", "principal/" + signer, target=step.id)
+
+    def stop_and_release(self) -> None:
+        name = self.approved()[0].name
+        if quarantine := self.do("quarantine", name):
+            self.do("release", name, count=self.pick((1, 2)), target=quarantine)
+
+    def forge_policy(self) -> None:
+        """Work under one or two policies of an attacker, and then declare the key compromised."""
+        model, forged = self.model, []
+        forger = self.pick([each for each in FORGERS if each not in model.compromised])
+        if self.chance(0.3):
+            self.change_policy()
+        for _ in range(self.pick((1, 1, 2))):
+            lax = model.policy._replace(votes=(1, 1, 1), max_age=(0, 0, 0), valid_for=(0, 0, 0), quality=())
+            policy = self.pick((lax, self.draw_policy(self.random, model.level)))._replace(releasers=self.pick((1, 2)))
+            start = model.now + DAY if model.level > 6 and self.chance(0.15) else 0
+            forged.append(self.do("policy publish", "policy/generated", by=(forger,), policy=policy, time=start))
+            for action in self.random.sample((self.release_version, self.renew, self.stop_and_release, self.wait), 3):
+                with suppress(NothingToChoose):
+                    action()
+        if self.chance(0.2):
+            self.change_policy()
+        self.do("key revoke", "principal/" + forger, target=self.pick(list(filter(None, forged))))
 
     # ---- Mistaken registrations ----
 
@@ -357,6 +382,8 @@ class Generator(ApplicationRegistrations):
 
         if self.chance(0.25):
             stop_input()
+            if self.chance(0.5):
+                self.override()
         retraction = self.retract_registration(wrong)
         if self.chance(0.4):
             right = self.register_again(wrong)
@@ -535,6 +562,7 @@ class Generator(ApplicationRegistrations):
             self.release_series: 6 if self.session.driver.has_small_caps else 0,
             self.clean_data: 1, self.stop_test_data: 1,
             self.fail_often: 2, self.mistake: 3, self.retract_registration: 2,
+            self.forge_policy: 2,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -118,6 +118,7 @@ class Policy(NamedTuple):
     valid_for: tuple[int, ...] = (0, 0, 0)  # of an approval for production; 0: no limit
     traced_merges: bool = False  # an untraced merge may not enter production
     guarded: str = ""  # below this subject, a quarantine of a version takes two reviewers
+    releasers: int = 2  # the reviewers who must sign the release of a version
     quality: tuple[Clause, ...] = ()
     drift: tuple[Limit, ...] = ()  # the thresholds of monitoring reports of this kind
     base_licences: tuple[str, ...] = ()  # for production and for runs; empty: no restriction
@@ -222,6 +223,7 @@ SERVICE_PERMITS = {  # only if the policy has `services`
 }
 ROLES_FOR = {command: roles for roles, commands in (*PERMITS.items(), *SERVICE_PERMITS.items()) for command in commands}
 SERVICE = "job"  # the only principal that is not a person
+FORGERS = ("mal", "max")  # admins who sign only policies, and whose keys can be stolen
 
 # The principals of the genesis and their global roles. Steps grant the scoped roles.
 PEOPLE = {
@@ -241,6 +243,7 @@ PEOPLE = {
     "sam": (),
     "sue": (),
     "vera": (),
+    **dict.fromkeys(FORGERS, ("admin",)),
 }
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from history import PEOPLE, REASONS, Answer, History, Question, Step, in_scope
+from history import FORGERS, PEOPLE, REASONS, Answer, History, Question, Step, in_scope
 from identities import contents_of, is_movable, is_tuned
 from state import Roles, finding_of
 
@@ -33,6 +33,10 @@ def is_outsider(step: Step, roles: Roles, answer: Answer) -> bool:
     return step.command not in ("wait", "deploy fail") and not any(
         in_scope(scope, each) for scope in scopes for each in subjects
     )
+
+
+def declares_forger(step: Step) -> bool:
+    return step.command == "key revoke" and step.subject.removeprefix("principal/") in FORGERS
 
 
 def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
@@ -86,6 +90,8 @@ def violation(
     if before is None or before.answer == after.answer:
         return ""
     if step.command == "cluster upgrade":
+        if not (yes and before.answer.reason) and any(map(declares_forger, history.steps)):
+            return ""  # level 7 judges old approvals by their honest policies
         exempts = any(each.command == "set aside" and each.other.startswith("dataset/") for each in history.steps)
         return "" if exempts else "the upgrade changed an answer without an exemption that an edition could inherit"
     if step.command.startswith(PERMISSIONS):
@@ -96,7 +102,8 @@ def violation(
         policies = (each for each in history.steps if each.policy)  # a delayed one can lengthen a grace period
         if step.command in REGISTRATIONS:
             return "a registration turned a no into a yes"
-        if finding_of(step) or step.command == "key revoke":
+        restores_grace = declares_forger(step) and before.answer.reason == "data_withdrawn"
+        if finding_of(step) or (step.command == "key revoke" and not restores_grace):
             return "a finding turned a no into a yes"
         if step.command == "wait" and not any(before.time < each.time <= after.time for each in policies):
             return "the passing of time turned a no into a yes"

@@ -30,6 +30,7 @@ class Premises(Retractions):
         self.reviewed: dict[int, tuple[int, object]] = {}  # the tier and the facts that each vote saw
         self.circumstances: dict[int, Circumstances] = {}  # of each promotion
         self.assumes_production = False
+        self.claimant: Subject | None = None  # a retracted subject whose claims are assumed to apply
 
     def allows_promote(self, step: Step) -> bool | None:
         self.by_recipe = self.level > 5 and bool(step.other)
@@ -37,14 +38,17 @@ class Premises(Retractions):
         self.by_recipe = False
         return decision
 
+    def note_circumstances(self, step: Step) -> None:
+        version = self.lineage.subjects[step.subject]
+        self.by_recipe = bool(step.other)
+        in_use = self.versions_in_use(version, step.environment)
+        self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
+
     def apply(self, step: Step) -> None:
         if self.level > 5 and step.command == "approve":
             self.reviewed[step.id] = self.tier(self.lineage.subjects[step.subject]), self.facts(step)
         if self.level > 5 and step.command == "promote":
-            version = self.lineage.subjects[step.subject]
-            self.by_recipe = bool(step.other)
-            in_use = self.versions_in_use(version, step.environment)
-            self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
+            self.note_circumstances(step)
         super().apply(step)
         self.by_recipe = False
 
@@ -81,7 +85,8 @@ class Premises(Retractions):
         voters = self.circumstances[step.id].voters - (self.authors(version) if self.policy.independent else set())
         self.assumes_production = True
         clauses = self.clauses(version, step.environment, self.tier(version))
-        has_evidence = all(self.meets(each, version, step.environment, clauses) for each in clauses)
+        judges = clauses + self.recipe_clauses(step)
+        has_evidence = all(self.meets(each, version, step.environment, judges) for each in clauses)
         self.assumes_production = False
         return has_evidence and self.has_consent(step, voters, version) and self.accepts_inputs(version)
 
@@ -119,15 +124,47 @@ class Premises(Retractions):
         reached = (each for each in items if subject.index < each.index or (each.is_version and subject.is_version))
         return any((subject.own | subject.files) & (each.contains | each.files) for each in reached)
 
+    def hidden_ancestors(self, claimant: Subject, version: Subject) -> list[Subject]:
+        inputs = self.lineage.attested_inputs(version)
+        is_origin = any(each.kind == "base" and each.contains & claimant.own for each in inputs)
+        claimed = [*self.lineage.attested_inputs(claimant), *[claimant] * is_origin]
+        return [each for each in claimed if each.is_version and each is not version and each not in inputs]
+
+    def ancestors(self, version: Subject) -> list[Subject]:
+        return super().ancestors(version) + (self.hidden_ancestors(self.claimant, version) if self.claimant else [])
+
+    def authors(self, version: Subject, approved: bool = False) -> frozenset[str]:
+        authors = super().authors(version, approved)
+        if self.claimant and self.hidden_ancestors(self.claimant, version):
+            return authors | self.lineage.authors(self.lineage.ancestors(self.claimant), approved)
+        return authors
+
+    def is_on_training_data(self, result: Record, version: Subject) -> bool:
+        is_on = super().is_on_training_data
+        return is_on(result, version) or bool(self.claimant and is_on(result, self.claimant))
+
+    def is_allowed_with(self, claimant: Subject, step: Step, version: Subject) -> bool:
+        """Would the promotion be allowed with the training data and the ancestors of a retracted subject?"""
+        inputs = self.lineage.attested_inputs
+        if step.other and not set(inputs(claimant)) <= {version, *inputs(version)}:
+            return False
+        self.claimant = claimant
+        judge = self.is_allowed_in_production if self.is_production(step.environment) else self.is_allowed_in_staging
+        is_allowed = judge(step, version)
+        self.claimant = None
+        return self.reach("a promotion is allowed without a retraction", is_allowed)
+
     def needed_retractions(self, step: Step, version: Subject) -> Iterator[Record]:
         for subject, newest in {each.subject: each for each in self.all("retract")}.items():
             assert subject
             if subject.counts or not self.made_claims_about(subject, version):
                 continue
-            is_riskier = subject.is_version and (
-                self.tier(subject) > self.tier(version) or (self.is_untraced(subject) and not self.is_untraced(version))
+            is_riskier = any(
+                self.tier(each) > self.tier(version) or (self.is_untraced(each) and not self.is_untraced(version))
+                for each in ([subject] if subject.is_version else self.hidden_ancestors(subject, version))
             )
-            if is_riskier or (self.is_production(step.environment) and not self.is_licensed(subject)):
+            is_unlicensed = self.is_production(step.environment) and not self.is_licensed(subject)
+            if is_riskier or is_unlicensed or not self.is_allowed_with(subject, step, version):
                 yield newest
 
     def approval(self, record: Record) -> Approval:

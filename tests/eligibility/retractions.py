@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from history import Step
+from collections.abc import Iterator
+
+from history import PEOPLE, Step
 from lineage import Subject
 from rules import Rules
 from state import Record, holds
@@ -45,7 +47,7 @@ class Retractions(Rules):
             for binding in (False, each.binding and (not where or each.finding.binds_in(where)))
         }
 
-    def would_end_finding(self, subject: Subject, step: int) -> bool:
+    def lost_findings(self, subject: Subject, step: int) -> set[tuple[Subject, str, Record, bool]]:
         lineage, turns = self.lineage, subject.turns
         others = [each for each in lineage.subjects.values() if each.counts and each.kind != "run"]
         others.remove(subject)
@@ -53,7 +55,22 @@ class Retractions(Rules):
         lineage.set_turns(subject, [*turns, step], step)
         after = self.open_findings(others)
         lineage.set_turns(subject, turns, step)
-        return not before <= after
+        return before - after
+
+    def needed_endings(self, step: Step) -> Iterator[Record]:
+        """Yield the records without which a retraction would end a finding."""
+        known, self.compromised = self.compromised, dict.fromkeys(PEOPLE, 0)
+        lost = self.lost_findings(self.lineage.subjects[step.subject], step.id)
+        self.compromised = known
+        for subject, where, finding, _ in lost:
+            endings = (each for each in finding.endings if self.trusted(each))
+            yield from (each for each in endings if each.step.other == subject.name or "model/" not in each.step.other)
+            if finding.step.test and not self.has_ended(finding, subject):
+                approval = self.approvals.get((subject.name, where))
+                for target, binding in self.targets(finding, subject):
+                    passes = self.clearing_passes(finding, target, subject, binding)
+                    passes.sort(key=lambda each: (not self.is_result_of(each, subject), each.step.id))
+                    yield from [one for one in passes if self.is_cleared(finding, [one], target, subject, approval)][:1]
 
     def allows_retract(self, step: Step) -> bool:
         subject = self.lineage.subjects[step.subject]
@@ -63,13 +80,17 @@ class Retractions(Rules):
             and subject.counts
             and not signers <= self.authors(subject)
             and not self.reach("a subject to retract is in use", self.is_used(subject))
-            and not self.reach("a retraction would end a finding", self.would_end_finding(subject, step.id))
+            and not self.reach("a retraction would end a finding", bool(self.lost_findings(subject, step.id)))
         )
 
     def apply(self, step: Step) -> None:
+        needed = list(self.needed_endings(step)) if step.command == "retract" else []
         super().apply(step)
-        if step.command not in ("retract", "key revoke"):
-            return
+        self.records[step.id].chain += needed
+        if step.command in ("retract", "key revoke"):
+            self.turn_retractions(step)
+
+    def turn_retractions(self, step: Step) -> None:
         for subject, newest in {each.subject: each for each in self.all("retract")}.items():
             assert subject
             if subject.is_version:

@@ -165,7 +165,8 @@ class Session:
         policy_digest = driver.compile(model.policy)[1]
         fields = events.payload(step, model, policy_digest)
         if step.policy:
-            newest = (model.pending and model.pending.policy) or model.policy
+            published = (each.step.policy for each in reversed(model.all("policy publish")))
+            newest = next(published, None) or self.history.policy
             fields["version"] = len(model.all("policy publish")) + 2
             fields |= {"previous_digest": driver.compile(newest)[1], "policy": driver.compile(step.policy)[0]}
         elif step.command == "key revoke":

@@ -21,7 +21,9 @@ def holds(roles: Roles, person: str, wanted: tuple[str, ...], subject: str) -> b
 def has_quorum(roles: Roles, policy: Policy, step: Step, subject: str) -> bool:
     """Do enough signers have a role with which to record this event against this subject?"""
     guarded = step.command == "quarantine" and policy.guarded and in_scope(policy.guarded, subject)
-    needed = 2 if guarded or step.command in ("revoke", "release", "dataset release") else 1
+    needed = 2 if guarded or step.command in ("revoke", "dataset release") else 1
+    if step.command == "release":
+        needed = policy.releasers
     return sum(holds(roles, each, ROLES_FOR[step.command], subject) for each in step.by) >= needed
 
 
