@@ -142,8 +142,8 @@ static uint32_t authority(const struct scan *scan, int at)
     return subjects;
 }
 
-/* A stop keeps the authority that it had when it was recorded, whatever is declared later. */
-static uint32_t authority_of_stop(const struct scan *scan, int at)
+/* The authority of a step when it was recorded. A stop keeps it, whatever is declared later. */
+static uint32_t original_authority(const struct scan *scan, int at)
 {
     const struct scan then = scan_of(scan->history, at);
 
@@ -275,7 +275,8 @@ static uint32_t voters(const struct scan *scan, int at)
     return people & ~excluded;
 }
 
-/* Is the step a pass by an entitled evaluator that was not retracted before `end`? */
+/* Is the step a pass by an entitled evaluator that was not retracted before `end`? A promotion
+ * needs the evaluator's role at its own time. Afterwards, the role at the pass suffices. */
 static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at, int end)
 {
     const struct step *pass = &scan->steps[at];
@@ -286,7 +287,11 @@ static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at
             return false;
     const uint32_t roles = policy_at(scan, yes->promotion)->evaluator_roles;
 
-    return entitled(scan, only(pass->actor), roles, pass->subject, at) != 0;
+    if (at < yes->promotion &&
+        entitled(scan, only(pass->actor), roles, pass->subject, yes->promotion) != 0)
+        return true;
+    return end > yes->promotion &&
+           entitled(scan, only(pass->actor), roles, pass->subject, at) != 0;
 }
 
 /* The tests that the version validly passed at the positions from `start` to before `end`. */
@@ -341,7 +346,7 @@ static bool is_binding(const struct scan *scan, int at, int version, int environ
     const struct step *stop = &scan->steps[at];
 
     return (!stop->in_emergency || stop->environment == environment) &&
-           (authority_of_stop(scan, at) & lineage(scan, version)) != 0;
+           (original_authority(scan, at) & lineage(scan, version)) != 0;
 }
 
 /* Had the files served in the environment before a withdrawal was recorded or took effect? */
@@ -359,7 +364,8 @@ static bool had_served(const struct scan *scan, const struct yes *yes, int withd
 
 static uint64_t deadline(const struct scan *scan, const struct yes *yes, int withdrawal)
 {
-    const uint64_t then_ms = policy_at(scan, withdrawal)->grace_ms;
+    const struct scan then = scan_of(scan->history, withdrawal);
+    const uint64_t then_ms = policy_at(&then, withdrawal)->grace_ms;
     const uint64_t now_ms = policy_at(scan, scan->count)->grace_ms;
     const uint64_t grace_ms = now_ms < then_ms ? now_ms : then_ms;
 
@@ -426,7 +432,8 @@ static void judge_yes(const struct scan *scan, const struct yes *yes, const char
 
 /* ---- 5. You can always stop ------------------------------------------------------------ */
 
-/* Does the earlier step `at` stand, and reach as far as the denied one would? */
+/* Does the earlier step `at` stand, and reach as far as the denied one would? An ending that
+ * has lost some of its authority to a compromise ends nothing. */
 static bool reaches_as_far(const struct scan *scan, int at)
 {
     const struct step *earlier = &scan->steps[at], *denied = &scan->steps[scan->count];
@@ -443,9 +450,10 @@ static bool reaches_as_far(const struct scan *scan, int at)
         return false;
     for (int i = at + 1; i < scan->count; i++)
         if ((is_release(&scan->steps[i]) || scan->steps[i].kind == STEP_OVERRIDE) &&
-            scan->steps[i].target == at && counts(scan, i))
+            scan->steps[i].target == at && counts(scan, i) &&
+            authority(scan, i) == original_authority(scan, i))
             return false;
-    return (authority(scan, scan->count) & ~authority_of_stop(scan, at)) == 0;
+    return (authority(scan, scan->count) & ~original_authority(scan, at)) == 0;
 }
 
 static bool is_permitted_stop(const struct scan *scan)
