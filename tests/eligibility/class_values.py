@@ -47,8 +47,17 @@ class Valuation:
                 self.values[each] = self.of_data(each) if each.kind == "dataset" else self.of_inputs(each)
 
     def result(self) -> Value:
+        return join([self.values[self.subject], Value(UNKNOWN, not self.declares_data())])
+
+    def declares_data(self) -> bool:
+        """The data behind a base count only for prompts on that base."""
         declared = (self.subject, *self.state.lineage.declared(self.subject))
-        return join([self.values[self.subject], Value(UNKNOWN, all(each.kind != "dataset" for each in declared))])
+        reached = [self.subject]
+        for user in reached:
+            with_bases = not user.is_version or (user.is_application and not user.has_source)
+            inputs = [each for each in self.inputs(user) if with_bases or each.kind != "base"]
+            reached += [each for each in inputs if each not in reached]
+        return any(each.kind == "dataset" and each in declared for each in reached)
 
     # ---- What is stated ----
 
@@ -75,13 +84,16 @@ class Valuation:
 
     # ---- What is inherited ----
 
-    def of_inputs(self, subject: Subject) -> Value:
+    def inputs(self, subject: Subject) -> list[Subject]:
         lineage = self.state.lineage
         inputs = list(lineage.parents(subject))
         for claim in lineage.claims(subject.contains) if subject.kind != "dataset" else ():
             if lineage.made(claim, subject.contains) and claim.index < self.subject.index:
                 inputs += lineage.stated_for(subject, claim)
-        return join(self.values[each] for each in inputs if each in self.values)
+        return [each for each in inputs if each in self.values]
+
+    def of_inputs(self, subject: Subject) -> Value:
+        return join(self.values[each] for each in self.inputs(subject))
 
     def of_file(self, data: Subject, digest: str) -> Value:
         owners = [self.stated(each) for each in self.data_sets if digest in each.own - data.own]

@@ -33,6 +33,7 @@ struct node {
     struct statements files; /* that reach it through common files */
     uint32_t users_count;
     uint32_t *users;
+    bool declares_data;
     /* Set by evaluate(): */
     struct class_value value;
     uint8_t inherited, covered;
@@ -53,7 +54,6 @@ struct class_graph {
     struct classed_key *keys;
     struct node *nodes;
     uint32_t *waiting; /* a stack of positions */
-    bool declares_data;
 };
 
 const char *class_word(uint8_t data_class)
@@ -227,6 +227,39 @@ static enum tally_err link_inputs(const struct class_graph *graph, uint32_t posi
     return err;
 }
 
+/* The data behind a base do not tell on what a version was trained, unless that version only
+ * adds prompts to the base. */
+static bool passes_declared_data(const struct provenance_item *input,
+                                 const struct provenance_item *user)
+{
+    return input->what != ITEM_BASE || user->what != ITEM_VERSION ||
+           (user->registration.is_application && !registration_has_source(&user->registration));
+}
+
+static void mark_declared_data(const struct class_graph *graph)
+{
+    const struct provenance_item *items = graph->provenance->items;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < graph->provenance->declared_count; i++) {
+        graph->nodes[i].declares_data = items[i].what == ITEM_DATA;
+        if (graph->nodes[i].declares_data) graph->waiting[count++] = i;
+    }
+    while (count > 0) {
+        const uint32_t input = graph->waiting[--count];
+
+        for (uint32_t i = 0; i < graph->nodes[input].users_count; i++) {
+            const uint32_t user = graph->nodes[input].users[i];
+
+            if (graph->nodes[user].declares_data ||
+                !passes_declared_data(&items[input], &items[user]))
+                continue;
+            graph->nodes[user].declares_data = true;
+            graph->waiting[count++] = user;
+        }
+    }
+}
+
 static enum tally_err read_graph(struct class_graph *graph)
 {
     const struct provenance *provenance = graph->provenance;
@@ -246,10 +279,10 @@ static enum tally_err read_graph(struct class_graph *graph)
         return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < provenance->established_count && err == TALLY_OK; i++) {
         err = link_inputs(graph, i);
-        if (provenance->items[i].what != ITEM_DATA) continue;
-        graph->declares_data |= i < provenance->declared_count;
-        if (err == TALLY_OK && exist) err = read_data_set(graph, i);
+        if (err == TALLY_OK && exist && provenance->items[i].what == ITEM_DATA)
+            err = read_data_set(graph, i);
     }
+    if (err == TALLY_OK) mark_declared_data(graph);
     return err;
 }
 
@@ -353,7 +386,7 @@ static struct class_value evaluate(const struct class_graph *graph)
     }
     struct class_value value = graph->nodes[0].value;
 
-    value.is_incomplete |= !graph->declares_data;
+    value.is_incomplete |= !graph->nodes[0].declares_data;
     return value;
 }
 
