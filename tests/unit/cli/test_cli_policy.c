@@ -312,6 +312,7 @@ static const struct {
      "l.yaml:5:5: warning: rule 'x' can never match run.started: no command"},
     {"forbid: x, events: [dataset.registered], data_classes: [personal]", 0,
      "a 'field' clause"},
+    {"forbid: x, events: [approval.withdrawn], data_classes: [personal]", 0, "never blocks"},
     {"forbid: x, subjects: [endpoint], data_classes: [personal]", 0,
      "can never match the events"},
     {"forbid: x, events: [stage.transitioned], subjects: [model/m/run]", 0, "no subject of"},

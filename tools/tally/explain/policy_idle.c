@@ -43,6 +43,10 @@ static const char *cause_of(const struct policy_rule *rule, uint32_t event)
     if (match->classes != 0 && !policy_event_has_inputs_class(event))
         return "no command gives such events a data class; use 'data_classes' with approval "
                "events, such as stage.transitioned";
+    if (match->classes != 0 && rule->effect != POLICY_EFFECT_PERMIT &&
+        (info->type == EVENT_APPROVAL_REJECTED || info->type == EVENT_APPROVAL_WITHDRAWN))
+        return "a version's class never blocks a rejection or a withdrawal that the policy "
+               "allows without it; remove the type from the rule";
     if (match->tier_max != 0 && rule->effect == POLICY_EFFECT_PERMIT &&
         (info->type == EVENT_DEPLOYMENT_OBSERVED || info->subject == SUBJECT_INCIDENT))
         return "the tier of such events is always unknown, which matches no permit rule; "
