@@ -21,6 +21,7 @@
 #include "governance/eligibility/legacy/stricter.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_text.h"
 #include "governance/state/classes.h"
 
@@ -447,6 +448,24 @@ static enum tally_err warn(const struct retrial *retrial, struct warnings *warni
     return err;
 }
 
+/* Does the policy accept recipes for some classes, but not this recipe for today's class? */
+static bool class_excludes_recipe(const struct retrial *retrial)
+{
+    const struct policy_view *view = &retrial->view;
+    const bool has_class = view->data_class != 0 || (view->unknown & FACT_DATA_CLASS) != 0;
+    char why[POLICY_TEXT_SIZE];
+
+    if (!inquiry_at_level_7(retrial->inquiry) || !view->by_recipe || !has_class) return false;
+    for (uint32_t i = 0; i < retrial->policy.rules_count; i++) {
+        const struct policy_rule *rule = &retrial->policy.rules[i];
+
+        for (uint32_t k = 0; rule->match.classes != 0 && k < rule->clauses_count; k++)
+            if (rule->clauses[k].type == POLICY_CLAUSE_RECIPE)
+                return policy_recipe_counted(&retrial->policy, view, why) == 0;
+    }
+    return false;
+}
+
 enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verdict,
                              struct requirements *requirements, struct warnings *warnings)
 {
@@ -485,6 +504,10 @@ enum tally_err premises_warn(struct inquiry *inquiry, const struct verdict *verd
     if (retrial.why == NULL && terms_automatic(terms) &&
         retrial.view.tier > terms->premises.tier_max)
         retrial.why = "the recipe does not cover that tier";
+    if (retrial.why == NULL && class_excludes_recipe(&retrial))
+        retrial.why = inquiry_text(
+            inquiry, "no rule accepts the recipe for this version, whose data class is %s",
+            class_word((uint8_t)retrial.view.data_class));
     return warn(&retrial, warnings);
 }
 

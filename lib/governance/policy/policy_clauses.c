@@ -64,7 +64,10 @@ uint32_t policy_recipe_counted(const struct policy *policy, const struct policy_
 
     (void)snprintf(why, POLICY_TEXT_SIZE,
                    "no rule of the policy accepts a recipe for this actor, environment and "
-                   "risk tier");
+                   "risk tier%s",
+                   view->data_class_of != NULL && view->data_class != 0
+                       ? ", with data of this class"
+                       : "");
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 

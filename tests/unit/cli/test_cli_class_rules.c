@@ -22,6 +22,16 @@
 #define ONE_VOTE                                                                               \
     "require: gate, events: [stage.transitioned], clauses: [{approvals: {role: [approver], "   \
     "count: 1}}]"
+#define THRESHOLD                                                                              \
+    "require: gate, events: [stage.transitioned], " GUARDED                                    \
+    ", clauses: [{evidence: {kind: quality, metrics: [{name: auc, at_least: 0.8}]}}]"
+#define RECIPE                                                                                 \
+    "events: [stage.transitioned], "                                                           \
+    "clauses: [{recipe: {role: [approver], count: 1}}]"
+#define FOR_PUBLIC "require: by_recipe, data_classes: [public], " RECIPE
+#define MEASURE                                                                                \
+    "evaluate m/1 --category=quality --suite=auc --tests=report --result=measured "            \
+    "--metrics=auc="
 
 static void begin(uint32_t level, const char *rule)
 {
@@ -33,7 +43,10 @@ static void begin(uint32_t level, const char *rule)
                    "rules: [{id: 1100, permit: others, events: [policy.published, "
                    "ledger.upgraded, key.revoked, version.registered, version.revoked, "
                    "approval.requested, approval.granted, approval.withdrawn, "
-                   "stage.transitioned, correction.recorded, dataset.registered]}, "
+                   "stage.transitioned, correction.recorded, dataset.registered, "
+                   "base_model.registered, evaluation.recorded, principal.registered, "
+                   "principal.updated, key.enrolled, run.started, run.completed, "
+                   "delegation.granted, code.registered, recipe.proposed, recipe.approved]}, "
                    "{id: 1200, %s}]\n",
                    rule);
     cli_run_write_text("own.yaml", text);
@@ -171,6 +184,125 @@ START_TEST(a_class_follows_weights_and_generated_data)
 }
 END_TEST
 
+START_TEST(public_data_of_a_base_do_not_stand_for_undeclared_data)
+{
+    begin(LEVEL_NEWEST, FORBID);
+    data_set("x", "ab", PUBLIC);
+    team_whole("tuned", 7);
+    team_register("copy/1", "tuned", "--trained-on=x");
+    team_do("ann", "base register --base=tuned tuned");
+    team_do("ann", "register m/1 --base=tuned a");
+    team_denied("ops", "gate", PROMOTE);
+    team_adapter("a2", 2, "");
+    team_do("ann", "register m/2 --base=tuned --trained-on=x a2");
+    team_do("ops", "promote m/2 --environment=production");
+}
+END_TEST
+
+/* Only a known class makes a missed threshold a failure, which outlasts a correction. */
+START_TEST(a_threshold_applies_to_its_classes)
+{
+    begin(LEVEL_NEWEST, THRESHOLD);
+    data_set("x", "ab", _i == 0 ? "" : PERSONAL);
+    team_register("m/1", "a", "--trained-on=x");
+    team_do("eve", MEASURE "0.7");
+    team_denied("ops", _i == 0 ? "gate" : "failed", PROMOTE);
+    correct("x", PUBLIC);
+    if (_i == 0)
+        team_do("ops", PROMOTE);
+    else
+        team_denied("ops", "failed", PROMOTE);
+}
+END_TEST
+
+START_TEST(a_raised_class_warns_only_of_a_missed_threshold)
+{
+    begin(LEVEL_NEWEST, THRESHOLD);
+    data_set("x", "ab", PUBLIC);
+    team_register("m/1", "a", "--trained-on=x");
+    team_do("eve", MEASURE "%s", _i == 0 ? "0.7" : "0.9");
+    team_do("ops", PROMOTE);
+    correct("x", PERSONAL);
+    team_answer("a", _i == 0 ? STRICTER : "yes");
+}
+END_TEST
+
+START_TEST(an_approval_keeps_the_threshold_of_its_class)
+{
+    begin(LEVEL_NEWEST, THRESHOLD);
+    data_set("x", "ab", _i == 0 ? "" : PERSONAL);
+    team_register("m/1", "a", "--trained-on=x");
+    team_do("eve", MEASURE "0.9");
+    team_do("ops", PROMOTE);
+    team_answer("a", "yes");
+    team_do("eve", MEASURE "0.7");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
+/* The service ci trains m/1 on x, as the approved recipe r prescribes. */
+static void train_by_recipe(void)
+{
+    ck_assert_int_eq(cli_run("keygen --name=ci --out=ci"), 0);
+    team_do("admin+everyone", "principal register --principal=ci --kind=service");
+    team_do("admin+everyone", "key enrol --principal=ci --public-key=ci.pub");
+    team_do("admin+everyone", "principal update --principal=ci --responsible=ann");
+    team_do("ann", "delegation grant --principal=ci --scope=model --expires=300d "
+                   "--events=train,evaluate,release");
+    ck_assert_int_eq(mkdir("code", 0755), 0);
+    cli_run_write_text("code/train.py", "train()");
+    team_do("ann", "code register --code=t code");
+    cli_run_write_text("r.yaml", "models: [m]\nenvironment: production\nservice: ci\n"
+                                 "expires: 90d\nbases: [b]\ncode: [t]\ndata: [x]\n"
+                                 "suites: [{category: quality, suite: auc, tests: report, "
+                                 "metrics: [{name: auc, at_least: 0.8}]}]\n");
+    team_do("ann", "recipe propose --recipe=r --file=r.yaml");
+    team_do("val", "recipe approve --recipe=r");
+    team_do("ci", "run start --run=m/r --method=lora --hyper-parameters=report --base=b "
+                  "--code=t --trained-on=x");
+    team_do("ci", "run complete --run=m/r --output-root=a --flop=1e9");
+    team_do("ci", "register m/1 --base=b --run=r a");
+    team_do("ci", MEASURE "0.9");
+}
+
+static const char *const recipe_rules[] = {
+    "require: by_recipe, " RECIPE "}, {id: 1201, " FORBID,
+    "require: by_recipe, " RECIPE "}, {id: 1201, " ONE_VOTE ", " GUARDED,
+    FOR_PUBLIC,
+};
+
+START_TEST(a_recipe_does_not_bypass_a_class)
+{
+    begin(LEVEL_NEWEST, recipe_rules[_i]);
+    data_set("x", "ab", PERSONAL);
+    train_by_recipe();
+    team_denied("ci", _i < 2 ? "gate" : "recipe_", PROMOTE " --recipe=r");
+    correct("x", PUBLIC);
+    team_do("ci", PROMOTE " --recipe=r");
+    team_answer("a", "yes");
+    correct("x", PERSONAL);
+    team_answer("a", STRICTER);
+}
+END_TEST
+
+START_TEST(a_recipe_approval_depends_on_what_lowered_its_class)
+{
+    begin(LEVEL_NEWEST, FOR_PUBLIC);
+    const uint64_t since = ledger_size(ledger_cluster.run.ledger);
+
+    data_set("x", "ab", PUBLIC);
+    data_set("p", "ab", PERSONAL);
+    if (_i == 0)
+        correct("p", PUBLIC);
+    else
+        retract("p");
+    train_by_recipe();
+    team_do("ci", PROMOTE " --recipe=r");
+    compromise_rob(since);
+    team_answer("a", "key_compromised");
+}
+END_TEST
+
 START_TEST(an_older_approval_is_warned_only_of_a_known_class)
 {
     const uint32_t level = LEVEL_EVIDENCE + (uint32_t)_i / 2;
@@ -274,10 +406,19 @@ int main(void)
 {
     Suite *suite = suite_create("cli class rules");
     TCase *all = tcase_create("all");
+    TCase *bases = tcase_create("bases");
+    TCase *thresholds = tcase_create("thresholds");
+    TCase *recipes = tcase_create("recipes");
+    TCase *const cases[] = {all, bases, thresholds, recipes};
 
-    tcase_add_checked_fixture(all, NULL, team_close);
     tcase_add_loop_test(all, a_class_follows_content_and_sources, 0, COUNT(stories));
     tcase_add_loop_test(all, a_class_follows_weights_and_generated_data, 0, 2);
+    tcase_add_test(bases, public_data_of_a_base_do_not_stand_for_undeclared_data);
+    tcase_add_loop_test(thresholds, a_threshold_applies_to_its_classes, 0, 2);
+    tcase_add_loop_test(thresholds, a_raised_class_warns_only_of_a_missed_threshold, 0, 2);
+    tcase_add_loop_test(thresholds, an_approval_keeps_the_threshold_of_its_class, 0, 2);
+    tcase_add_loop_test(recipes, a_recipe_does_not_bypass_a_class, 0, COUNT(recipe_rules));
+    tcase_add_loop_test(recipes, a_recipe_approval_depends_on_what_lowered_its_class, 0, 2);
     tcase_add_loop_test(all, an_older_approval_is_warned_only_of_a_known_class, 0, 4);
     tcase_add_test(all, a_raised_class_warns_and_blocks_no_withdrawal);
     tcase_add_test(all, a_raised_class_makes_a_vote_lapse);
@@ -285,6 +426,9 @@ int main(void)
                         COUNT(lowered));
     tcase_add_test(all, an_approval_depends_on_the_retraction_of_a_newer_copy);
     tcase_add_test(all, later_copies_and_editions_do_not_enlarge_a_proof);
-    suite_add_tcase(suite, all);
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        tcase_add_checked_fixture(cases[i], NULL, team_close);
+        suite_add_tcase(suite, cases[i]);
+    }
     return check_main(suite);
 }

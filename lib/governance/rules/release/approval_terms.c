@@ -236,6 +236,14 @@ static bool is_denied(const struct govern *govern, const struct policy_view *unc
     return !decision.allowed;
 }
 
+bool approval_is_permitted(const struct govern *govern, const struct policy_view *view)
+{
+    char why[POLICY_TEXT_SIZE];
+
+    return !is_denied(govern, view) &&
+           (!view->by_recipe || policy_recipe_counted(&govern->policy.policy, view, why) != 0);
+}
+
 /* Take the role from the voter, and from its `person` in the view, if the promotion is still
  * allowed without it. Returns whether it was taken. */
 static bool drop_if_needless(const struct govern *govern, const struct policy_view *view,
@@ -244,13 +252,10 @@ static bool drop_if_needless(const struct govern *govern, const struct policy_vi
 {
     const struct policy *policy = &govern->policy.policy;
     const uint64_t expires_ms = role->expires_ms;
-    char why[POLICY_TEXT_SIZE];
 
     role->expires_ms = view->now_ms;
     person->roles = roles_over(policy, voter, view->subject, view->now_ms);
-    if (!is_denied(govern, view) &&
-        (!view->by_recipe || policy_recipe_counted(policy, view, why) != 0))
-        return true;
+    if (approval_is_permitted(govern, view)) return true;
     role->expires_ms = expires_ms;
     person->roles |= role_bit(policy, role);
     return false;
@@ -373,7 +378,7 @@ static enum tally_err gather_classes(const struct event *event, struct policy_vi
         view.unknown &= ~(uint32_t)FACT_DATA_CLASS;
         view.data_class = (enum policy_class)event->data_class;
         input_classes_view(&(struct class_value){.highest = (uint8_t)each}, &view);
-        if (is_denied(facts->govern, &view)) refused |= 1U << each;
+        if (!approval_is_permitted(facts->govern, &view)) refused |= 1U << each;
     }
     enum tally_err err = input_classes_needed(&facts->view.classes, refused, &needed);
 

@@ -29,6 +29,9 @@ counted_results_keep_baselines(struct arena *arena, const struct policy_evidence
                                const struct policy_view *view,
                                const struct policy_result *result, struct approval_pass *pass);
 
+/* Would the policy in force allow a promotion with this view, and accept its recipe, if any? */
+bool approval_is_permitted(const struct govern *govern, const struct policy_view *view);
+
 /* Add a correction to the authorisation chain of a promotion if the policy would deny that with
  * one of the statements that the correction replaced, and likewise the grants of its voters.
  * Other events, and all below feature level 6, are ignored. Call it once the policy's view is

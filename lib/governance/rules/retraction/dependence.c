@@ -8,6 +8,7 @@
 #include "governance/eligibility/training_data.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/release/approval_terms.h"
 #include "governance/state/data_files.h"
 
 #define MISTAKEN_KEY(key) KEY_OF_PARTS('J', text_bytes("mistaken"), hash_bytes(key))
@@ -205,7 +206,6 @@ static enum tally_err refuses_claims(const struct facts *facts,
 static enum tally_err depend_if_class_refused(struct facts *facts, const char *claimant)
 {
     struct policy_view view = facts->view.view;
-    struct policy_decision decision;
     struct provenance claimed;
     struct input_classes classes;
     enum tally_err err = provenance_read_current(facts->entries, facts->governance.level,
@@ -214,8 +214,7 @@ static enum tally_err depend_if_class_refused(struct facts *facts, const char *c
     if (err == TALLY_OK) err = input_classes_find(facts->entries, &claimed, &classes);
     if (err != TALLY_OK || classes.value.highest <= (uint8_t)view.data_class) return err;
     view.data_class = (enum policy_class)classes.value.highest;
-    policy_decide(facts->facts.governed.policy, &view, &decision, NULL);
-    if (decision.allowed) return TALLY_OK;
+    if (approval_is_permitted(facts->govern, &view)) return TALLY_OK;
     return authorisation_add_record(facts, claimed.items[0].registration.retracted_index);
 }
 
