@@ -309,10 +309,37 @@ static enum tally_err gather_grants(const struct policy_view *view, const struct
     return err;
 }
 
+/* The roles through which the terms' clauses accept results that a person recorded before
+ * `index`. Without them, the approval would depend on other results. */
+static uint64_t roles_behind_passes(const struct terms *terms, const struct policy_view *view,
+                                    const struct policy_person *person, uint64_t index)
+{
+    uint64_t roles = 0;
+
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+
+        if (result->by != person - view->persons || result->index > index) continue;
+        for (uint32_t k = 0; k < terms->passes_count; k++) {
+            const struct approval_pass *pass = &terms->passes[k];
+
+            if (pass->index != result->index || pass->requirement == 0) continue;
+            const struct policy_evidence_need *need =
+                terms->requirements.items[pass->requirement - 1].need;
+
+            if (need != NULL) roles |= need->by_roles; /* a recipe's test has no clause */
+        }
+    }
+    return roles;
+}
+
 /* A clause asks for the roles that a recorder has now, and a result depends only on those that
- * preceded it. From feature level 7 on, depend on the later ones that the promotion needs. */
-static enum tally_err gather_late_grants(const struct policy_view *view,
-                                         struct policy_person *person, struct facts *facts)
+ * preceded it. From feature level 7 on, depend on the later ones that the promotion or its terms
+ * need. Such grants are rare, so `terms` is all zeros until the first one. */
+static enum tally_err gather_late_grants(const struct event *event,
+                                         const struct policy_view *view,
+                                         struct policy_person *person, struct terms *terms,
+                                         struct facts *facts)
 {
     struct principal *recorder = &facts->view.person;
     uint64_t oldest = UINT64_MAX;
@@ -321,6 +348,7 @@ static enum tally_err gather_late_grants(const struct policy_view *view,
         if (view->results[i].by == person - view->persons && !view->results[i].retracted)
             oldest = min_u64(oldest, view->results[i].index);
     if (oldest == UINT64_MAX || facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    if (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)) return TALLY_OK;
     enum tally_err err =
         compromise_principal_get(facts->entries, &facts->compromises, person->id, recorder);
 
@@ -331,7 +359,12 @@ static enum tally_err gather_late_grants(const struct policy_view *view,
         if (role_is_live(role, view->now_ms) && role_covers(role->scope, view->subject))
             err = compromise_role_kept(facts->entries, &facts->compromises,
                                        text_bytes(person->id), role, oldest, false, &kept);
-        if (err == TALLY_OK && !kept &&
+        if (err != TALLY_OK || kept) continue;
+        if (terms->changed_index == 0) err = approval_terms_make(event, facts, terms);
+        if (err != TALLY_OK) return err;
+        const uint64_t needed = roles_behind_passes(terms, view, person, role->granted_index);
+
+        if ((role_bit(facts->facts.governed.policy, role) & needed) != 0 ||
             !drop_if_needless(facts->govern, view, recorder, role, person))
             err = authorisation_add_record(facts, role->granted_index);
     }
@@ -398,6 +431,7 @@ enum tally_err approval_premises_gather(const struct event *event, struct facts 
     struct policy_licence *all = arena_zalloc(
         facts->entries->arena, licences->count + licences->former_count, sizeof *all);
     struct policy_person persons[POLICY_PERSONS_MAX];
+    struct terms terms = {.changed_index = 0};
     enum tally_err err = TALLY_OK;
 
     if (all == NULL) return TALLY_E_NO_MEMORY;
@@ -413,7 +447,7 @@ enum tally_err approval_premises_gather(const struct event *event, struct facts 
                 err = gather_grants(&view, vote, &persons[k], facts);
     }
     for (uint32_t i = 0; i < view.persons_count && err == TALLY_OK; i++)
-        err = gather_late_grants(&view, &persons[i], facts);
+        err = gather_late_grants(event, &view, &persons[i], &terms, facts);
     for (uint32_t i = 0; i < licences->count; i++) all[i] = licences->items[i];
     view.licences = all;
     for (uint32_t i = 0; i < licences->former_count && err == TALLY_OK; i++) {
