@@ -12,7 +12,7 @@ struct plan {
     int depth; /* 0: that of each search, or no limit if there is a deadline */
 };
 
-/* Return when all have reached their depths, or their options have stopped them. With a deadline,
+/* Return when all have reached their depths, or have been stopped. With a deadline,
  * the next pass is always the one that is expected to have the fewest histories. */
 void jobs_run(const struct plan *plan);
 

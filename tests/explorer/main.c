@@ -28,7 +28,7 @@ static const char usage[] =
     "  --search=NAME   run only this search\n"
     "  --policy=NAME   begin with this policy instead of the search's\n"
     "  --start=NAME    begin in this state instead of the search's\n"
-    "  --level=N       begin at this feature level, from 5 on, and judge it\n"
+    "  --level=N       begin at this feature level, from 5 on\n"
     "  --guarantee=N   ignore violations of the other guarantees\n"
     "  --sample=N      cross-check one of N histories on a whole ledger (1999)\n"
     "  --keep-going    list up to 32 different counterexamples for each scenario\n"

@@ -66,7 +66,7 @@ static void put_summary(const struct summary *sum)
         (void)snprintf(depths, sizeof depths, "%d", sum->depth_min);
     else
         (void)snprintf(depths, sizeof depths, "%d-%d", sum->depth_min, sum->depth_max);
-    printf(" %8d %6s %11" PRIu64 " %11" PRIu64 " %5.1f %% %13" PRIu64 "\n", sum->scenarios,
+    printf(" %9d %6s %11" PRIu64 " %11" PRIu64 " %5.1f %% %13" PRIu64 "\n", sum->scenarios,
            depths, counts->histories, counts->denials, 100 * share, counts->cross_checks);
 }
 
@@ -74,7 +74,7 @@ void report_counts(const struct exploration *explorations, int count)
 {
     struct summary sum;
 
-    printf("%-16s %7s %8s %6s %11s %11s %7s %13s\n", "search", "actions", "scenarios", "depth",
+    printf("%-16s %7s %9s %6s %11s %11s %7s %13s\n", "search", "actions", "scenarios", "depth",
            "histories", "denials", "yeses", "cross-checks");
     for (int i = 0; i < count; i += sum.scenarios) {
         const struct search *search = explorations[i].scenario.search;

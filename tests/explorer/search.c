@@ -21,11 +21,6 @@ struct trail search_trail(const struct player *player)
     return trail;
 }
 
-static bool is_judged(const struct player *player, const struct search_options *options)
-{
-    return (uint32_t)player->history.steps[player->history.count - 1].level >= options->level;
-}
-
 struct violation search_judge(struct player *player, const struct search_options *options,
                               bool cross_checks)
 {
@@ -67,7 +62,6 @@ static void visit(struct exploration *exploration, struct player *player)
     struct counts *counts = &exploration->at[exploration->passes];
     const struct step *step = player_last(player);
 
-    if (!is_judged(player, options)) return;
     if (step->denied) {
         counts->denials++;
     } else {
@@ -97,7 +91,8 @@ static void descend(struct exploration *exploration, struct player *player, int 
     if (player_last(player)->denied) return;
     if (options->deadline_ms != 0 && clock_monotonic_ms() >= options->deadline_ms)
         options->stopped = true;
-    const bool must_upgrade = remaining == 1 && !is_judged(player, options);
+    const bool must_upgrade =
+        remaining == 1 && (uint32_t)player_last(player)->level < options->level;
 
     for (int i = 0; i < actions->count && !options->stopped; i++) {
         if (must_upgrade && actions->items[i]->step.kind != STEP_UPGRADE) continue;

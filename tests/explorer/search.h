@@ -16,7 +16,7 @@ enum { COUNTEREXAMPLES_MAX = 32 };
 /* Shared by all threads. */
 struct search_options {
     int guarantee;        /* the only one to check, or 0 */
-    uint32_t level;       /* a history is judged once its ledger has this feature level */
+    uint32_t level;       /* a history that is below this feature level ends with an upgrade */
     uint64_t sample;      /* one of this many histories is cross-checked */
     uint64_t deadline_ms; /* on the monotonic clock, or 0 */
     bool keeps_going;     /* after a violation */
