@@ -127,6 +127,27 @@ START_TEST(a_retraction_announces_that_it_lowers_a_class)
 }
 END_TEST
 
+START_TEST(a_pack_shows_the_thresholds_of_the_class_at_the_approval)
+{
+    open_with_edition();
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin]\nrules:\n"
+                       "  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, events: [stage.transitioned], "
+                       "data_classes: [personal], clauses: [{evidence: {kind: quality, "
+                       "metrics: [{name: auc, at_least: 0.8125}]}}]}\n");
+    team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
+    team_wait(2 * TEAM_DAY_MS);
+    team_do("eve", "evaluate m/1 --category=quality --suite=auc --tests=report "
+                   "--result=measured --metrics=auc=0.9");
+    team_approve("m/1");
+    team_do("ria+rob", "correct --subject=dataset/edition --data-class=public --file=report");
+    cli_fleet_export();
+    must_contain(page_of("--version=m/1"), "", "0.8125");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_classes");
@@ -137,6 +158,7 @@ int main(void)
     tcase_add_loop_test(all, data_without_a_class_are_unknown, LEVEL_AGEING - 1,
                         LEVEL_AGEING + 1);
     tcase_add_test(all, a_retraction_announces_that_it_lowers_a_class);
+    tcase_add_test(all, a_pack_shows_the_thresholds_of_the_class_at_the_approval);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -94,6 +94,10 @@ struct pack_verdict {
     const char *data_class;
     uint8_t judged_class; /* by which the policy's rules match it today */
     bool judged_as_unknown;
+    /* Its approval keeps the rules that matched then. Set from feature level 7 on. */
+    uint64_t approval_index; /* or 0 */
+    uint8_t approved_class;
+    bool approved_as_unknown;
 };
 
 struct pack {

@@ -141,6 +141,12 @@ static enum tally_err take_class(struct inquiry *inquiry, const struct verdict *
         input_classes_view(&classes.value, &view);
     to->judged_class = (uint8_t)view.data_class;
     to->judged_as_unknown = (view.unknown & FACT_DATA_CLASS) != 0;
+    if (!verdict->stage.approved) return err;
+    const struct premises *then = &verdict->terms.premises;
+
+    to->approval_index = verdict->stage.index;
+    to->approved_class = then->is_classed ? then->applied_class : then->data_class;
+    to->approved_as_unknown = then->is_classed && then->applied_class == 0;
     return err;
 }
 

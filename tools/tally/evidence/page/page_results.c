@@ -145,9 +145,14 @@ static struct policy_view view_at(const struct results *results, const struct pa
             view.ancestors_count = verdict->ancestors_count;
         }
         view.ancestor_kinds |= verdict->ancestor_kinds;
-        view.data_class = (enum policy_class)max_u64(view.data_class, verdict->judged_class);
+        const bool is_approval = step != NULL && step->index == verdict->approval_index;
+        const bool is_unknown =
+            is_approval ? verdict->approved_as_unknown : verdict->judged_as_unknown;
+
+        view.data_class = (enum policy_class)max_u64(
+            view.data_class, is_approval ? verdict->approved_class : verdict->judged_class);
         /* Without a request, a result is judged only by a class that is known. */
-        if (step != NULL && verdict->judged_as_unknown) view.unknown |= FACT_DATA_CLASS;
+        if (step != NULL && is_unknown) view.unknown |= FACT_DATA_CLASS;
         if (verdict->tier > (uint8_t)view.tier ||
             (step != NULL && verdict->tier != 0 && verdict->answer->check.index == step->index))
             view.tier = (enum policy_tier)verdict->tier;
