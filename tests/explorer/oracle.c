@@ -275,9 +275,10 @@ static uint32_t voters(const struct scan *scan, int at)
     return people & ~excluded;
 }
 
-/* Is the step a pass by an entitled evaluator that was not retracted before `end`? A promotion
+/* Is the step a pass by a holder of `roles` that was not retracted before `end`? A promotion
  * needs the evaluator's role at its own time. Afterwards, the role at the pass suffices. */
-static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at, int end)
+static bool is_valid_pass(const struct scan *scan, const struct yes *yes, uint32_t roles,
+                          int at, int end)
 {
     const struct step *pass = &scan->steps[at];
 
@@ -285,8 +286,6 @@ static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at
     for (int i = at + 1; i < end; i++)
         if (scan->steps[i].kind == STEP_RETRACT_RESULT && scan->steps[i].target == at)
             return false;
-    const uint32_t roles = policy_at(scan, yes->promotion)->evaluator_roles;
-
     if (at < yes->promotion &&
         entitled(scan, only(pass->actor), roles, pass->subject, yes->promotion) != 0)
         return true;
@@ -295,13 +294,14 @@ static bool is_valid_pass(const struct scan *scan, const struct yes *yes, int at
 }
 
 /* The tests that the version validly passed at the positions from `start` to before `end`. */
-static uint32_t passed(const struct scan *scan, const struct yes *yes, int start, int end)
+static uint32_t passed(const struct scan *scan, const struct yes *yes, uint32_t roles,
+                       int start, int end)
 {
     const uint32_t copies = with_copies(scan, only(yes->version), IN_ITS_MODEL);
     uint32_t tests = 0;
 
     for (int i = start; i < end; i++)
-        if (has(copies, scan->steps[i].subject) && is_valid_pass(scan, yes, i, end))
+        if (has(copies, scan->steps[i].subject) && is_valid_pass(scan, yes, roles, i, end))
             tests |= only(scan->steps[i].test);
     return tests;
 }
@@ -313,16 +313,17 @@ static const char *these_people(const struct scan *scan, const struct yes *yes)
     const struct scan then = scan_of(scan->history, at);
     const bool by_recipe = scan->steps[at].by_recipe;
     const int needed = by_recipe ? policy->recipe_approvals : policy->votes;
+    const uint32_t roles = policy->evaluator_roles;
 
     if (!counts(scan, at) || (by_recipe && needed == 0))
         return "the promotion was not permitted";
     if (__builtin_popcount(voters(scan, at)) < needed)
         return "too few entitled people voted, or approved the recipe";
-    if ((by_recipe || policy->needs_pass) && passed(&then, yes, 0, at) == 0)
+    if ((by_recipe || policy->needs_pass) && passed(&then, yes, roles, 0, at) == 0)
         return "the promotion lacked the required pass";
     for (int i = 0; i < at; i++)
         if (scan->steps[i].kind == STEP_PASS &&
-            (passed(&then, yes, i, at) & ~passed(scan, yes, i, scan->count)) != 0)
+            (passed(&then, yes, roles, i, at) & ~passed(scan, yes, roles, i, scan->count)) != 0)
             return "the approval has lost a pass, and no newer one replaces it";
     return NULL;
 }
@@ -378,11 +379,12 @@ static bool ends(const struct scan *scan, const struct yes *yes, int at, int fin
 {
     const struct step *step = &scan->steps[at], *stop = &scan->steps[finding];
     const uint32_t tested = only(stop->subject) | only(yes->version);
+    const uint32_t roles = policy_at(scan, yes->promotion)->evaluator_roles;
 
     if (step->kind == STEP_PASS)
         return stop->kind == STEP_FAIL && step->test == stop->test &&
                has(with_copies(scan, tested, IN_ANY_MODEL), step->subject) &&
-               is_valid_pass(scan, yes, at, scan->count) &&
+               is_valid_pass(scan, yes, roles, at, scan->count) &&
                (authority(scan, at) & lineage(scan, yes->version)) != 0;
     if (step->target != finding || !counts(scan, at)) return false;
     if (is_release(step)) return (authority(scan, at) & lineage(scan, yes->version)) != 0;
