@@ -2,8 +2,10 @@
 
 #include <stdio.h>
 
+#include "base/text/text.h"
 #include "governance/authority/lapse.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/policy/policy_renewal.h"
 
 /* ---- rosters ---- */
 
@@ -68,6 +70,10 @@ struct policy_admins {
     char subject[sizeof "policy/" + LIMIT_NAME_SIZE];
     struct compromises compromises;
     uint64_t now_ms; /* UINT64_MAX: only roles that never expire hold */
+    /* From feature level 7 on, the admins without a scope are listed under any policy, and
+     * `expiring` has the roles that each person holds at `present_ms`. */
+    bool is_for_renewal;
+    uint64_t present_ms, expiring[POLICY_PERSONS_MAX];
     uint32_t count;
     struct policy_person persons[POLICY_PERSONS_MAX];
     struct principal principal; /* the one being examined */
@@ -80,6 +86,25 @@ static uint64_t roles_of(const struct policy_admins *policy_admins)
     if (policy_admins->policy == NULL) return person_is_admin(principal, policy_admins->now_ms);
     return roles_over(policy_admins->policy, principal, policy_admins->subject,
                       policy_admins->now_ms);
+}
+
+/* A grant can replace an expired role in a full list. */
+static void drop_expired_roles(struct principal *principal, uint64_t time_ms)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < principal->roles_count; i++)
+        if (role_is_live(&principal->roles[i], time_ms))
+            principal->roles[kept++] = principal->roles[i];
+    principal->roles_count = kept;
+}
+
+/* Somebody who has lost the role that put them on a roster is not found there again. */
+static bool takes_part(const struct policy_admins *policy_admins, uint64_t roles)
+{
+    if (!policy_admins->is_for_renewal) return roles != 0;
+    return (roles & policy_gate_publishers(policy_admins->policy)) != 0 ||
+           person_is_admin(&policy_admins->principal, policy_admins->now_ms);
 }
 
 static enum tally_err add_policy_admin(struct policy_admins *policy_admins, struct bytes person)
@@ -100,6 +125,7 @@ static enum tally_err add_policy_admin(struct policy_admins *policy_admins, stru
         err = compromise_check_principal(policy_admins->entries, &policy_admins->compromises,
                                          principal, &known);
     if (err != TALLY_OK || !found || !known) return err;
+    if (policy_admins->is_for_renewal) drop_expired_roles(principal, policy_admins->present_ms);
     if (policy_admins->change != NULL && strcmp(policy_admins->change->event->subject, id) == 0)
         person_change(policy_admins->change->event, policy_admins->change->index, principal);
     err = lapse_has_key(policy_admins->entries, &policy_admins->compromises, principal, &key);
@@ -111,7 +137,11 @@ static enum tally_err add_policy_admin(struct policy_admins *policy_admins, stru
                                  .kind = POLICY_ACTOR_HUMAN,
                                  .active = key && !principal->suspended};
     if (to->unit == NULL || to->site == NULL) return TALLY_E_NO_MEMORY;
-    if (to->active && to->roles != 0) policy_admins->count++;
+    if (policy_admins->is_for_renewal)
+        policy_admins->expiring[policy_admins->count] =
+            roles_over(policy_admins->policy, principal, policy_admins->subject,
+                       policy_admins->present_ms);
+    if (to->active && takes_part(policy_admins, to->roles)) policy_admins->count++;
     return TALLY_OK;
 }
 
@@ -136,7 +166,7 @@ static enum tally_err add_earlier_holders(struct policy_admins *policy_admins, c
 static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
 {
     const struct policy *policy = policy_admins->policy;
-    const char *roles[POLICY_NAMES_MAX];
+    const char *roles[POLICY_NAMES_MAX + 1];
     uint32_t count = 0;
 
     if (policy == NULL)
@@ -146,6 +176,8 @@ static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
                        policy->name);
     for (uint32_t i = 0; policy != NULL && i < policy->roles_count; i++)
         if ((policy_gate_publishers(policy) >> i & 1) != 0) roles[count++] = policy->roles[i];
+    if (policy_admins->is_for_renewal && !text_among(role_name(ROLE_ADMIN), roles, count))
+        roles[count++] = role_name(ROLE_ADMIN);
     struct roster *rosters =
         arena_alloc(policy_admins->entries->arena, count * sizeof *rosters);
     enum tally_err err = rosters == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -201,6 +233,27 @@ enum tally_err policy_admins_could_publish(const struct entries *entries,
     findings->count = findings->lost = 0;
     *ret_could = policy_gate_publishable(policy, admins.persons, admins.count, findings);
     return TALLY_OK;
+}
+
+enum tally_err policy_admins_can_renew(const struct entries *entries,
+                                       const struct compromises *compromises,
+                                       const struct policy *policy,
+                                       const struct policy_admins_change *change,
+                                       uint64_t time_ms, bool *ret_can)
+{
+    struct policy_admins admins = {entries,
+                                   change,
+                                   policy,
+                                   .compromises = *compromises,
+                                   .now_ms = UINT64_MAX,
+                                   .is_for_renewal = policy != NULL,
+                                   .present_ms = time_ms};
+    const enum tally_err err = find_policy_admins(&admins);
+
+    *ret_can = err == TALLY_OK && admins.count > 0 &&
+               (policy == NULL ||
+                policy_renewable(policy, admins.persons, admins.expiring, admins.count));
+    return err;
 }
 
 bool policy_admins_has(const struct in_force *policy, const struct principal *principal)

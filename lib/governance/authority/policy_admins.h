@@ -39,5 +39,10 @@ struct policy_admins_change {
 TALLY_NODISCARD enum tally_err policy_admins_could_publish(
     const struct entries *entries, const struct compromises *compromises,
     const struct policy *policy, const struct policy_admins_change *change, bool *ret_could);
+/* The stricter test of feature level 7 (policy_renewal.h), from ledger time `time_ms` on. */
+TALLY_NODISCARD enum tally_err
+policy_admins_can_renew(const struct entries *entries, const struct compromises *compromises,
+                        const struct policy *policy, const struct policy_admins_change *change,
+                        uint64_t time_ms, bool *ret_can);
 
 #endif

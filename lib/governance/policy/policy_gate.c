@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "governance/policy/policy_decide.h"
+#include "governance/policy/policy_renewal.h"
 
 /* ---- findings -------------------------------------------------------------------------- */
 
@@ -36,7 +37,6 @@ struct survey {
     uint32_t subjects_count, cells, seen_count;
     const char *subjects[SUBJECTS_MAX];
     struct cell seen[SEEN_MAX];
-    bool passable; /* some combination can be allowed */
 
     bool permits[POLICY_RULES_MAX], matched[POLICY_RULES_MAX]; /* over all event types */
 };
@@ -560,10 +560,9 @@ static void look_at_cell(struct survey *survey, const struct policy_view *view)
         if (policy->rules[i].effect != POLICY_EFFECT_PERMIT || closed) continue;
         survey->permits[i] = permitted = true;
     }
-    if (!permitted) return;
-    if (survey->persons_count == 0 || is_passable(policy, &cell, view, survey->persons,
-                                                  survey->persons_count, survey->findings))
-        survey->passable = true;
+    if (permitted && survey->persons_count > 0)
+        (void)is_passable(policy, &cell, view, survey->persons, survey->persons_count,
+                          survey->findings);
 }
 
 /* Should this value of a fact be enumerated? All values are if a rule names the fact; otherwise
@@ -624,7 +623,6 @@ static void begin_event(struct survey *survey, uint32_t event)
 {
     survey->facts = policy_event_facts(event);
     survey->facts_named = survey->subjects_count = survey->cells = survey->seen_count = 0;
-    survey->passable = false;
     survey->subjects[survey->subjects_count++] = "";
     for (uint32_t i = 0; i < survey->policy->rules_count; i++) {
         const struct policy_match *match = &survey->policy->rules[i].match;
@@ -635,6 +633,24 @@ static void begin_event(struct survey *survey, uint32_t event)
             if (prefix_possible(match->subjects[k], policy_event(event)))
                 add_subject(survey, match->subjects[k]);
     }
+}
+
+static void look_at_renewal(struct survey *survey)
+{
+    struct policy_finding finding = {.type = POLICY_FINDING_LOCK_OUT,
+                                     .rule = POLICY_NO_RULE,
+                                     .event = policy_event_of(EVENT_POLICY_PUBLISHED)};
+    uint32_t rule, clause;
+
+    if (survey->persons_count == 0
+            ? policy_renewable_by_anyone(survey->policy)
+            : policy_renewable(survey->policy, survey->persons, NULL, survey->persons_count))
+        return;
+    if (policy_renewal_obstacle(survey->policy, &rule, &clause)) {
+        finding.rule = (uint16_t)rule;
+        finding.clause = (uint8_t)clause;
+    }
+    add_finding(survey->findings, &finding);
 }
 
 static void look_at_event(struct survey *survey, uint32_t event)
@@ -652,9 +668,7 @@ static void look_at_event(struct survey *survey, uint32_t event)
         finding.type = POLICY_FINDING_CUT;
         add_finding(survey->findings, &finding);
     }
-    if (event != policy_event_of(EVENT_POLICY_PUBLISHED) || survey->passable) return;
-    finding.type = POLICY_FINDING_LOCK_OUT;
-    add_finding(survey->findings, &finding);
+    if (event == policy_event_of(EVENT_POLICY_PUBLISHED)) look_at_renewal(survey);
 }
 
 void policy_survey(const struct policy *policy, const struct policy_person *persons,

@@ -40,9 +40,9 @@ enum policy_finding_type {
     POLICY_FINDING_GATE_ROLE, /* nobody has the role that the clause requires of the actor */
     POLICY_FINDING_GATE_APPROVALS, /* only `have` of `need` approval seats can be filled */
     POLICY_FINDING_GATE_EVIDENCE,  /* nobody could record the required result */
-    POLICY_FINDING_LOCK_OUT, /* no rule permits `event`, or nobody can satisfy the rules */
-    POLICY_FINDING_NARROW,   /* note: the rules cannot be met if any of `persons` is excluded */
-    POLICY_FINDING_CUT,      /* note: `event` has more combinations than were examined */
+    POLICY_FINDING_LOCK_OUT,       /* the policy is not renewable (policy_renewal.h) */
+    POLICY_FINDING_NARROW, /* note: the rules cannot be met if any of `persons` is excluded */
+    POLICY_FINDING_CUT,    /* note: `event` has more combinations than were examined */
 };
 
 struct policy_finding {
@@ -83,7 +83,7 @@ uint64_t policy_gate_roles(const struct policy *policy, uint32_t event);
 /* The roles that are required to publish a policy; 0 if there are none. */
 uint64_t policy_gate_publishers(const struct policy *policy);
 /* Could these persons, all of them human, publish the next version of this policy? `findings`
- * is scratch space. */
+ * is scratch space. This is the test of feature levels 1 to 6, which misses some lock-outs. */
 bool policy_gate_publishable(const struct policy *policy, const struct policy_person *persons,
                              uint32_t persons_count, struct policy_findings *findings);
 

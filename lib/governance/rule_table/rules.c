@@ -135,6 +135,8 @@ static const struct rule_info rules[] = {
     {RULE_POLICY_LOCK_OUT, "policy_lock_out", PRECONDITION,
      .text = "under the new policy, its signers or the policy administrators could not "
              "publish the next one",
+     .remedy = "run 'tally policy check --persons=FILE' on the policy, and grant the roles "
+               "that publishing needs without expiry",
      .unless = {RULE_POLICY_MALFORMED}},
     {RULE_FACTS_LIMIT, "facts_limit", PRECONDITION,
      .text = "the policy would have to consider more than 64 principals, which is the limit "
@@ -174,7 +176,8 @@ static const struct rule_info rules[] = {
      .text = "the principal already has 16 keys that are not revoked",
      .remedy = "revoke an unused key with 'tally key revoke'"},
     {RULE_LOCK_OUT, "lock_out", PRECONDITION,
-     .text = "the remaining policy administrators could not publish the next policy",
+     .text = "the remaining policy administrators could not publish the next policy; from "
+             "feature level 7 on, a declaration of compromise is exempt",
      .remedy = "first grant the role to someone else, without expiry, with 'tally role grant'"},
     {RULE_UNCONFIRMED, "unconfirmed", AUTHORITY,
      .text = "the actor or a signing key was registered with a compromised key and has not "

@@ -1,7 +1,17 @@
 #include "governance/rules/decide.h"
 
 #include "base/assert.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
+
+/* From feature level 7 on, a compromise is recorded even if only the root keys can then appoint
+ * administrators, because forged approvals would otherwise keep their yes. */
+static bool locks_out(const struct decide_facts *facts, const struct event *event)
+{
+    const bool declares = event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised;
+
+    return facts->trust.lock_out && !(declares && facts->root.level >= LEVEL_AGEING);
+}
 
 static void check_actor(const struct decide_facts *facts, const struct event *event,
                         struct failures *failures)
@@ -12,7 +22,7 @@ static void check_actor(const struct decide_facts *facts, const struct event *ev
 
     deny_if(failures, facts->signer_revoked, RULE_KEY_REVOKED);
     deny_if(failures, facts->trust.suspended, RULE_SUSPENDED);
-    deny_if(failures, facts->trust.lock_out, RULE_LOCK_OUT);
+    deny_if(failures, locks_out(facts, event), RULE_LOCK_OUT);
     deny_if(failures, facts->trust.unconfirmed, RULE_UNCONFIRMED);
     deny_if(failures, facts->trust.too_deep, RULE_BASIS_LIMIT);
     deny_if(failures, facts->trust.by_passkey, RULE_PASSKEY_FORBIDDEN);

@@ -707,6 +707,11 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
         remarks->event->type != EVENT_STAGE_TRANSITIONED)
         remarks_add(remarks, "%s; your own roles allow the event, so it has its usual effect",
                     remarks->facts->failure_text);
+    if (remarks->facts->facts.trust.lock_out)
+        remarks_add(remarks,
+                    "after this declaration, the remaining administrators may be unable "
+                    "to publish a policy or to declare another key compromised; the "
+                    "root keys can appoint others with --as-root");
     if (err == TALLY_OK) err = remarks_of_grant(remarks);
     if (err == TALLY_OK)
         err = overlay_build(remarks->store, batch, remarks->govern->time_ms, before->arena,

@@ -24,7 +24,7 @@ static const char policy_yaml[] =
     "      - approvals: {role: [approver], count: 2, distinct: org_unit, exclude: [author]}\n"
     "  - {id: 1102, require: safe, tiers: [high], clauses: [{evidence: {kind: safety, max_age: "
     "30d}}, {delay: 1d}]}\n"
-    "  - {id: 1103, forbid: held, clauses: [{state: [held]}]}\n"
+    "  - {id: 1103, forbid: held, subjects: [model], clauses: [{state: [held]}]}\n"
     "  - {id: 1104, permit: vital, events: [policy.published], clauses: "
     "[{actor_role: [admin]}]}\n";
 
@@ -193,6 +193,11 @@ START_TEST(check)
     ck_assert(printed(
         "l.yaml:1:1: lock-out: under this policy nobody could append policy.published"));
     ck_assert(said("found 2 problems in l.yaml"));
+    cli_run_write_text("l.yaml",
+                       "name: l\nroles: [admin]\nrules:\n  - id: 1100\n    permit: x\n"
+                       "    clauses:\n      - field: {name: delay, at_least: 1}\n");
+    ck_assert_int_eq(cli_run("policy check l.yaml"), TALLY_E_INVALID);
+    ck_assert(printed("l.yaml:7:9: lock-out: this clause of rule 'x'") && printed("delay_ms"));
 }
 END_TEST
 
@@ -214,13 +219,14 @@ START_TEST(one_away)
                      TALLY_E_INVALID);
     ck_assert(printed("l.yaml:9:9: while ada is absent: nobody can satisfy rule 'two'"));
     ck_assert(printed("l.yaml:1:1: while bo is absent: lock-out: "));
-    ck_assert(!printed("cem") && !printed("left"));
+    /* An admin who acts in place of cem signs as author, and so fills no seat. */
+    ck_assert(printed("while cem is absent: lock-out: ") && !printed("left"));
     ck_assert_int_eq(cli_run("policy check --persons=two.yaml --one-away --json l.yaml"),
                      TALLY_E_INVALID);
-    ck_assert(printed("\"away\": \"ada\"") && printed("\"wrong\": 4"));
+    ck_assert(printed("\"away\": \"ada\"") && printed("\"wrong\": 5"));
     cli_run_write_text("three.yaml",
                        "persons: [{id: ada, roles: [admin]}, {id: bo, roles: [admin]},\n"
-                       "  {id: cem, roles: [admin]}]\n");
+                       "  {id: cem, roles: [admin]}, {id: dan, roles: [author]}]\n");
     ck_assert_int_eq(cli_run("policy check --persons=three.yaml --one-away l.yaml"), 0);
 }
 END_TEST

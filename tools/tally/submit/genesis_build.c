@@ -16,6 +16,7 @@
 #include "formats/event/roles.h"
 #include "formats/receipt/trust_file.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/policy/policy_renewal.h"
 
 static const char segment_rule[] =
     "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";
@@ -147,7 +148,7 @@ static void check_level(struct config *config, const struct config_text *path,
 static enum tally_err check_lock_out(struct config *config, const struct config_text *path,
                                      const struct policy *policy,
                                      const struct event_principal *principals, uint32_t count,
-                                     struct arena *arena)
+                                     uint32_t level, struct arena *arena)
 {
     struct policy_findings *findings = arena_zalloc(arena, 1, sizeof *findings);
     struct policy_person *persons = arena_zalloc(arena, count, sizeof *persons);
@@ -160,7 +161,8 @@ static enum tally_err check_lock_out(struct config *config, const struct config_
         for (uint32_t k = 0; k < principals[i].roles_count; k++)
             persons[i].roles |= policy_role_bit(policy, principals[i].roles[k]);
     }
-    if (!policy_gate_publishable(policy, persons, count, findings))
+    if (level >= LEVEL_AGEING ? !policy_renewable(policy, persons, NULL, count)
+                              : !policy_gate_publishable(policy, persons, count, findings))
         config_fault(config, path->location,
                      "the initial principals could never change this policy; the installed "
                      "policies require two admins, and 'tally policy check --persons=FILE' "
@@ -297,7 +299,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, struct
     }
     if (rules != NULL && config_result(config) == TALLY_OK)
         err = check_lock_out(config, &file.policy, rules, principals, file.principals.count,
-                             arena);
+                             level, arena);
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 

@@ -181,11 +181,35 @@ static struct compromises compromises_after(const struct event *event,
     return compromises;
 }
 
+/* An event must not end the administrators' ability to publish. If they have lost it already,
+ * an event must not fail the weaker test of level 6 either, unless that fails without it too.
+ * Otherwise no stop and no repair would be possible. */
+static enum tally_err keeps_renewable(const struct facts *facts, const struct policy *policy,
+                                      const struct compromises *after,
+                                      const struct policy_admins_change *change,
+                                      bool *ret_keeps)
+{
+    const struct entries *entries = facts->entries;
+    const uint64_t time_ms = facts->govern->time_ms;
+    bool before = false;
+    enum tally_err err =
+        policy_admins_can_renew(entries, after, policy, change, time_ms, ret_keeps);
+
+    if (err != TALLY_OK || *ret_keeps || after->line != 0) return err;
+    err = policy_admins_can_renew(entries, after, policy, NULL, time_ms, &before);
+    if (err != TALLY_OK || before) return err;
+    err = policy_admins_could_publish(entries, after, policy, NULL, &before);
+    *ret_keeps = !before;
+    if (err != TALLY_OK || !before) return err;
+    return policy_admins_could_publish(entries, after, policy, change, ret_keeps);
+}
+
 /* Could a policy be published after the event, if this version or its fallback is in force? */
-static enum tally_err is_left(const struct govern *govern, const struct event *event,
+static enum tally_err is_left(const struct facts *facts, const struct event *event,
                               const struct compromises *compromises, uint64_t version,
                               bool *ret_left)
 {
+    const struct govern *govern = facts->govern;
     const struct policy_admins_change change = {.event = event, .index = govern->index};
     const struct entries *entries = &govern->entries;
     const struct policy *policy = &govern->policy.policy;
@@ -198,6 +222,8 @@ static enum tally_err is_left(const struct govern *govern, const struct event *e
         policy = &other;
     }
     if (err != TALLY_OK) return err;
+    if (facts->governance.level >= LEVEL_AGEING)
+        return keeps_renewable(facts, policy, compromises, &change, ret_left);
     return policy_admins_could_publish(entries, compromises, policy, &change, ret_left);
 }
 
@@ -225,15 +251,18 @@ enum tally_err people_gather_left(const struct event *event, struct facts *facts
         return TALLY_OK;
     }
     /* A compromised key may have been used to appoint administrators. */
-    bool affects = compromises.line != 0 || policy_admins_has(facts->in_force, &facts->target);
+    bool affects = compromises.line != 0 ||
+                   policy_admins_has(facts->in_force, &facts->target) ||
+                   (facts->governance.level >= LEVEL_AGEING &&
+                    person_is_admin(&facts->target, UINT64_MAX));
 
     if (affects)
-        err = is_left(facts->govern, event, &compromises, now, &left);
+        err = is_left(facts, event, &compromises, now, &left);
     else if (facts->governance.level >= LEVEL_APPLICATIONS)
         err = policy_admins_has_pending(facts->entries, facts->in_force, newest, &facts->target,
                                         &affects);
     if (err == TALLY_OK && affects && left && newest != now)
-        err = is_left(facts->govern, event, &compromises, newest, &left);
+        err = is_left(facts, event, &compromises, newest, &left);
     facts->facts.trust.lock_out = !left;
     return err;
 }

@@ -8,10 +8,9 @@
 #include "governance/authority/person.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/policy/policy_renewal.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/view.h"
-
-static const uint64_t delay_max_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
 
 /* Do only FIELD clauses fail, which depend on the content of the event? */
 static bool only_fields(const struct policy *policy, const struct policy_decision *decision,
@@ -99,7 +98,7 @@ static enum tally_err gather_publish(const struct event *event, struct facts *fa
         hash_equal(&event->policy_published.previous_digest, &governance->digest);
     publish->pending =
         governance->newest > 0 && facts->govern->time_ms < governance->effective_ms;
-    publish->late = event->policy_published.delay_ms > delay_max_ms;
+    publish->late = event->policy_published.delay_ms > POLICY_DELAY_MAX_MS;
     publish->first = governance->newest == 0;
     if (governance->level >= LEVEL_AGEING) { /* the event replaces a pending policy */
         publish->pending = false;
@@ -119,7 +118,10 @@ static enum tally_err gather_publish(const struct event *event, struct facts *fa
         err = could_publish(event, facts, &policy, &publish->renewable);
         publish->admins = admins_of(&facts->view);
     }
-    if (err == TALLY_OK)
+    if (err == TALLY_OK && governance->level >= LEVEL_AGEING)
+        err = policy_admins_can_renew(facts->entries, &facts->compromises, &policy, NULL,
+                                      facts->govern->time_ms, &lasting);
+    else if (err == TALLY_OK)
         err = policy_admins_could_publish(facts->entries, &facts->compromises, &policy, NULL,
                                           &lasting);
     publish->renewable = publish->renewable && lasting;

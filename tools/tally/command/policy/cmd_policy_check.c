@@ -439,6 +439,25 @@ static const char *why_closed(const struct policy_finding *finding)
 static const char no_effect[] = "%s has no effect in rule '%s', because the rule never "
                                 "matches %s; move the clause to a rule that does";
 
+/* `rule` is NULL if no single clause is the cause. */
+static void describe_lock_out(const struct policy_rule *rule, uint32_t clause, struct text *to)
+{
+    if (rule == NULL) {
+        text_put(to,
+                 "lock-out: under this policy nobody could append policy.published; permit it "
+                 "for someone, and make sure that enough people can approve it (an event has "
+                 "at most %d signers, and its actor signs as 'author')",
+                 LIMIT_EVENT_SIGNERS);
+        return;
+    }
+    text_put(to, "lock-out: this clause of rule '%s' can block every later policy; ",
+             rule->name);
+    if (rule->clauses[clause].type == POLICY_CLAUSE_FIELD)
+        text_put(to, "the only field that publishers can choose is the number delay_ms, of at "
+                     "most 30 days; correct the clause, or ");
+    text_put(to, "limit the rule to other events than policy.published");
+}
+
 /* Describes a problem and its remedy. */
 static void describe(const struct policy_load *load, const struct policy_finding *finding,
                      struct text *to)
@@ -495,10 +514,7 @@ static void describe(const struct policy_load *load, const struct policy_finding
                  location, asked, why_closed(finding));
         return;
     case POLICY_FINDING_LOCK_OUT:
-        text_put(to,
-                 "lock-out: under this policy nobody could append %s; permit it for "
-                 "someone, and make sure that enough people can approve it",
-                 policy_event(finding->event)->name);
+        describe_lock_out(rule, finding->clause, to);
         return;
     case POLICY_FINDING_NARROW:
         name_persons(load, finding->persons, asked);
@@ -527,6 +543,7 @@ static struct config_location location_of(const struct policy_load *load,
                            finding->type == POLICY_FINDING_GATE_ROLE ||
                            finding->type == POLICY_FINDING_GATE_APPROVALS ||
                            finding->type == POLICY_FINDING_GATE_EVIDENCE ||
+                           finding->type == POLICY_FINDING_LOCK_OUT ||
                            finding->type == POLICY_FINDING_NARROW;
 
     return is_clause && finding->clause < POLICY_CLAUSES_MAX
