@@ -112,15 +112,18 @@ def any_prompt_cannot_tell_them_apart():
 
 def spellings_share_findings():
     pairs = (("ollama:a", "ollama_chat:a:latest"), ("gemini:models/b", "gemini:b"), ("mistralai:ft:c", "mistral:ft:c"))
+    pairs += (("together:together_ai/e", "together_ai:e"), ("mistral:ft:f", "mistralai:mistral/ft:f"))
     for number, pair in enumerate(pairs):
         for name, identifier in zip("ab", pair, strict=True):
             approved(f"scorer/{name}{number}", f"--base=local --hosted={identifier}")
         tally(f"revoke --key=bob --with=carol --version=scorer/a{number} --cause=safety")
         expect(REVOKED, f"check --environment=production --hosted={pair[1]}")
     approved("help/2", "--base=local --hosted=ollama:d help")
+    approved("help/20", "--base=local --hosted=ollama_chat:ollama/d help")
     tally("base register --key=alice --base=d --hosted=ollama:d:latest")
     tally("base status --key=alice --with=bob --base=d --status=revoked")
     expect(BLOCKED, "check --environment=production --hosted=ollama:d help")
+    expect(BLOCKED, "check --environment=production --hosted=ollama_chat:ollama/d help")
 
 
 def findings_follow_external_data():

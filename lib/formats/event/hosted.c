@@ -633,6 +633,39 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
     return TALLY_OK;
 }
 
+/* Removes a first segment that is any name of the provider with this usual name. */
+static void drop_repeated_provider(const char *provider, char *name)
+{
+    char first[HOSTED_TEXT_SIZE], nothing[HOSTED_TEXT_SIZE] = "";
+    const size_t size = strcspn(name, "/");
+
+    copy_text(first, name);
+    first[size] = '\0';
+    if (name[size] == '/' && is(shorten(first, nothing), provider))
+        copy_text(name, name + size + 1);
+}
+
+struct hosted hosted_shortest(const struct hosted *hosted)
+{
+    char text[HOSTED_TEXT_SIZE], joined[2 * HOSTED_TEXT_SIZE];
+    struct hosted shortest;
+
+    copy_text(text, hosted->identifier);
+    if (drop_provider(text) != NULL) return *hosted; /* its own function has reduced it */
+    lower(text, strlen(text));
+    char *name = text + strcspn(text, ":");
+    const char *provider = text;
+
+    *name++ = '\0';
+    for (size_t size = SIZE_MAX; strlen(name) < size;) {
+        size = strlen(name);
+        provider = shorten(provider, name);
+        drop_repeated_provider(provider, name);
+    }
+    (void)snprintf(joined, sizeof joined, "%s:%s", provider, name);
+    return hosted_parse(joined, &shortest, NULL) == TALLY_OK ? shortest : *hosted;
+}
+
 /* ---- the base of a fine-tune ----------------------------------------------------------- */
 
 /* Reduces ft:BASE:..., BASE.ft-ID and ...:custom-model/BASE/ID to BASE; false for others. */

@@ -38,6 +38,10 @@ struct hosted {
 TALLY_NODISCARD enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
                                             struct tally_diag *diag);
 
+/* Apply the spelling rules of `common` in any combination, until none shortens the identifier.
+ * From feature level 7 on, the result shares its findings with `hosted`. */
+struct hosted hosted_shortest(const struct hosted *hosted);
+
 /* Is this a fine-tune whose identifier names its base? */
 bool hosted_tuned_from(const struct hosted *hosted, struct hosted *ret_base);
 /* Is the canonical `identifier` a spelling of `base`, or a fine-tune whose name contains it? */

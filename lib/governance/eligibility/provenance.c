@@ -216,13 +216,18 @@ static enum tally_err add_hosted_bases(struct walk *walk, const struct registrat
                                        const struct identifier *id)
 {
     struct registration own = {.index = 0};
-    struct tally_hash keys[COUNT(id->keys) + 1];
+    struct tally_hash keys[COUNT(id->keys) + 2];
     uint32_t count = id->count;
+    const struct hosted tuned =
+        walk->level >= LEVEL_AGEING ? hosted_shortest(&id->hosted) : id->hosted;
     struct hosted shown;
     enum tally_err err = TALLY_OK;
 
     memcpy(keys, id->keys, sizeof id->keys);
     if (hosted_tuned_from(&id->hosted, &shown)) content_key(&shown.common, &keys[count++]);
+    if (strcmp(tuned.identifier, id->hosted.identifier) != 0 &&
+        hosted_tuned_from(&tuned, &shown))
+        content_key(&shown.common, &keys[count++]);
     if (version->inputs.count > 0)
         err = registration_get(walk->entries, version->inputs.items[0], &own);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
@@ -245,7 +250,7 @@ static enum tally_err add_inputs_of(struct walk *walk, uint32_t position)
     walk->user = &item;
     enum tally_err err = add_inputs(walk, &item.registration.inputs);
     if (err == TALLY_OK && is_hosted_version(walk, &item.registration)) {
-        const struct identifier id = identifier_of(&item.registration);
+        const struct identifier id = identifier_at(&item.registration, walk->level);
 
         is_location = item.registration.is_application && id.hosted.movable != NULL;
         err = add_hosted_bases(walk, &item.registration, &id);

@@ -218,10 +218,11 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
 
 /* A movable identifier serves one model, whichever base an older approval states. An approval
  * in another environment must not hide the newest one in this environment, so both count. */
-static enum tally_err read_location(const struct entries *entries, struct verdict *verdict)
+static enum tally_err read_location(const struct inquiry *inquiry, struct verdict *verdict)
 {
+    const struct entries *entries = inquiry->entries;
     struct registration *version = &verdict->registration;
-    const struct identifier id = identifier_of(version);
+    const struct identifier id = identifier_at(version, inquiry->governance.level);
     const struct bytes places[] = {verdict->environment, text_bytes(PLACE_ANYWHERE)};
     enum tally_err err = TALLY_OK;
 
@@ -231,6 +232,10 @@ static enum tally_err read_location(const struct entries *entries, struct verdic
         err = hosted_base_get(entries, &id.keys[0], places[i], &base);
         if (err == TALLY_OK && base == NULL && i == 0)
             err = legacy_hosted_base(entries, version->hosted, verdict->environment, &base);
+        if (err == TALLY_OK && base != NULL && !names_have(&version->inputs, base))
+            err = names_add(entries->arena, &version->located_on, base);
+        if (err != TALLY_OK || id.shared_count == 1) continue;
+        err = hosted_base_get(entries, &id.keys[1], places[i], &base);
         if (err == TALLY_OK && base != NULL && !names_have(&version->inputs, base))
             err = names_add(entries->arena, &version->located_on, base);
     }
@@ -248,7 +253,7 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
         return entry_damaged(inquiry->entries, "name of a version");
     err = read_state(inquiry, verdict);
     if (err == TALLY_OK && inquiry_at_level_6(inquiry) && verdict->stage.approved)
-        err = read_location(inquiry->entries, verdict);
+        err = read_location(inquiry, verdict);
     if (err == TALLY_OK)
         err = concerns_of_approval(inquiry, version, &verdict->registration, environment,
                                    &verdict->terms, &verdict->concerns);

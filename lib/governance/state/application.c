@@ -2,6 +2,7 @@
 
 #include "base/text/text.h"
 #include "formats/event/hosted.h"
+#include "formats/event/level.h"
 #include "governance/state/content.h"
 #include "governance/state/in_use.h"
 #include "governance/state/subject.h"
@@ -9,7 +10,7 @@
 #define BASES    "hosted-base/"
 #define VERSIONS "hosted/"
 
-struct identifier identifier_of(const struct registration *registration)
+struct identifier identifier_at(const struct registration *registration, uint32_t level)
 {
     struct identifier found = {.count = 0};
 
@@ -17,6 +18,13 @@ struct identifier identifier_of(const struct registration *registration)
         hosted_parse(registration->hosted, &found.hosted, NULL) != TALLY_OK)
         return found;
     content_key(&found.hosted.common, &found.keys[found.count++]);
+    if (level >= LEVEL_AGEING) {
+        const struct hosted shortest = hosted_shortest(&found.hosted);
+
+        if (!hash_equal(&shortest.common, &found.hosted.common))
+            content_key(&shortest.common, &found.keys[found.count++]);
+    }
+    found.shared_count = found.count;
     if (!hash_equal(&found.hosted.weights, &found.hosted.common))
         content_key(&found.hosted.weights, &found.keys[found.count++]);
     if (!hash_is_zero(&found.hosted.wider))
@@ -24,6 +32,11 @@ struct identifier identifier_of(const struct registration *registration)
     if (!hash_is_zero(&found.hosted.widest))
         content_key(&found.hosted.widest, &found.keys[found.count++]);
     return found;
+}
+
+struct identifier identifier_of(const struct registration *registration)
+{
+    return identifier_at(registration, LEVEL_APPLICATIONS);
 }
 
 static struct entry_key *hosted_key(const char *prefix, const struct tally_hash *key,

@@ -17,8 +17,13 @@
 struct identifier {
     struct hosted hosted;
     uint32_t count; /* 0: the subject is not hosted */
-    struct tally_hash keys[4];
+    /* The first keys, which spellings share. From feature level 7 on, the key of
+     * hosted_shortest() is the second if it differs from the first, which older entries use. */
+    uint32_t shared_count;
+    struct tally_hash keys[5];
 };
+struct identifier identifier_at(const struct registration *registration, uint32_t level);
+/* The same with only the keys that every level has. */
 struct identifier identifier_of(const struct registration *registration);
 
 /* A place is an environment, for the base of the newest approval there, or one of these. */

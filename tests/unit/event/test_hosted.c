@@ -170,6 +170,29 @@ static const struct {
     {"other:support:latest", "other:support", false},
 };
 
+START_TEST(spelling_rules_compose)
+{
+    static const char *const prefixes[] = {"", "ollama/", "Ollama_Chat/", "library/",
+                                           "registry.ollama.ai/"};
+    const struct hosted plain = parse("ollama:m"), other = parse("ollama:together/m");
+    const size_t count = COUNT(prefixes);
+
+    for (size_t i = 0; i < count * count * count; i++) {
+        char text[HOSTED_SIZE_MAX];
+
+        (void)snprintf(text, sizeof text, "%s:%s%s%sm%s", _i % 2 ? "ollama" : "ollama_chat",
+                       prefixes[i % count], prefixes[i / count % count],
+                       prefixes[i / count / count], _i / 2 ? ":latest" : "");
+        const struct hosted longer = parse(text), shortest = hosted_shortest(&longer);
+
+        ck_assert_msg(hash_equal(&shortest.common, &plain.common), "%s", text);
+    }
+    const struct hosted kept = hosted_shortest(&other);
+
+    ck_assert_str_eq(kept.identifier, other.identifier);
+}
+END_TEST
+
 START_TEST(spellings_have_a_common_digest)
 {
     const struct hosted a = parse(common[_i].longer), b = parse(common[_i].shortest);
@@ -263,6 +286,7 @@ int main(void)
     tcase_add_loop_test(all, findings_reach_further_than_a_yes, 0, COUNT(pairs));
     tcase_add_loop_test(all, a_fine_tune_is_recognised_and_can_show_its_base, 0,
                         COUNT(tunings));
+    tcase_add_loop_test(all, spelling_rules_compose, 0, 4);
     tcase_add_loop_test(all, spellings_have_a_common_digest, 0, COUNT(common));
     tcase_add_test(all, a_canonical_form_is_stable);
     tcase_add_test(all, a_long_identifier_is_refused);

@@ -33,37 +33,44 @@ static enum tally_err add_pairs(struct arena *arena, struct hashes weights,
     return err;
 }
 
-static enum tally_err gather_hosted(const struct entries *entries, const struct event *event,
-                                    const struct registration *base,
+/* `first` is the first subject with the same manifest root. If level 6 took that for an
+ * application, its copies stay applications, and so keep its findings. */
+static enum tally_err gather_hosted(const struct entries *entries, uint32_t level,
+                                    const struct event *event, const struct registration *base,
+                                    const struct registration *first,
                                     struct registration *version)
 {
     struct arena *arena = entries->arena;
-    struct identifier id = identifier_of(version);
+    struct identifier id = identifier_at(version, level);
     struct tally_hash contents = event->artifacts[0].contents;
     const char *registered = NULL;
-    enum tally_err err =
-        hosted_base_get(entries, &id.keys[0], text_bytes(PLACE_REGISTERED), &registered);
+    enum tally_err err = TALLY_OK;
 
+    for (uint32_t i = 0; i < id.shared_count && err == TALLY_OK && registered == NULL; i++)
+        err = hosted_base_get(entries, &id.keys[i], text_bytes(PLACE_REGISTERED), &registered);
+    if (id.shared_count > 1 && !first->is_application)
+        id.hosted.is_tuned |= hosted_shortest(&id.hosted).is_tuned;
     version->is_application = !id.hosted.is_tuned || registered != NULL;
     if (err != TALLY_OK || !version->is_application) return err;
     /* A folder that has only documentation states the same. */
     if (hash_is_zero(&event->files_root)) hosted_no_files(&contents);
     err = hashes_add(arena, &version->keys, &version->root);
     if (err == TALLY_OK)
-        err = add_pairs(arena, (struct hashes){1, id.keys}, event, &contents, &version->keys);
+        err = add_pairs(arena, (struct hashes){id.shared_count, id.keys}, event, &contents,
+                        &version->keys);
     /* Another location for the same prompts and the same model is no other application. */
     if (err == TALLY_OK && id.hosted.movable != NULL && base->hosted != NULL &&
         version->inputs.count == 1 && !hash_is_zero(&event->files_root))
         err = add_pairs(arena, registration_own(base), event, &contents, &version->keys);
     version->own_count = version->keys.count;
     if (err == TALLY_OK)
-        err = add_pairs(arena, (struct hashes){id.count - 1, id.keys + 1}, event, &contents,
+        err = add_pairs(arena, (struct hashes){id.count, id.keys}, event, &contents,
                         &version->keys);
     return err == TALLY_OK ? legacy_hosted_contain(entries, &id, version) : err;
 }
 
-enum tally_err applications_gather(const struct entries *entries, const struct event *event,
-                                   const struct registration *first,
+enum tally_err applications_gather(const struct entries *entries, uint32_t level,
+                                   const struct event *event, const struct registration *first,
                                    struct registration *version)
 {
     struct registration weights;
@@ -73,7 +80,8 @@ enum tally_err applications_gather(const struct entries *entries, const struct e
     enum tally_err err = registration_get(entries, version->inputs.items[0], &weights);
 
     if (err != TALLY_OK) return err;
-    if (event_is_hosted(event)) return gather_hosted(entries, event, &weights, version);
+    if (event_is_hosted(event))
+        return gather_hosted(entries, level, event, &weights, first, version);
     const struct tally_hash contents = prompts_contents(event, &weights.root);
 
     version->is_application = true;
@@ -271,43 +279,51 @@ static enum tally_err put_sibling(const struct facts *facts, const char *subject
     return err;
 }
 
-static enum tally_err put_base(const struct entries *entries, const struct event *event,
+static enum tally_err put_base(const struct facts *facts, const struct event *event,
                                const struct registration *base)
 {
-    const struct identifier id = identifier_of(base);
+    const struct entries *entries = facts->entries;
+    const struct identifier id = identifier_at(base, facts->governance.level);
     const struct bytes place = text_bytes(PLACE_REGISTERED);
-    const char *first = NULL;
-    enum tally_err err = hosted_base_get(entries, &id.keys[0], place, &first);
+    enum tally_err err = TALLY_OK;
 
-    if (err != TALLY_OK || first != NULL) return err;
-    err = hosted_base_put(entries, &id.keys[0], place, event->subject);
-    /* Earlier hosted versions gain its inputs, and may have generated test data. */
-    return err == TALLY_OK && base->inputs.count > 0 ? test_links_raise(entries) : err;
+    for (uint32_t i = 0; i < id.shared_count && err == TALLY_OK; i++) {
+        const char *first = NULL;
+
+        err = hosted_base_get(entries, &id.keys[i], place, &first);
+        if (err != TALLY_OK || first != NULL) continue;
+        err = hosted_base_put(entries, &id.keys[i], place, event->subject);
+        /* Earlier hosted versions gain its inputs, and may have generated test data. */
+        if (err == TALLY_OK && base->inputs.count > 0) err = test_links_raise(entries);
+    }
+    return err;
 }
 
-static enum tally_err put_location(const struct entries *entries, const struct event *event,
+static enum tally_err put_location(const struct facts *facts, const struct event *event,
                                    const struct registration *version)
 {
-    const struct identifier id = identifier_of(version);
+    const struct entries *entries = facts->entries;
+    const struct identifier id = identifier_at(version, facts->governance.level);
+    enum tally_err err = TALLY_OK;
 
     if (id.hosted.movable == NULL || version->inputs.count == 0) return TALLY_OK;
     const char *base = version->inputs.items[0];
-    const enum tally_err err =
-        hosted_base_put(entries, &id.keys[0], text_bytes(event->environment), base);
 
-    return err == TALLY_OK
-               ? hosted_base_put(entries, &id.keys[0], text_bytes(PLACE_ANYWHERE), base)
-               : err;
+    for (uint32_t i = 0; i < id.shared_count && err == TALLY_OK; i++) {
+        err = hosted_base_put(entries, &id.keys[i], text_bytes(event->environment), base);
+        if (err == TALLY_OK)
+            err = hosted_base_put(entries, &id.keys[i], text_bytes(PLACE_ANYWHERE), base);
+    }
+    return err;
 }
 
 enum tally_err applications_change(const struct event *event, const struct facts *facts)
 {
     if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
     if (event->type == EVENT_BASE_MODEL_REGISTERED && event_is_hosted(event))
-        return put_base(facts->entries, event, &facts->registration);
+        return put_base(facts, event, &facts->registration);
     if (event->type == EVENT_STAGE_TRANSITIONED)
-        return put_location(facts->entries, event,
-                            &facts->usage.provenance.items[0].registration);
+        return put_location(facts, event, &facts->usage.provenance.items[0].registration);
     /* A finding brings back an application that newer ones have displaced. */
     if ((event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application) ||
         event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||

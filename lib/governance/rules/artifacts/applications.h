@@ -13,7 +13,7 @@
  * its first keys; a hosted one gets all of its keys. `first` is the first subject with its
  * manifest root, or empty. */
 TALLY_NODISCARD enum tally_err applications_gather(const struct entries *entries,
-                                                   const struct event *event,
+                                                   uint32_t level, const struct event *event,
                                                    const struct registration *first,
                                                    struct registration *version);
 /* For any allowed event, after registrations_change(). */

@@ -240,7 +240,7 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
     if (err == TALLY_OK && known.first[0] != '\0')
         err = registration_get(entries, known.first, &first);
     if (err == TALLY_OK && level >= LEVEL_APPLICATIONS && registration->kind != 0)
-        err = applications_gather(entries, event, &first, registration);
+        err = applications_gather(entries, level, event, &first, registration);
     if (err == TALLY_OK && registration->hosted != NULL && first.hosted != NULL &&
         first.is_application != registration->is_application) {
         if (registration->is_application)
@@ -250,10 +250,11 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
     if (err != TALLY_OK) return err;
     if (registration->hosted != NULL && registration->is_application)
         return hashes_add_all(entries->arena, &registration->keys, first.keys);
-    const struct identifier id = identifier_of(registration);
+    const struct identifier id = identifier_at(registration, level);
     const bool has_identifier = id.count > 0 && level >= LEVEL_APPLICATIONS;
 
-    if (has_identifier) err = hashes_add(entries->arena, &registration->keys, &id.keys[0]);
+    for (uint32_t i = 0; has_identifier && i < id.shared_count && err == TALLY_OK; i++)
+        err = hashes_add(entries->arena, &registration->keys, &id.keys[i]);
     if (err == TALLY_OK)
         err = add_listed(entries, event_own_artifact(event), &known, &first, registration);
     if (err == TALLY_OK && has_identifier && !hash_is_zero(&id.hosted.widest))
