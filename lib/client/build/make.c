@@ -62,8 +62,10 @@ static bool find_option(const struct workflow *row, const char *name,
 {
     for (size_t n = 0; workflow_option_at(row, n, ret_option); n++)
         if (strcmp(ret_option->name, name) == 0) return true;
-    *ret_option = (struct workflow_option){.flag = workflow_word_in("as-root once", name)};
+    *ret_option =
+        (struct workflow_option){.flag = workflow_word_in("as-root once detect-races", name)};
     if (strcmp(name, "once") == 0) return once_is_offered(row->type);
+    if (strcmp(name, "detect-races") == 0) return row->type == EVENT_DATASET_REGISTERED;
     if (workflow_word_in("documents trust", name)) return true;
     if (row == &workflow_register) return false;
     return ret_option->flag ? role_may(ROLE_ADMIN, (uint32_t)row->type)
@@ -219,6 +221,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
+    if (err == TALLY_OK && !context_flag(&context, "detect-races")) data_set_accept_races(&run);
     const bool stop = err == TALLY_OK && run.staged != NULL && is_stop(&run, workflow);
     if (err == TALLY_OK && staged == NULL && run.unchanged[0] == '\0')
         err = workflow_store_staged(&run, stop);

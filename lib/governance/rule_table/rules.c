@@ -24,7 +24,8 @@ static const struct rule_info rules[] = {
     {RULE_REF_DENIED, "ref_denied", PRECONDITION,
      .text = "a reference names an event that was denied"},
     {RULE_HEAD_MISMATCH, "head_mismatch", PRECONDITION,
-     .text = "expected_head is not the subject's head (the latest event that changed it)",
+     .text = "expected_head is not the subject's head (the latest event that changed it), or a "
+             "new data set was not compared with one that was registered meanwhile",
      .remedy = "the subject has changed; review the change, then repeat the command with "
                "another --out"},
     {RULE_SUBJECT_EXISTS, "subject_exists", PRECONDITION,

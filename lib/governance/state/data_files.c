@@ -38,6 +38,26 @@ enum tally_err data_file_first_put(const struct entries *entries, const struct t
     return value_put(entries, FILE_KEY(file), value_code_string, &path);
 }
 
+static void code_newest(struct codec *codec, void *value)
+{
+    struct newest_data *newest = value;
+
+    VALUE_NUMBER(codec, newest->any, 8);
+    VALUE_NUMBER(codec, newest->large, 8);
+}
+
+enum tally_err newest_data_get(const struct entries *entries, struct newest_data *ret_newest)
+{
+    *ret_newest = (struct newest_data){.any = 0};
+    return value_get(entries, KEY_OF_TEXT('G', "newest"), "newest data sets", code_newest,
+                     ret_newest);
+}
+
+enum tally_err newest_data_put(const struct entries *entries, const struct newest_data *newest)
+{
+    return value_put(entries, KEY_OF_TEXT('G', "newest"), code_newest, newest);
+}
+
 enum tally_err data_sets_identified(const struct entries *entries,
                                     const struct tally_hash *digest, struct names *sets)
 {

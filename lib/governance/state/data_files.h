@@ -4,6 +4,7 @@
  *   key                  value
  *   'G' path             the content keys of the files that this data set lists
  *   'G' 0, content key   the path of the first data set that listed this file
+ *   'G' "newest"         from level 7 on, struct newest_data
  *   'J' 't', 0, event    from level 6 on, the test digest of an evaluation without metrics */
 #ifndef GOVERNANCE_STATE_DATA_FILES_H
 #define GOVERNANCE_STATE_DATA_FILES_H
@@ -22,6 +23,16 @@ TALLY_NODISCARD enum tally_err data_file_first_get(const struct entries *entries
 TALLY_NODISCARD enum tally_err data_file_first_put(const struct entries *entries,
                                                    const struct tally_hash *file,
                                                    const char *path);
+
+/* The records of the newest registrations of data sets; 0 if there is none at level 7. */
+struct newest_data {
+    uint64_t any;
+    uint64_t large; /* it may have more files than it lists */
+};
+TALLY_NODISCARD enum tally_err newest_data_get(const struct entries *entries,
+                                               struct newest_data *ret_newest);
+TALLY_NODISCARD enum tally_err newest_data_put(const struct entries *entries,
+                                               const struct newest_data *newest);
 
 /* Add the first data set that the test digest identifies, as its root or as its only file. */
 TALLY_NODISCARD enum tally_err data_sets_identified(const struct entries *entries,

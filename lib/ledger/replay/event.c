@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "formats/event/outcome.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/rules/artifacts/evidence.h"
@@ -198,6 +199,9 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     const bool head = event->has_expected_head &&
                       !(facts->facts.subject.has_head &&
                         hash_equal(&facts->facts.subject.head, &event->expected_head));
+    /* The head of a new data set depends on the files that it lists. */
+    const bool knows_head = event->type != EVENT_DATASET_REGISTERED ||
+                            !event->has_expected_head || facts->governance.level < LEVEL_AGEING;
 
     if (!record_fits_denied(&item->record, item->leaf.size)) {
         tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
@@ -210,7 +214,7 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     } else if (failed(recorded, RULE_SUSPENDED) != facts->facts.trust.suspended) {
         tally_diag_set(diag, "the rule suspended should%s have failed",
                        facts->facts.trust.suspended ? "" : " not");
-    } else if (failed(recorded, RULE_HEAD_MISMATCH) != head) {
+    } else if (knows_head && failed(recorded, RULE_HEAD_MISMATCH) != head) {
         tally_diag_set(diag, "the rule head_mismatch should%s have failed", head ? "" : " not");
     } else if (recorded->policy_version != policy->version ||
                (policy->version > 0 &&

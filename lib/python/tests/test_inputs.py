@@ -6,7 +6,7 @@ import pytest
 from support import BIN, good
 
 import tally_ledger
-from tally_ledger import _loaded
+from tally_ledger import _loaded, _recording
 from tally_ledger.errors import (
     DeniedError,
     InvalidError,
@@ -85,3 +85,23 @@ def test_a_data_set_may_name_its_sources(ledger, tmp_path):
     with pytest.raises(DeniedError) as denial:
         ledger.command("dataset register", data, dataset="other", derived_from="absent")
     assert "dataset_unknown" in denial.value.rules
+
+
+def test_an_overtaken_data_set_is_compared_again(ledger, tmp_path, monkeypatch):
+    for side in ("early", "late"):
+        (tmp_path / side).mkdir()
+        for number in range(100):
+            (tmp_path / side / f"{number}.csv").write_text(f"{side},{number}")
+    record, heads = _recording.record, []
+
+    def overtaken(own, event, *arguments, **options):
+        if event["subject"] == "dataset/late":
+            heads.append(event["expected_head"])
+            if len(heads) == 1:
+                ledger.command("dataset register", tmp_path / "early", dataset="early")
+        return record(own, event, *arguments, **options)
+
+    monkeypatch.setattr(_recording, "record", overtaken)
+    ledger.command("dataset register", tmp_path / "late", dataset="late")
+    assert len(set(heads)) == 2
+    assert "expected_head" not in ledger.draft("dataset register", tmp_path / "late", dataset="x")

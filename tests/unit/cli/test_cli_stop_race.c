@@ -3,7 +3,9 @@
  * Method: commands against a real ledger in memory, whose calls record a rival event. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/count.h"
 #include "formats/event/event.h"
@@ -18,7 +20,7 @@
 
 static const struct cluster_calls *real;
 static struct cluster_calls calls;
-static uint8_t rival[4096];
+static uint8_t rival[16384];
 static size_t rival_size;
 static const char *rival_file;
 
@@ -97,6 +99,44 @@ START_TEST(a_revocation_follows_the_promotion_that_overtook_it)
     ck_assert_msg(cli_run(REVOKE " --json") == 0, "%s", cli_run_err);
     ck_assert_ptr_null(strstr(cli_run_out, "deny"));
     team_answer("a", "revoked");
+}
+END_TEST
+
+/* The common file is not among those that a large data set lists by itself. */
+static void write_data(const char *folder, unsigned files)
+{
+    char path[32];
+
+    ck_assert_int_eq(mkdir(folder, 0755), 0);
+    for (unsigned i = 0; i < files; i++) {
+        (void)snprintf(path, sizeof path, "%s/%u.csv", folder, i);
+        cli_run_write_text(path, i == 0 ? "a" : path);
+    }
+}
+
+START_TEST(a_quarantine_reaches_a_data_set_that_was_registered_concurrently)
+{
+    static const char line[] =
+        "dataset register --dataset=y y --key=ria --with=rob --cluster=u "
+        "--out=r";
+    const bool first_is_large = (_i & 2) == 0, second_is_large = (_i & 4) == 0;
+
+    ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "documents", 1), 0);
+    write_data("x", first_is_large ? 120 : 3);
+    write_data("y", second_is_large ? 120 : 3);
+    if (_i >= 8) { /* the command resumes an attempt that never reached the ledger */
+        calls.append = hold_back;
+        ck_assert_int_eq(cli_run("%s", line), TALLY_E_TIMEOUT);
+    }
+    prepare_rival("dataset register --dataset=x x --key=ria", _i % 2 == 1);
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
+    ck_assert((strstr(cli_run_err, "comparing again") != NULL) ==
+              (first_is_large || second_is_large));
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "--trained-on=y");
+    team_approve("m/2");
+    team_do("ria", "dataset quarantine --dataset=x --cause=privacy");
+    team_answer("b", "data_quarantined");
 }
 END_TEST
 
@@ -321,6 +361,8 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_rollback_of_unknown_standing_is_neither_confirmed_nor_repeated);
     tcase_add_test(cases, a_signed_stop_reports_an_unreadable_history);
     tcase_add_test(cases, the_search_for_an_undoing_ends_at_the_first_match);
+    tcase_add_loop_test(cases, a_quarantine_reaches_a_data_set_that_was_registered_concurrently,
+                        0, 10);
     suite_add_tcase(suite, cases);
     return suite;
 }

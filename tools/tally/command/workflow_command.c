@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <string.h>
+#include <time.h>
 
 #include "artifact/file_list.h"
 #include "base/assert.h"
@@ -18,6 +19,7 @@
 #include "command/old_observations.h"
 #include "command/options.h"
 #include "command/version_list.h"
+#include "crypto/secret.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"
 #include "formats/event/roles.h"
@@ -361,6 +363,44 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
     return submit_send(submit);
 }
 
+/* Will this command neither print a draft nor wait for an absent signer? */
+static bool sends_at_once(struct cli *cli, const struct submit *submit)
+{
+    for (uint32_t i = 0; i < submit->signers_count; i++)
+        if (!submit->signers[i].signs_now) return false;
+    return !cli_any(cli, "draft", "dry-run");
+}
+
+/* Replaces a data set's registration that another one has overtaken. The random pause separates
+ * the jobs of a pipeline. */
+static enum tally_err resend_data_set(struct cli *cli, struct submit_workflow *made,
+                                      uint32_t races)
+{
+    enum { PAUSE_STEP_NS = 50 * 1000 * 1000 };
+    const struct timespec pause = {
+        .tv_nsec = (long)(secret_random_u64() % ((uint64_t)races * PAUSE_STEP_NS))};
+    struct submit *submit = &made->submit;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        submit->has_pending ? disk_remove(submit->pending_path, &diag) : TALLY_OK;
+
+    submit->passed_over = submit->has_pending = submit->resumed = false;
+    if (err != TALLY_OK) return output_fail(cli->output, err, &diag);
+    (void)nanosleep(&pause, NULL);
+    err = data_set_compare_again(&made->run);
+    if (races == RACES_MAX) {
+        cli_note(cli,
+                 "warning: other data sets overtook this one %d times, so an overlap with "
+                 "one that is being registered now can be missed",
+                 RACES_MAX);
+        data_set_accept_races(&made->run);
+        submit->may_race = false;
+    }
+    if (err == TALLY_OK && submit->signers_count == 0) /* signing has wiped their keys */
+        err = signers_open(submit, EVENT_DATASET_REGISTERED, made->run.event);
+    return err == TALLY_OK ? send_event(cli, made) : err;
+}
+
 static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
@@ -372,6 +412,8 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
             cli, "--draft prints the event and --dry-run prints its decision; give only "
                  "one of them");
     if (err == TALLY_OK) err = signers_open(&made->submit, row->type, made->run.event);
+    if (err == TALLY_OK && !made->submit.resumed && !sends_at_once(cli, &made->submit))
+        data_set_accept_races(&made->run);
     if (err == TALLY_OK && cli_flag(cli, "draft") && made->run.staged != NULL)
         cli_note(cli, "a draft stores no documents; if you record it with 'tally append', add "
                       "its files with 'tally documents add'");
@@ -380,6 +422,9 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
     else if (err == TALLY_OK)
         err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made->run)
                                              : send_event(cli, made);
+    for (uint32_t races = 1; row->type == EVENT_DATASET_REGISTERED && made->submit.passed_over;
+         races++)
+        err = resend_data_set(cli, made, races);
     submit_workflow_close(made);
     return err;
 }

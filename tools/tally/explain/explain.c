@@ -19,6 +19,7 @@
 #include "crypto/keys/public_file.h"
 #include "explain/policy_why.h"
 #include "formats/event/draft.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
@@ -114,7 +115,11 @@ static void put_head(struct text *text, const struct replay_decision *why)
     const struct subject_state *subject = &why->facts->subject;
 
     put_hash(text, true, "the event expects the head", &why->event->expected_head);
-    if (!subject->has_head) text_put(text, ", but the subject has no change yet");
+    if (!subject->has_head && why->event->type == EVENT_DATASET_REGISTERED &&
+        why->facts->root.level >= LEVEL_AGEING)
+        text_put(text, ", but another data set was registered after that event");
+    else if (!subject->has_head)
+        text_put(text, ", but the subject has no change yet");
     put_hash(text, subject->has_head, ", but the subject's newest change is", &subject->head);
 }
 

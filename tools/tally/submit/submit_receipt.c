@@ -263,8 +263,20 @@ enum tally_err submit_status(const struct submit *submit, enum tally_err err)
 
 /* A second rule fails if the rival has changed what the payload names. A resumed event may have
  * the signatures of absent people, and the receipt of a denial takes the name of --out. */
+/* Such an event can never be allowed, so it gets no receipt, even if it was resumed. */
+static bool is_overtaken_data(const struct submit *submit, const struct tally_outcome *outcome)
+{
+    return submit->may_race && submit->pending.event.type == EVENT_DATASET_REGISTERED &&
+           outcome->failed_rules_count == 1 && outcome->failed_rules[0] == RULE_HEAD_MISMATCH;
+}
+
 bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome)
 {
+    if (is_overtaken_data(submit, outcome)) {
+        output_note(submit->output, "another data set was registered first; comparing again");
+        submit->passed_over = true;
+        return true;
+    }
     submit->passed_over = submit->may_race && !submit->resumed &&
                           (!submit->has_pending || !submit->options.names_out) &&
                           outcome->failed_rules_count == 1 &&
@@ -413,7 +425,7 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
             output, TALLY_E_MALFORMED,
             "the node's response does not contain exactly one result for the submitted event");
     const struct tally_outcome *outcome = &result->outcomes[0];
-    if (submit->out == NULL) {
+    if (submit->out == NULL || is_overtaken_data(submit, outcome)) {
         err = delete_erased(submit, outcome);
         return err == TALLY_OK ? print_outcome(submit, outcome) : err;
     }

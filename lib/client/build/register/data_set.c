@@ -427,7 +427,7 @@ static enum tally_err compare_candidates(struct search *search)
 static enum tally_err find_overlaps(struct workflow_run *run, struct search *search)
 {
     search->has_store = workflow_store(run, &search->store, NULL) == TALLY_OK;
-    search->listed = arena_zalloc(run->arena, search->files.count, sizeof(bool));
+    search->listed = arena_zalloc(search->arena, search->files.count, sizeof(bool));
     enum tally_err err = search->listed == NULL ? TALLY_E_NO_MEMORY : rank_files(search);
 
     if (err == TALLY_OK) err = compare_candidates(search);
@@ -542,7 +542,7 @@ static enum tally_err list_files(struct workflow_run *run, const struct search *
             json_array_append_new(
                 aliases, workflow_alias(EVENT_ALIAS_DATA_FILE, &search->files.digests[i])) != 0)
             return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return search->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
+    return TALLY_OK;
 }
 
 /* If not all names fit, those that the user gave come first, and then those with findings. */
@@ -585,7 +585,7 @@ static enum tally_err describe_new(struct workflow_run *run, struct search *sear
 {
     const json_t *given = json_object_get(run->payload, shares_field);
     struct weight_digests weights = {.count = 0};
-    enum tally_err err = data_files_of(&run->manifest, run->arena, &search->files);
+    enum tally_err err = data_files_of(&run->manifest, search->arena, &search->files);
 
     if (err == TALLY_OK && run->manifest.files_count > 0)
         err = weights_of_data(&run->manifest, &weights);
@@ -595,7 +595,8 @@ static enum tally_err describe_new(struct workflow_run *run, struct search *sear
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, NULL);
 }
 
-static enum tally_err connect_data_set(struct workflow_run *run, struct tally_hash root)
+static enum tally_err connect_data_set(struct workflow_run *run, struct tally_hash root,
+                                       bool is_first_attempt)
 {
     struct search search = {.run = run, .root = root};
     enum tally_err err = arena_open(0, &search.arena);
@@ -604,6 +605,8 @@ static enum tally_err connect_data_set(struct workflow_run *run, struct tally_ha
     err = describe_new(run, &search);
     if (err == TALLY_OK) err = find_overlaps(run, &search);
     if (err == TALLY_OK) err = list_files(run, &search);
+    if (err == TALLY_OK && is_first_attempt && search.files.count >= OVERLAPS_LISTED_MAX)
+        err = commit_list(run);
     if (err == TALLY_OK) err = name_data_sets(run, &search);
     if (err == TALLY_OK) tell_related(run, &search);
     if (err == TALLY_OK) err = tell_uncompared(run, &search);
@@ -628,6 +631,43 @@ static enum tally_err check_class(struct workflow_run *run)
     return err;
 }
 
+/* Call it before the comparison. The genesis stands for "none". */
+static enum tally_err expect_newest(struct workflow_run *run)
+{
+    const struct history_search all = {.types = SEARCH_TYPES(EVENT_DATASET_REGISTERED)};
+    const struct history_event *newest = NULL;
+    struct tally_hash head = {{0}};
+    enum tally_err err = search_first(run->cluster, &all, run->arena, &newest, &run->diag);
+
+    if (err == TALLY_OK && newest != NULL)
+        head = newest->event.hash;
+    else if (err == TALLY_OK)
+        err = cluster_ledger_id(run->cluster, &head, &run->diag);
+    if (err != TALLY_OK) return find_checked(run, err);
+    return workflow_put(run, run->event, "expected_head",
+                        out_json_hex(head.bytes, sizeof head.bytes));
+}
+
+enum tally_err data_set_compare_again(struct workflow_run *run)
+{
+    json_t *aliases = json_object_get(artifact_of(run), "aliases");
+    struct tally_hash root = {{0}};
+    const enum tally_err err = expect_newest(run);
+
+    for (size_t i = json_array_size(aliases); i > 0; i--)
+        if (out_is(json_array_get(aliases, i - 1), "kind", EVENT_ALIAS_DATA_FILE))
+            (void)json_array_remove(aliases, i - 1);
+    (void)json_object_del(run->event, "event_id");
+    (void)out_hash_in(artifact_of(run), "manifest_root", &root);
+    return err == TALLY_OK ? connect_data_set(run, root, false) : err;
+}
+
+void data_set_accept_races(struct workflow_run *run)
+{
+    if (run->row->type == EVENT_DATASET_REGISTERED)
+        (void)json_object_del(run->event, "expected_head");
+}
+
 enum tally_err data_set_take(struct workflow_run *run)
 {
     const struct event_artifact *earlier =
@@ -639,13 +679,16 @@ enum tally_err data_set_take(struct workflow_run *run)
     if (earlier != NULL && hash_equal(&earlier->manifest_root, &root)) return take_again(run);
     enum tally_err err = find_level(run, &level);
 
+    if (err == TALLY_OK && level >= LEVEL_AGEING && run->context->remote == NULL &&
+        run->manifest.files_count > 0)
+        err = expect_newest(run);
     if (err == TALLY_OK) err = check_class(run);
     if (err != TALLY_OK) return err;
     JSON_EACH (json_object_get(run->payload, "derived_from"), source)
         if (level < LEVEL_APPLICATIONS && !text_begins(json_string_value(source), "dataset/"))
             return find_require_level(run, LEVEL_APPLICATIONS,
                                       "--derived-from with a base or a version");
-    if (level >= LEVEL_EVIDENCE) return connect_data_set(run, root);
+    if (level >= LEVEL_EVIDENCE) return connect_data_set(run, root, true);
     if (workflow_has(run, "derived_from"))
         return find_require_level(run, LEVEL_EVIDENCE, "--derived-from");
     if (!workflow_has(run, shares_field)) return TALLY_OK;

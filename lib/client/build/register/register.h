@@ -28,5 +28,11 @@ TALLY_NODISCARD enum tally_err register_hosted(struct workflow_run *run, const c
  * artifact. Below feature level 5 it adds nothing. Errors, reported: TALLY_E_LEVEL,
  * TALLY_E_NO_MEMORY, and those of the client. */
 TALLY_NODISCARD enum tally_err data_set_take(struct workflow_run *run);
+/* From feature level 7 on, data_set_take() also gives a local event an expected head, so that
+ * the ledger denies it if another registration has overtaken the comparison. This function then
+ * compares again without reading the files, and removes the event's id. Errors: as above. */
+TALLY_NODISCARD enum tally_err data_set_compare_again(struct workflow_run *run);
+/* Remove that expected head, for a caller that cannot try again. It ignores other events. */
+void data_set_accept_races(struct workflow_run *run);
 
 #endif

@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/data_sets.h"
 
 #include "crypto/hash.h"
+#include "formats/event/event_terms.h"
 #include "formats/event/level.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/test_links.h"
@@ -44,6 +45,48 @@ static void index_data(struct arena *arena, struct registration *data,
 static bool needs_key(struct indexed_data *data, const struct tally_hash *file)
 {
     return !hash_index_has(&data->own, file) && !hash_index_has(&data->shared, file);
+}
+
+/* ---- concurrent registrations ---- */
+
+static bool is_large(const struct event *event)
+{
+    return event_artifact(event, "data")->files_count >= EVENT_DATA_FILES_LISTED_MAX;
+}
+
+/* A new data set has no head, so its expected head names the newest registration that the client
+ * has compared it with. That counts as its head unless a later one needs a comparison too. Two
+ * data sets that list all of their files need none. */
+static enum tally_err gather_head(const struct event *event, struct facts *facts)
+{
+    struct subject_state *subject = &facts->facts.subject;
+    struct event_position compared = {.index = 0};
+    struct newest_data newest;
+    bool found = false;
+
+    if (!event->has_expected_head || facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    enum tally_err err = newest_data_get(facts->entries, &newest);
+
+    if (err == TALLY_OK)
+        err = event_position_get(facts->entries, &event->expected_head, &found, &compared);
+    const uint64_t needed = is_large(event) ? newest.any : newest.large;
+
+    if (!subject->registered && needed > (found ? compared.index : 0)) return err;
+    subject->has_head = true;
+    subject->head = event->expected_head;
+    return err;
+}
+
+static enum tally_err note_newest(const struct event *event, const struct facts *facts)
+{
+    struct newest_data newest;
+
+    if (facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    const enum tally_err err = newest_data_get(facts->entries, &newest);
+
+    newest.any = facts->govern->index;
+    if (is_large(event)) newest.large = newest.any;
+    return err == TALLY_OK ? newest_data_put(facts->entries, &newest) : err;
 }
 
 /* ---- the new registration ---- */
@@ -122,7 +165,7 @@ enum tally_err data_sets_gather(const struct event *event, struct facts *facts)
     struct names firsts = {.count = 0};
     struct indexed_data indexed;
     struct provenance provenance;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = gather_head(event, facts);
 
     facts->data_files = (struct hashes){.count = 0};
     if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
@@ -340,7 +383,7 @@ enum tally_err data_sets_change(const struct event *event, const struct facts *f
         .index = data.index, .subject = event->subject, .text = event->licence};
     struct first_sets sets = {0};
     struct indexed_data indexed;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = note_newest(event, facts);
 
     for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++)
         err = add_overlap(facts, event->shares_files_with.items[i], event->subject);

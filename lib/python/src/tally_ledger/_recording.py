@@ -67,6 +67,11 @@ def renewed(event: dict[str, Any], rebuilt: dict[str, Any], denial: DeniedError)
     """
     if "recorded" in rebuilt:
         return rebuilt
+    if "dataset_registered" in event:
+        if rebuilt["artifacts"][0]["manifest_root"] != event["artifacts"][0]["manifest_root"]:
+            raise denial
+        compared = ("event_id", "expected_head", "artifacts", "dataset_registered")
+        return event | {key: rebuilt[key] for key in compared}
     if any(rebuilt.get(key) != value for key, value in event.items() if isinstance(value, dict)):
         raise denial
     return event | {key: rebuilt[key] for key in ("event_id", "expected_head")}
@@ -83,6 +88,8 @@ def command(
         refuse_once(options, "a dry run")
     store = ledger._store_of(options)
     options["documents"] = store
+    if name == "dataset register" and not dry_run:
+        options.setdefault("detect_races", True)
     event, staged = ledger._stage(name, folder, options)
     attempts = Attempts(ledger._timeout_s)
     while "recorded" not in event:
