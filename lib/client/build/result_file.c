@@ -29,6 +29,8 @@
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "formats/event/event_leaks.h"
+#include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 
@@ -569,6 +571,7 @@ static enum tally_err take_measured_model(struct workflow_run *run,
 struct report {
     struct workflow_run *run;
     struct result_values file;
+    enum tally_err (*take_file)(struct report *report);
 };
 
 static enum tally_err read_report(struct report *report)
@@ -766,6 +769,92 @@ static enum tally_err take_test(const struct report *report)
                : workflow_set_hash(run, "suite_digest", task->digest.bytes);
 }
 
+/* Completes the event of a copy of the run, and asks whether the ledger takes it for a failure. */
+static bool misses_threshold(struct report *copy, const char *field, const char *measured)
+{
+    struct workflow_run *run = copy->run;
+    const struct tally_ask_result *result = NULL;
+    struct found_subject version = {.has_root = false};
+    struct tally_hash ledger_id;
+    struct bytes event = {0};
+    enum tally_err err = copy->take_file(copy);
+
+    /* If the task's name gives no suite, try the one that the failure would get. */
+    if (err == TALLY_E_INVALID && run->row->type == EVENT_EVALUATION_RECORDED &&
+        workflow_has(run, "metrics") && !workflow_has(run, "suite")) {
+        copy->file.screens_names = copy->file.is_failure = true;
+        err = take_test(copy);
+    }
+    if (err == TALLY_OK) err = default_verdict(copy, field, measured);
+    if (err == TALLY_OK) err = run->row->find(run);
+    if (err == TALLY_OK && run->row->type == EVENT_EVALUATION_RECORDED) {
+        err = find_registered(run, run->subject, &version);
+        if (err == TALLY_OK) err = workflow_set_hash(run, "manifest_root", version.root.bytes);
+    }
+    if (err == TALLY_OK) err = cluster_ledger_id(run->cluster, &ledger_id, &run->diag);
+    if (err == TALLY_OK) err = workflow_encode(run, 1, &ledger_id, &event, &run->diag);
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
+    if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
+    if (err != TALLY_OK) return false;
+    const bool misses = strstr(result->why, "as a failed evaluation") != NULL ||
+                        strstr(result->why, "counts this report as") != NULL;
+
+    run->cluster.calls->free_result(result);
+    return misses;
+}
+
+/* A suspicion of free text must not hold up a stop, and only the ledger knows the thresholds.
+ * The names therefore go into a dry run, but never into the command's own event. */
+static bool turns_out_failed(void *owner)
+{
+    struct report *report = owner, copy = *report;
+    struct workflow_run *run = report->run, trial = *run;
+    struct command_context quiet = *run->context;
+    const bool evaluates = run->row->type == EVENT_EVALUATION_RECORDED;
+    const char *field = evaluates ? "result" : "outcome";
+
+    quiet.say = NULL;
+    trial.context = copy.file.context = &quiet;
+    trial.event = json_deep_copy(run->event);
+    trial.payload = json_object_get(trial.event, event_payload_name(run->row->type));
+    (void)json_object_del(trial.payload, "metrics");
+    copy.run = &trial;
+    copy.file.screens_names = false;
+    copy.file.arena = NULL;
+    const bool misses =
+        trial.payload != NULL &&
+        misses_threshold(&copy, field,
+                         evaluates ? "RESULT_MEASURED" : "MONITORING_OUTCOME_MEASURED");
+
+    arena_close(copy.file.arena);
+    json_decref(trial.event);
+    run->approvals = trial.approvals; /* the run owns what the copy has cached */
+    run->serving = trial.serving;
+    run->copies = trial.copies;
+    if (!misses ||
+        workflow_set(run, field,
+                     json_string(evaluates ? "RESULT_FAILED" : "MONITORING_OUTCOME_BREACH")) !=
+            TALLY_OK)
+        return false;
+    context_note(run->context,
+                 "%s misses a threshold, so it is recorded as %s, without the names "
+                 "that may be free text; --record-names keeps them",
+                 report->file.path, evaluates ? "failed" : "a breach");
+    report->file.is_failure = true;
+    return true;
+}
+
+/* The values of an attached file are not recorded, so they decide nothing. */
+static enum tally_err take_screened(struct report *report,
+                                    enum tally_err (*take_file)(struct report *report))
+{
+    report->take_file = take_file;
+    report->file.owner = report;
+    if (!context_flag(report->run->context, "attach"))
+        report->file.turns_out_failed = turns_out_failed;
+    return take_file(report);
+}
+
 static enum tally_err take_evaluation_file(struct report *report)
 {
     struct workflow_run *run = report->run;
@@ -820,7 +909,8 @@ enum tally_err take_evaluation(struct workflow_run *run)
     enum tally_err err = check_typed_level(run, "result");
 
     if (err == TALLY_OK) err = check_options(&report);
-    if (err == TALLY_OK && report.file.path != NULL) err = take_evaluation_file(&report);
+    if (err == TALLY_OK && report.file.path != NULL)
+        err = take_screened(&report, take_evaluation_file);
     if (err == TALLY_OK) err = check_complete(&report);
     if (err == TALLY_OK) err = default_verdict(&report, "result", "RESULT_MEASURED");
     arena_close(report.file.arena);
@@ -875,7 +965,7 @@ enum tally_err take_monitoring(struct workflow_run *run)
         (workflow_has(run, "metrics") || context_flag(run->context, "attach")))
         attach(&report);
     else if (err == TALLY_OK)
-        err = take_monitoring_file(&report);
+        err = take_screened(&report, take_monitoring_file);
     if (err == TALLY_OK)
         err = default_verdict(&report, "outcome", "MONITORING_OUTCOME_MEASURED");
     arena_close(report.file.arena);

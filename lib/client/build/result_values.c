@@ -201,6 +201,12 @@ static enum tally_err find_task(const struct result_values *values, uint32_t *re
     return found == 1 ? TALLY_OK : list_tasks(values);
 }
 
+static bool fails(const struct result_values *values)
+{
+    return values->is_failure ||
+           (values->turns_out_failed != NULL && values->turns_out_failed(values->owner));
+}
+
 enum tally_err result_values_suite(const struct result_values *values, const char *unnamed,
                                    char ret_suite[LIMIT_NAME_SIZE + 1])
 {
@@ -211,7 +217,7 @@ enum tally_err result_values_suite(const struct result_values *values, const cha
         values->screens_names && (values->task->name_guessed ? free_text_in_guessed_suite(name)
                                                              : free_text_in_name(name));
 
-    if (is_text && !values->is_failure)
+    if (is_text && !fails(values))
         return context_failf(
             values->context, TALLY_E_INVALID,
             "%s: the name of the task may be free text, and a record can never "
@@ -408,7 +414,7 @@ static enum tally_err screen_names(const struct result_values *values,
 
     *ret_recorded = find_free_text(values, &text);
     if (*ret_recorded == RECORDED_ALL) return TALLY_OK;
-    if (!values->is_failure)
+    if (!fails(values))
         return context_failf(
             values->context, TALLY_E_INVALID,
             "%s: %s may hold free text or identify a person, and a record can never be erased; "

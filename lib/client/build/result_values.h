@@ -23,6 +23,10 @@ struct result_values {
     bool screens_names; /* names that may be free text are refused, or left out of a failure */
     const char *remedy; /* the option for a verdict that never passes */
     uint32_t level;     /* the feature level that the metrics must fit */
+    /* Asked before free text is refused; may be NULL. If the values fail, it sets `is_failure`
+     * and returns true. */
+    bool (*turns_out_failed)(void *owner);
+    void *owner;
 
     struct arena *arena;
     struct results results;

@@ -110,6 +110,10 @@ static const char *why_of(const struct facts *all, const struct decide_verdict *
         facts->governed.policy != NULL && facts->governed.view != NULL &&
         !put_causes(&text, joined, &facts->governed, arena))
         return NULL;
+    /* A client may ask before it has added the other signers. */
+    if (all->recheck == RECHECK_MISSED)
+        text_put(&text, "%sif it is allowed, this result counts as a failed evaluation",
+                 joined[0] == '\0' ? "" : "; ");
     return arena_strdup(arena, joined);
 }
 

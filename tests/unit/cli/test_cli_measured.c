@@ -68,6 +68,48 @@ static void write_harness_file(const char *arguments)
     cli_run_write_text("results.json", text);
 }
 
+/* ---- names that look like free text ---- */
+
+START_TEST(suspected_free_text_does_not_hold_up_a_measured_failure)
+{
+    static const char *const ends[] = {", \"Ida Flint\": 1}",
+                                       ", \"suite\": \"Is Flint in arrears?\"}"};
+    static const char line[] = "evaluate m/1 --category=quality --tests=report --report=r.json "
+                               "--key=eve --with=eli --cluster=u";
+    char text[128];
+
+    evidence_publish_rules(
+        "  - {id: 1200, require: gate, events: [stage.transitioned], clauses: [" SHORT "]}\n"
+        "  - {id: 1201, require: two, events: [evaluation.recorded], subjects: [model/m], "
+        "clauses: [approvals: {role: [evaluator], count: 1}]}\n");
+    (void)snprintf(text, sizeof text, "{\"acc\": 0.9%s", ends[_i]);
+    cli_run_write_text("r.json", text);
+    ck_assert_int_eq(cli_run("%s", line), TALLY_E_INVALID);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "free text"));
+    (void)snprintf(text, sizeof text, "{\"acc\": 0.1%s", ends[_i]);
+    cli_run_write_text("r.json", text);
+    ck_assert_msg(cli_run("%s --draft", line) == 0, "%s", cli_run_err);
+    ck_assert_ptr_null(strstr(cli_run_out, "lint"));
+    ck_assert_msg(cli_run("%s", line) == 0, "%s", cli_run_err);
+    team_denied("ops", "bytes_failed", PROMOTED "m/1");
+}
+END_TEST
+
+START_TEST(suspected_free_text_does_not_hold_up_a_measured_breach)
+{
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    publish("monitoring.reported",
+            "{monitor: {kind: fairness, metrics: [{name: r, max_gap: 0.1}]}}");
+    cli_run_write_text("r.csv", "x,r\nIda Flint,0.4\nb,0.9\n");
+    ck_assert_msg(cli_run("monitor --endpoint=e --kind=fairness --report=r.csv --from=-1d "
+                          "--key=ops --cluster=u --draft") == 0,
+                  "%s", cli_run_err);
+    cli_must_print("BREACH");
+    ck_assert_ptr_null(strstr(cli_run_out, "Flint"));
+}
+END_TEST
+
 /* ---- samples ---- */
 
 START_TEST(a_result_counts_only_with_enough_samples)
@@ -297,6 +339,8 @@ int main(void)
     TCase *all = tcase_create("all"), *older = tcase_create("older");
 
     cli_shared_fixture(all, setup, team_close);
+    tcase_add_loop_test(all, suspected_free_text_does_not_hold_up_a_measured_failure, 0, 2);
+    tcase_add_test(all, suspected_free_text_does_not_hold_up_a_measured_breach);
     tcase_add_test(all, a_result_counts_only_with_enough_samples);
     tcase_add_test(all, a_small_run_neither_stops_a_version_nor_clears_a_failure);
     tcase_add_test(all, a_small_monitoring_report_is_a_breach);
