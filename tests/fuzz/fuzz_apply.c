@@ -54,7 +54,8 @@ static const char *const policies_yaml[] = {
     "      - approvals: {role: [author], count: 1, meaning: [author]}\n"
     "  - id: 1201\n    forbid: burning\n    events: [model.created]\n    clauses:\n"
     "      - open: {incident: minor}\n",
-    ANYBODY "  - id: 1300\n    require: named\n    clauses:\n"
+    ANYBODY "  - id: 1300\n    require: named\n    subjects: [base, dataset, model]\n"
+            "    clauses:\n"
             "      - field: {name: name, one_of: [M, Org/Base]}\n"
             "  - id: 1301\n    require: low\n    tiers: [medium, high]\n    clauses:\n"
             "      - data_ok: needed\n      - not_state: [archived]\n",
