@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the explorer itself: it finds the known faults of feature level 5, and it notices a search that proves nothing."""
+"""Tests the explorer itself: it finds the known faults of older levels, and notices a search that proves nothing."""
 
 import os
 import pathlib
@@ -62,6 +62,22 @@ class FaultsOfLevel5(unittest.TestCase):
             "--search=overrides --policy=open --start=quarantined",
             "adam+cal grant nat reviewer",
             "ria+nat override scorer/1 quarantine",
+            "adam+bea compromise cal",
+        )
+
+
+class FaultsOfLevel6(unittest.TestCase):
+    def replay(self, scenario: str, *actions: str) -> None:
+        arguments = [*scenario.split(), "--replay=" + "; ".join(actions)]
+        explore(*arguments, "--level=6", status=VIOLATION)
+        explore(*arguments, "--level=7")
+
+    def test_an_approval_does_not_depend_on_a_grant_that_follows_its_pass(self) -> None:
+        self.replay(
+            "--search=evaluators",
+            "nat pass scorer/1",
+            "adam+cal grant nat evaluator",
+            "dev promote scorer/1",
             "adam+bea compromise cal",
         )
 

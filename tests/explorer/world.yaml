@@ -159,7 +159,7 @@ starts:
 # those of all searches before it. One with a `level` begins there, and judges the histories that have upgraded.
 searches:
   - name: votes
-    depth: 4
+    depth: 5
     policies: [strict, open]
     starts: [requested, voted]
     questions: [scorer/1, scorer/1 staging, scorer/1 ranker]
@@ -168,7 +168,7 @@ searches:
       adam suspend val, adam+bea reinstate val, ann retire scorer/1, wait 30d]
     attempts: [tia vote scorer/1, nat vote scorer/1]
   - name: results
-    depth: 4
+    depth: 5
     policies: [strict, open]
     starts: [approved]
     questions: [scorer/1, ranker/1]
@@ -177,7 +177,7 @@ searches:
       eva retract scorer/1 fail, ria+rob override scorer/1 fail, adam+bea compromise eva last-signature]
     attempts: [ann retract scorer/1 fail]
   - name: teams
-    depth: 4
+    depth: 5
     policies: [strict, small]
     starts: [live]
     questions: [scorer/1, ranker/1, scorer/1 staging]
@@ -187,7 +187,7 @@ searches:
       ria+rob override ranker/1 revoke, ria+rob exempt ranker/1 from scorer/1 quarantine]
     attempts: [ted+tia release scorer/1, sam+sue override scorer/1 quarantine]
   - name: data
-    depth: 4
+    depth: 5
     policies: [strict, small]
     starts: [approved]
     questions: [scorer/1, ranker/1]
@@ -196,7 +196,7 @@ searches:
       ria+rob override-entirely dataset/train, ria+rob exempt scorer/1 from dataset/train withdraw-data,
       dev deploy scorer/1, adam+bea publish open, adam+cal publish lax, adam+bea compromise cal, wait 10d]
   - name: sources
-    depth: 4
+    depth: 5
     policies: [strict]
     starts: [merged]
     questions: [ranker/merge, scorer/1]
@@ -205,7 +205,7 @@ searches:
       eva fail scorer/1, eva pass scorer/1, tia pass ranker/merge, ria quarantine-data dataset/train,
       ann retire scorer/1]
   - name: recipe
-    depth: 4
+    depth: 5
     policies: [strict, open]
     starts: [trained]
     questions: [scorer/2]
@@ -213,7 +213,7 @@ searches:
       eva fail scorer/2, eva retract scorer/2 pass, val withdraw-approval scorer/2, adam revoke-role val approver,
       adam+cal grant nat approver, adam+cal publish lax, adam+bea compromise cal, adam+bea compromise val]
   - name: retraction
-    depth: 4
+    depth: 5
     policies: [strict, open]
     starts: [mistaken]
     questions: [scorer/1]
@@ -223,7 +223,7 @@ searches:
       adam+bea compromise cal, adam+bea compromise rob]
     attempts: [ria+rob retract-registration scorer/1]
   - name: keys
-    depth: 4
+    depth: 5
     policies: [strict]
     starts: [voted, approved]
     questions: [scorer/1]
@@ -231,14 +231,14 @@ searches:
       adam+bea compromise eva, ann request scorer/1, val vote scorer/1, vic vote scorer/1, dev promote scorer/1,
       eli pass scorer/1]
   - name: grants
-    depth: 5
+    depth: 6
     policies: [small, open]
     starts: [requested]
     questions: [scorer/1]
     actions: [adam+cal grant nat approver, adam+bea grant nat approver 5d, adam revoke-role nat approver,
       nat vote scorer/1, dev promote scorer/1, adam+bea compromise cal, wait 10d]
   - name: overrides
-    depth: 4
+    depth: 5
     policies: [strict, open]
     starts: [quarantined, failed]
     questions: [scorer/1]
@@ -246,14 +246,51 @@ searches:
       ria+nat override scorer/1 fail, nat+ria release scorer/1, nat pass scorer/1, eva retract scorer/1 fail,
       adam+bea compromise cal, adam+bea compromise ria, adam+bea compromise eva last-signature]
   - name: forgery
-    depth: 5
+    depth: 6
     policies: [strict, open]
     starts: [requested]
     questions: [scorer/1]
     actions: [adam+cal publish lax, adam publish small, adam grant nat approver, ann request scorer/1,
       nat vote scorer/1, val vote scorer/1, dev promote scorer/1, adam+bea compromise cal]
+  - name: forged-evidence
+    depth: 5
+    policies: [strict]
+    starts: [approved]
+    questions: [scorer/1]
+    actions: [adam+cal publish lax, adam+bea publish lax, nat pass scorer/1, eva fail scorer/1,
+      eva retract scorer/1 oldest pass, dev deploy scorer/1, ria withdraw-data dataset/train, adam+bea compromise cal]
+  - name: evaluators
+    depth: 5
+    policies: [open]
+    starts: [voted]
+    questions: [scorer/1]
+    actions: [nat pass scorer/1, eva pass scorer/1 bias, eva retract scorer/1 pass, eva retract scorer/1 oldest pass,
+      adam+cal grant nat evaluator, adam revoke-role eva evaluator, dev promote scorer/1, adam+bea compromise cal]
+  - name: scopes
+    depth: 5
+    policies: [small]
+    starts: [approved, quarantined, failed]
+    questions: [scorer/1, ranker/1]
+    actions: [adam+cal grant sam reviewer ranker, adam+cal grant tia evaluator scorer, sam quarantine scorer/1,
+      sam release scorer/1, tia pass ranker/1, tia fail ranker/1, eva fail ranker/1, adam+bea compromise cal]
+  - name: suspension
+    depth: 8
+    policies: [small, open]
+    starts: [requested]
+    questions: [scorer/1]
+    actions: [adam suspend val, adam+cal reinstate val, val vote scorer/1, dev promote scorer/1,
+      adam+bea compromise cal]
+  - name: ended
+    depth: 4
+    policies: [small]
+    starts: [mistaken]
+    questions: [scorer/1, ranker/1]
+    actions: [ann retire scorer/mistake, ria+rob retract-registration scorer/mistake, sam+sue revoke scorer/mistake,
+      ria+rob revoke scorer/mistake, ria+rob override scorer/mistake revoke, ria quarantine scorer/mistake,
+      ria+rob release scorer/mistake, eva fail scorer/mistake, eva pass scorer/mistake, ria withdraw-data dataset/extra,
+      ria withdraw-data dataset/extra 5d, ria+rob override dataset/extra withdraw-data]
   - name: admins
-    depth: 3
+    depth: 4
     policies: [strict, small]
     starts: [approved]
     questions: [scorer/1]
@@ -262,14 +299,14 @@ searches:
       adam+bea publish open, adam+cal publish lax, wait 10d]
     attempts: [adam+bea publish misspelt]
   - name: caps
-    depth: 4
+    depth: 5
     policies: [strict]
     starts: [crowded]
     questions: [scorer/1, ranker/1]
     actions: [eva fail scorer/1, eva pass scorer/1, eva fail scorer/1 latency, eli pass scorer/1, tia fail ranker/1,
       eva retract scorer/1 pass, ria quarantine scorer/1, ria+rob release scorer/1, adam+bea compromise rob]
   - name: shortlist
-    depth: 4
+    depth: 5
     policies: [strict]
     starts: [repeated]
     questions: [scorer/1]
@@ -278,7 +315,7 @@ searches:
       ann register scorer/mistake, wait 30d]
   - name: upgrade
     level: 6
-    depth: 4
+    depth: 5
     policies: [strict]
     starts: [voted, live, crowded]
     questions: [scorer/1]
@@ -286,13 +323,18 @@ searches:
       eva pass scorer/1, eva retract scorer/1 pass, ria quarantine scorer/1, ria+rob release scorer/1,
       adam+cal publish lax, adam+bea compromise cal, adam+bea compromise rob]
   - name: all
+    depth: 3
+    policies: [open]
+    starts: [live]
+    questions: [scorer/1, ranker/1, scorer/1 staging]
+  - name: all-elsewhere
     depth: 2
-    policies: [strict, small, open]
-    starts: [voted, live, trained]
-    questions: [scorer/1, ranker/1, scorer/2, scorer/1 staging]
+    policies: [strict, small]
+    starts: [voted, trained, mistaken]
+    questions: [scorer/1, ranker/1, scorer/2]
   - name: all-upgraded
     level: 6
-    depth: 2
+    depth: 3
     policies: [strict, open]
     starts: [live]
     questions: [scorer/1, ranker/1]
