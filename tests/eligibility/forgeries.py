@@ -32,6 +32,7 @@ class Forgeries(ResultLists):
         self.replaced: set[int] = set()  # the publications that never come into force
         self.rules_since: dict[int, int] = {}  # for each cancellation, the step that published its rules
         self.outcomes: dict[int, dict[Policy, Outcome | None]] = {}  # by step; None: the policy would deny it
+        self.decided_by: dict[int, int] = {}  # for each step, the one that published the rules in force
         self.void: set[int] = set()
         self.is_retrial = False
         self.fixed_tier: int | None = None
@@ -131,6 +132,7 @@ class Forgeries(ResultLists):
             self.pending, self.pending_cancels = replace(self.pending, policy=self.policy), True
 
     def apply(self, step: Step) -> None:
+        self.decided_by[step.id] = self.published
         publications = [each.step for each in self.all("policy publish")]
         may_be_forged = any(each.by[0] in FORGERS for each in publications)
         if may_be_forged and self.level > 6 and step.command in ("promote", "release"):
@@ -153,8 +155,8 @@ class Forgeries(ResultLists):
         return super().tier(version) if self.fixed_tier is None else self.fixed_tier
 
     def is_under_forged_policy(self, record: Record) -> bool:
-        earlier = [each for each in self.all("policy publish") if each.step.id < record.step.id]
-        return not all(map(self.trusted, [each for each in earlier if each.step.time <= record.time][-1:]))
+        publication = self.records.get(self.decided_by[record.step.id])
+        return publication is not None and not self.trusted(publication)
 
     @contextmanager
     def honest_terms(self, version: Subject, environment: str) -> Iterator[bool]:
