@@ -56,7 +56,8 @@ const struct page_event *page_policy(const struct page *page, uint64_t version)
     return NULL;
 }
 
-/* A policy that is pending, or was replaced while it was, has never been in force. */
+/* A policy that is pending, or was replaced while it was, has never been in force. A forged
+ * policy replaces none, so the compromised keys must be known. */
 static void learn_notice(struct page *page, struct page_event *to)
 {
     static const struct page_words replaced = {
@@ -65,6 +66,7 @@ static void learn_notice(struct page *page, struct page_event *to)
 
     if (to->item->event.policy_published.delay_ms > page->pack->time_ms - to->time_ms)
         to->publishes = false;
+    if (page_is_compromised(page, &to->item->record)) return;
     for (struct page_event *earlier = page->events; earlier < to; earlier++) {
         if (earlier->type != EVENT_POLICY_PUBLISHED || !earlier->allowed ||
             earlier->item->event.policy_published.delay_ms <= to->time_ms - earlier->time_ms)
@@ -91,7 +93,6 @@ static void learn_policy(struct page *page, struct page_event *to)
     hash_sha256(encoded.data, encoded.size, &digest);
     if (to->publishes)
         out_put(page->policies, OUT_HEX(digest.bytes), out_json_number(to->index));
-    if (!founds && page->pack->edition >= 5) learn_notice(page, to);
     page->err = policy_decode(encoded, page->arena, policy, NULL);
 }
 
@@ -354,6 +355,9 @@ static void write_page(struct page *page)
     for (uint32_t i = 0; i < page->pack->count && page->err == TALLY_OK; i++)
         learn_record(page, i);
     if (page->err != TALLY_OK) return;
+    for (uint32_t i = 0; i < page->pack->count && page->pack->edition >= 5; i++)
+        if (page->events[i].allowed && page->events[i].type == EVENT_POLICY_PUBLISHED)
+            learn_notice(page, &page->events[i]);
     prefer_unretracted(page);
     page_learn_names(page);
     page_opening(page);
