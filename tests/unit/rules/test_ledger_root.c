@@ -243,11 +243,12 @@ static uint64_t deciding_policy(void)
 }
 
 /* The bits of _i choose which of four policies are replaced, and from which one on the admin's
- * key is compromised. Some runs bury them under more versions than the fallback examines. */
-START_TEST(a_replaced_policy_never_decides)
+ * key is compromised. Some runs bury them under more versions than a check examines. The
+ * newest unaffected policy returns, because only a forged one can have replaced it. */
+START_TEST(replaced_and_forged_policies)
 {
     const uint64_t count = _i % 21 == 1 ? 70 : 5, first_forged = 1 + (uint64_t)_i / 16;
-    uint64_t in_force = 0, fallback = 0, since = 0;
+    uint64_t in_force = 0, fallback = first_forged - 1, since = 0;
 
     ledger_run_close(&run);
     ledger_run_open_level(&run, LEVEL_AGEING);
@@ -269,7 +270,7 @@ START_TEST(a_replaced_policy_never_decides)
         if (version <= 4 && (_i >> (version - 1) & 1) != 0) continue;
         run.chain.time_ms = effective_ms;
         in_force = version;
-        if ((version < first_forged && count < 64) || fallback == 0) fallback = version;
+        if (fallback == 0) fallback = version;
         ck_assert_uint_eq(deciding_policy(), in_force);
     }
     alone(trust_run_compromised(&run, ADMIN, ADMIN, since), 0);
@@ -512,7 +513,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, the_way_back);
     tcase_add_test(tc, a_crowded_way_back);
     tcase_add_test(tc, a_buried_policy);
-    tcase_add_loop_test(tc, a_replaced_policy_never_decides, 0, 16 * 5);
+    tcase_add_loop_test(tc, replaced_and_forged_policies, 0, 16 * 5);
     tcase_add_test(tc, limits);
     tcase_add_test(tc, kept_by_mistake);
     tcase_add_loop_test(tc, every_type, 0, 2);

@@ -248,24 +248,26 @@ static enum tally_err judge_again(const struct entries *entries,
     return err == TALLY_OK ? policy_condition_put(entries, line, &condition) : err;
 }
 
-/* If a forged policy replaced the newest honest one, that one stands in for the newest version,
- * which takes over its schedule. A ledger never returns to having no policy. */
-static enum tally_err restore_replaced(const struct entries *entries,
-                                       const struct compromises *compromises,
-                                       struct governance *governance)
+/* If forged policies replaced the newest honest one, or a check would not find it below them, it
+ * stands in for the newest version, which takes over its schedule. A ledger never returns to
+ * having no policy. */
+static enum tally_err restore_honest(const struct entries *entries,
+                                     const struct compromises *compromises,
+                                     struct governance *governance)
 {
     struct policy_note honest = {.replaced_ms = 0}, newest;
     uint64_t version = governance->newest + 1, due_ms = 0;
     bool is_forged = true;
     enum tally_err err = TALLY_OK;
 
-    for (int i = 0; i < POLICIES_BACK_MAX && is_forged && version > 1 && err == TALLY_OK; i++) {
+    while (is_forged && version > 1 && err == TALLY_OK) {
         due_ms = honest.replaced_ms;
         err = policy_note_get(entries, --version, &honest);
         if (err == TALLY_OK)
             err = compromise_check_record(entries, compromises, honest.index, &is_forged);
     }
-    if (err != TALLY_OK || is_forged || due_ms == 0) return err;
+    if (err != TALLY_OK || is_forged) return err;
+    if (due_ms == 0 && governance->newest - version < POLICIES_BACK_MAX) return TALLY_OK;
     const uint64_t previous = version - 1 - honest.replaced;
 
     err = policy_note_get(entries, governance->newest, &newest);
@@ -294,6 +296,6 @@ enum tally_err forgeries_undo(const struct event *event, struct facts *facts)
     /* A condition depends only on older ones, so one pass in this order is enough. */
     for (uint32_t line = LINE_OF_CONDITIONS; line < last && err == TALLY_OK; line++)
         err = judge_again(entries, &compromises, line + 1);
-    if (err == TALLY_OK) err = restore_replaced(entries, &compromises, &facts->governance);
+    if (err == TALLY_OK) err = restore_honest(entries, &compromises, &facts->governance);
     return err == TALLY_OK ? key_compromises_update(entries, facts->governance.lines) : err;
 }
