@@ -44,7 +44,7 @@ tally_area(artifacts
 tally_area(rules
   TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/sample
     eligibility/many_versions "explorer/(sample|itself)" "limits/.*"
-    "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|hosted|hosted_questions|odd_events|p256|policy_report|prompts|replicas|root|workflow)"
+    "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|forged_policy|hosted|hosted_questions|odd_events|p256|policy_report|prompts|replicas|root|workflow)"
   PROGRAMS eligibility_driver replica)
 
 tally_area(ageing
