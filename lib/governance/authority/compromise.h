@@ -10,7 +10,7 @@
  * authorisation chain has, for that key's rotation chain, a record at or after the start of the
  * compromise. Revoking a key does not have to visit any record.
  *
- * A policy condition (state/policy_conditions.h) that has failed counts as a compromised key. */
+ * A failed policy condition (state/policy_conditions.h) counts as a compromised key. */
 #ifndef AUTHORITY_COMPROMISE_H
 #define AUTHORITY_COMPROMISE_H
 

@@ -23,7 +23,7 @@ enum tally_err grounds_merge(struct arena *arena, struct grounds *grounds,
     return err;
 }
 
-/* Each policy brings new conditions, so one item stands for all of them. Its index is just below
+/* Each policy brings new conditions, so one item stands for them all. Its index is just below
  * the entry of its line, which counts down whenever a condition fails. */
 static enum tally_err generalise_condition(const struct entries *entries,
                                            struct auth_chain_item *item)

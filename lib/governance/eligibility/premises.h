@@ -40,7 +40,7 @@ TALLY_NODISCARD enum tally_err premises_warn_of_inputs(struct inquiry *inquiry,
                                                        const struct verdict *verdict,
                                                        struct warnings *warnings);
 
-/* An approval from below feature level 7 has no policy condition. If its policy is forged, decide
+/* An approval from below level 7 has no policy condition. If its policy is forged, decide
  * it by the one that stands in: add REASON(KEY_COMPROMISED), or apply that policy's lifetime to
  * the verdict's terms. The verdict must have its concerns. */
 TALLY_NODISCARD enum tally_err premises_judge_forged(struct inquiry *inquiry,

@@ -1,5 +1,5 @@
 /* Which records depend on a compromised key after a policy, a grant or a reinstatement was
- * forged. tests/eligibility has the answers that follow. The attacker has the key of STRANGER, a
+ * forged. tests/eligibility has the answers that follow. The attacker signs as STRANGER, a
  * third admin. */
 #include <check.h>
 

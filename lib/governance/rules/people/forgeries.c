@@ -248,7 +248,7 @@ static enum tally_err judge_again(const struct entries *entries,
     return err == TALLY_OK ? policy_condition_put(entries, line, &condition) : err;
 }
 
-/* If forged policies replaced the newest honest one, or a check would not find it below them, it
+/* If forged policies replaced the newest honest one, or a check cannot find it below them, it
  * stands in for the newest version, which takes over its schedule. A ledger never returns to
  * having no policy. */
 static enum tally_err restore_honest(const struct entries *entries,

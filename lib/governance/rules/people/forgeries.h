@@ -19,7 +19,8 @@ TALLY_NODISCARD enum tally_err forgeries_gather(struct govern *govern,
 TALLY_NODISCARD enum tally_err forgeries_add_condition(struct govern *govern,
                                                        const struct event *event,
                                                        struct facts *facts);
-/* Apply the declaration of a compromise, after people_change(), and update the list of compromises. Other events are ignored. */
+/* Apply the declaration of a compromise, after people_change(), and update the list of
+ * compromises. Other events are ignored. */
 govern_step forgeries_undo;
 
 #endif

@@ -1,4 +1,4 @@
-/* Each policy gets a copy of the facts and the real decide(). Most versions of a policy have the
+/* Each policy gets a copy of the facts and the real decide(). Most policy versions have the
  * same rules for the frequent events, and such versions share one decision. */
 #include "governance/rules/people/retrial.h"
 
