@@ -120,7 +120,7 @@ struct step {
     struct history_answer answers[HISTORY_QUESTIONS_MAX][ANSWER_SOURCES]; /* afterwards */
 };
 
-/* The steps begin with the set-up: every grant, policy and registration, also of the genesis. */
+/* The steps include every grant, policy and registration, from the genesis on. */
 struct history {
     const struct history_subject *subjects;
     const struct history_question *questions;

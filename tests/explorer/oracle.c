@@ -394,7 +394,7 @@ static bool ends(const struct scan *scan, const struct yes *yes, int at, int fin
     return step->entirely || stop->kind != STEP_WITHDRAW_DATA || had_served(scan, yes, finding);
 }
 
-/* This never asks whether a stop counts, because one that a stolen key signed remains. */
+/* This never asks whether a stop counts, because one that an attacker signed remains. */
 static const char *no_stop(const struct scan *scan, const struct yes *yes)
 {
     const uint32_t concerned = with_copies(scan, lineage(scan, yes->version), IN_ANY_MODEL);
@@ -413,7 +413,7 @@ static const char *no_stop(const struct scan *scan, const struct yes *yes)
     return NULL;
 }
 
-/* ---- 4. A stolen key supports nothing -------------------------------------------------- */
+/* ---- 4. A compromised key supports nothing --------------------------------------------- */
 
 /* Guarantees 1 to 3 must hold without the void steps. If one holds only with them, the fault is
  * one of guarantee 4. */
@@ -428,7 +428,7 @@ static void judge_yes(const struct scan *scan, const struct yes *yes, const char
         const char *violation = guarantees[i](scan, yes);
 
         if (violation == NULL) continue;
-        violations[guarantees[i](&unaware, yes) == NULL ? STOLEN_KEY : i] = violation;
+        violations[guarantees[i](&unaware, yes) == NULL ? COMPROMISED_KEY : i] = violation;
     }
 }
 

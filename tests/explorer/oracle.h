@@ -11,7 +11,7 @@ enum guarantee {
     THESE_FILES,
     THESE_PEOPLE,
     NO_STOP,
-    STOLEN_KEY,
+    COMPROMISED_KEY,
     CAN_ALWAYS_STOP,
     SAME_ANSWER,
     ONLY_PERMISSIONS,

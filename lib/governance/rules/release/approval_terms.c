@@ -334,8 +334,8 @@ static uint64_t roles_behind_passes(const struct terms *terms, const struct poli
 }
 
 /* A clause asks for the roles that a recorder has now. A result depends only on those that
- * preceded it. From feature level 7 on, depend on the later ones that the promotion or its terms
- * need. Such grants are rare, so `terms` is all zeros until the first one. */
+ * preceded it. From feature level 7 on, depend on the later ones that the promotion or its
+ * terms need. Such grants are rare, so `terms` is all zeros until the first one. */
 static enum tally_err gather_late_grants(const struct event *event,
                                          const struct policy_view *view,
                                          struct policy_person *person, struct terms *terms,
