@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Rules that need no compiler: words, tests, sizes, error codes, links, the top level, machine paths.
+"""Rules that need no compiler: words, tests, sizes, error codes, links, guarantees, the top level, machine paths.
 
 Prints each fault as file:line; exit status 1 if there is one. Looks at every file that git tracks or would."""
 import pathlib
@@ -97,6 +97,21 @@ def check_errors():
             fault(path, 0, f"{name}: exit statuses from 64 on have another meaning")
 
 
+def check_guarantees() -> None:
+    """Each guarantee names its conditions and its tests, and those tests exist."""
+    path = pathlib.PurePosixPath("docs/guarantees.md")
+    guarantees = re.findall(r"^### (\d+)\. (.*?)(?=^#)", text_of(path), re.M | re.S)
+    if not guarantees:
+        fault(path, 0, "no heading of the form '### 1. Name' states a guarantee")
+    for number, text in guarantees:
+        tests = re.findall(r"`([^`]+)`", text.partition("**Tests.**")[2])
+        if "**Conditions.**" not in text or not tests:
+            fault(path, 0, f"guarantee {number} must name its conditions and its tests")
+        for test in tests:
+            if not (ROOT / test).is_file():
+                fault(path, 0, f"guarantee {number} names the test {test}, which does not exist")
+
+
 def anchors(text):
     """The anchors that a page's headings give."""
     headings = re.findall(r"^#+ +(.*)$", text, re.M)
@@ -141,6 +156,7 @@ def main():
             check_links(path, text)
             check_prose(path, text)
     check_errors()
+    check_guarantees()
     print("\n".join(faults), end="\n" if faults else "")
     return 1 if faults else 0
 
