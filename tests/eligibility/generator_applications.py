@@ -116,7 +116,11 @@ class ApplicationRegistrations(Registrations):
             base = self.hosted_base(self.pick((GPT, GPT, NOVA)) if identifier.startswith("azure") else GPT)
         data = self.some_inputs()[1:] if is_tuned(identifier) else []
         name = self.fresh(self.pick(MODELS[:2] * 2 + MODELS) + "/version/v")
-        return self.add_version(name, "full", hosted(identifier, self.pick(("", *FOLDERS))), (base.name, *data))
+        artifact = hosted(identifier, self.pick(("", *FOLDERS)))
+        owners = [each for each in self.subjects("version") if each.hosted == identifier and not each.is_application]
+        if owners and is_tuned(identifier) and self.model.level > 6 and self.chance(0.3):
+            base, artifact = self.hosted_base(identifier), self.artifact_of(owners[-1])  # now as an application
+        return self.add_version(name, "full", artifact, (base.name, *data))
 
     def register(self) -> Subject:
         if self.model.level >= 5 and self.chance(self.hosted):

@@ -233,7 +233,7 @@ class Lineage:
         if is_movable(artifact.hosted) and artifact.prompts and base.hosted and not others:
             application.own |= pairs(base.own)
         application.contains = application.own | pairs(artifact.secondary)
-        if first and not self.differ_in_kind(application, first, True):
+        if first and (not self.differ_in_kind(application, first, True) or first.is_version and application.level > 6):
             application.contains |= first.contains
         if not is_tuned(artifact.hosted):  # the findings against a version of level 5 keep their reach
             digests = artifact.primary | artifact.secondary

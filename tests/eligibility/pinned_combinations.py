@@ -18,6 +18,7 @@ from properties_surfaces import compare_lineage, compare_overdue
 AT_LEAST = Limit("auc", "", "at_least", "0.7")
 HELD_OUT = Clause("holdout", (AT_LEAST,), test_data="not_training")
 BY_SIZE = (Clause("holdout", (NO_DROP,), min_samples=100), Clause("holdout", (NO_DROP,)))
+LENIENT = tuple(each._replace(limits=(Limit("auc", "", "max_drop", "0.1"),)) for each in BY_SIZE)
 
 
 def measure(script: Script, version: str, auc: str, **fields: Any) -> int:
@@ -415,6 +416,34 @@ def conversion_and_source_overlap_a_third_set(script: Script) -> None:
     script.expect(Question("new", "production"), "", "tested_on_training_data")
 
 
+def premises_with_different_baselines(script: Script) -> None:
+    """A tightened clause is compared with the baseline that has its own minimum of samples."""
+    script.set_up()
+    measure(script, A1, "0.8", samples=200)
+    script.approve(A1)
+    measure(script, A1, "0.9", samples=50)
+    script.do("register", A2, word="adapter", artifact=Artifact("new"), names=("base/b1",))
+    measure(script, A2, "0.85", samples=200)
+    script.approve(A2)
+    for clauses, warnings in (((BY_SIZE[0], LENIENT[1]), ()), ((LENIENT[0], BY_SIZE[1]), ("stricter_policy",))):
+        script.administer("policy publish", "policy/generated", policy=Policy(quality=clauses))
+        script.expect(Question("new", "production"), "", *warnings)
+
+
+def application_with_the_files_of_a_failed_fine_tune(script: Script) -> None:
+    """The failure stops the same artifact, although the base has another origin and another behaviour."""
+    script.set_up()
+    host(script, "model/a/version/v3", "p2", TUNED)
+    tuned = host(script, A2, "p1", TUNED)
+    if script.session.model.level < 7:
+        script.generator.upgrade(7)
+    script.do("base register", "base/b3", artifact=hosted(TUNED))
+    script.do("register", B1, word="full", artifact=hosted(TUNED, "p1"), names=("base/b3",))
+    script.approve(B1)
+    script.do("evaluate", A2, ("gus",), word="failed", test=HOLDOUT)
+    script.expect(tuned._replace(version=B1), "evaluation_failed")
+
+
 def retraction_of_a_replacement(script: Script) -> None:
     """An author who retracted the original result cannot undo another person's retraction of its replacement."""
     script.set_up()
@@ -526,6 +555,10 @@ PINNED_COMBINATIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(quality=BY_SIZE), clauses_with_different_baselines),
     (6, Policy(quality=BY_SIZE[::-1]), clauses_with_different_baselines),
     (6, Policy(), conversion_and_source_overlap_a_third_set),
+    (7, Policy(quality=LENIENT), premises_with_different_baselines),
+    (7, Policy(quality=LENIENT[::-1]), premises_with_different_baselines),
+    (5, Policy(), application_with_the_files_of_a_failed_fine_tune),
+    (7, Policy(), application_with_the_files_of_a_failed_fine_tune),
     (6, Policy(), retraction_of_a_replacement),
     (6, Policy(), split_beside_another_part_of_converted_data),
     (6, Policy(quality=(HELD_OUT,)), source_of_splits_becomes_training_data),

@@ -193,7 +193,9 @@ class Premises(Retractions):
             (clause, limit, test): found
             for clause in self.clauses(version, environment, tier)
             for limit in clause.limits
-            for (met, kept, test), found in approval.baselines.items()
+            for (met, kept, test), found in sorted(  # the last one applies
+                approval.baselines.items(), key=lambda each: each[0][0].min_samples == clause.min_samples
+            )
             if limit.kind in RELATIVE and is_alike(clause, met) and limit[:2] == kept[:2]
         }
         return approval._replace(tier=tier, baselines=baselines | approval.baselines)

@@ -103,7 +103,17 @@ static bool was_for(const struct terms *terms, const struct approval_pass *pass,
            terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
 }
 
-/* Similar clauses can have different baselines, because `min_samples` selects among results. */
+static bool has_same_minimum(const struct terms *terms, const struct approval_pass *pass,
+                             const struct requirement *clause)
+{
+    return was_for(terms, pass, clause) &&
+           thresholds_min_samples(
+               &terms->requirements.items[pass->requirement - 1].thresholds) ==
+               thresholds_min_samples(&clause->thresholds);
+}
+
+/* Similar clauses can have different baselines, because `min_samples` selects among results.
+ * For an approval of feature level 7, it also selects those of a later policy's clause. */
 static bool has_own_baseline(const struct terms *terms, const struct requirement *clause,
                              const struct approval_pass *other)
 {
@@ -112,7 +122,9 @@ static bool has_own_baseline(const struct terms *terms, const struct requirement
 
         if (pass->compared && pass->requirement != 0 &&
             pass->requirement != other->requirement &&
-            clause == &terms->requirements.items[pass->requirement - 1] &&
+            (clause == &terms->requirements.items[pass->requirement - 1] ||
+             (terms->of_level_7 && has_same_minimum(terms, pass, clause) &&
+              !has_same_minimum(terms, other, clause))) &&
             strcmp(pass->suite, other->suite) == 0 && hash_equal(&pass->tests, &other->tests))
             return true;
     }

@@ -245,7 +245,9 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
         first.is_application != registration->is_application) {
         if (registration->is_application)
             err = names_add_all(entries->arena, &registration->authors, &first.authors);
-        first = (struct registration){.index = 0};
+        /* A fine-tune's failure must stop its files, which the base does not have. */
+        if (level < LEVEL_AGEING || !registration->is_application || first.kind == 0)
+            first = (struct registration){.index = 0};
     }
     if (err != TALLY_OK) return err;
     if (registration->hosted != NULL && registration->is_application)
