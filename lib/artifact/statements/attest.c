@@ -319,8 +319,13 @@ static enum tally_err add_claim(struct reader *reader, const struct entry *first
     uint8_t *digests = NULL;
 
     if (first->kind == NULL) return TALLY_OK;
-    if (claims->count > 0 && strcmp(claim[-1].path, first->name) == 0)
-        return TALLY_OK; /* duplicate subject: only one is compared */
+    if (claims->count > 0 && strcmp(claim[-1].path, first->name) == 0) {
+        /* A path has one claim, so a subject that states another digest is not compared. */
+        if (claim[-1].kind == first->kind &&
+            bytes_equal(claim[-1].digests, bytes_of(first->digest, size)))
+            file->claim = &claim[-1];
+        return TALLY_OK;
+    }
     digests = arena_alloc(reader->arena, count * size);
     if (digests == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) memcpy(digests + i * size, first[i].digest, size);
@@ -601,6 +606,7 @@ struct beside {
     const struct tally_manifest *manifest;
     const struct tally_manifest_file **by_digest; /* sorted by digest, then by base name */
     bool *matched, *named;                        /* indexed like the manifest's files */
+    bool has_skipped; /* a supported digest of a present file was not compared */
 };
 
 /* Return the path's index in the manifest, or files_count if it is absent. */
@@ -729,7 +735,8 @@ static enum compare_answer overall_answer(const struct beside *comparison,
     for (size_t i = 0; i < comparison->manifest->files_count; i++)
         all_matched = all_matched && comparison->matched[i];
     if (counts[COMPARE_DIFFERS] > 0) return COMPARE_OTHER;
-    if (all_matched) return COMPARE_SAME; /* the other named files are stored elsewhere */
+    if (all_matched) /* the other named files are stored elsewhere */
+        return comparison->has_skipped ? COMPARE_UNSURE : COMPARE_SAME;
     if (counts[COMPARE_MISSING] > 0) return COMPARE_OTHER;
     if (compared->unsigned_count > 0) return COMPARE_OTHER;
     return counts[COMPARE_NOT_COMPARED] > 0 ? COMPARE_UNSURE : COMPARE_SAME;
@@ -757,7 +764,10 @@ enum tally_err compare_directory(const struct attest_view *view,
         matches[i] = match_file(&comparison, &statement->files[i]);
     for (uint32_t i = 0; i < statement->files_count; i++) {
         const size_t at = find_path(manifest, statement->files[i].name);
+        const char *algorithm = statement->files[i].algorithm;
 
+        comparison.has_skipped |= matches[i] == COMPARE_NOT_COMPARED && at < count &&
+                                  digest_kind(algorithm, strlen(algorithm)) != NULL;
         /* A copy elsewhere counts only if another subject matches the file at this path. */
         if (matches[i] == COMPARE_MATCHES && at < count && !comparison.matched[at])
             matches[i] = COMPARE_DIFFERS;

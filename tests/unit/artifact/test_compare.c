@@ -230,6 +230,15 @@ START_TEST(subjects)
           {"weights", "sha256", "0123456789"},
           {"sub/empty", "sha256", ""},
           {"page", "sha256", "other"}}},
+        /* A file is read for one digest besides its SHA-256, so a further one is not verified. */
+        {COMPARE_SAME,
+         {{"weights", "sha512", "0123456789"}, {"weights", "sha512", "0123456789"}}},
+        {COMPARE_UNSURE,
+         {{"config", "sha256", "rank 8"},
+          {"sub/config", "sha256", "rank 16"},
+          {"sub/empty", "sha256", ""},
+          {"weights", "sha512", "0123456789"},
+          {"weights", "sha512", "other"}}},
         /* What nobody can compare here. */
         {COMPARE_UNSURE, {{"", "gitCommit", "history"}}},
         {COMPARE_UNSURE, {{"config", "sha256", "rank 8"}, {"weights", "sm3", "0123456789"}}},
