@@ -458,15 +458,41 @@ static enum tally_err apply_first(struct store *store, struct bytes block,
     return err;
 }
 
+/* The ledger's id covers only the body. The header has no signature, but follows from the
+ * body, and block 2 contains its hash. */
+static bool is_genesis_block(struct bytes block, const struct tally_hash *ledger_id,
+                             struct arena *arena)
+{
+    struct block_header header;
+    struct tally_hash hash;
+    struct record record;
+    uint8_t expected[BLOCK_HEADER_SIZE];
+
+    if (block_header_decode(block, &header, NULL) != TALLY_OK) return false;
+    const struct bytes body = block_body(block);
+
+    hash_leaf(body.data, body.size, &hash);
+    if (!hash_equal(&hash, ledger_id) || record_decode(body, arena, &record, NULL) != TALLY_OK)
+        return false;
+    header = (struct block_header){.kind = BLOCK_GENESIS,
+                                   .index = 1,
+                                   .time_ms = record.time_ms,
+                                   .body_size = (uint32_t)body.size};
+    hash_sha256(body.data, body.size, &header.body_hash);
+    block_header_encode(&header, expected);
+    return memcmp(expected, block.data, sizeof expected) == 0;
+}
+
 enum tally_err ledger_create_block(struct store *store, const struct tally_hash *ledger_id,
                                    struct bytes block, struct tally_diag *diag)
 {
-    struct block_header header;
-    struct tally_hash hash = {0};
+    struct arena *arena = NULL;
 
-    if (block_header_decode(block, &header, diag) == TALLY_OK)
-        hash_leaf(block_body(block).data, block_body(block).size, &hash);
-    if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1)
+    if (arena_open(0, &arena) != TALLY_OK) return TALLY_E_NO_MEMORY;
+    const bool is_genesis = is_genesis_block(block, ledger_id, arena);
+
+    arena_close(arena);
+    if (!is_genesis)
         return fail(diag, TALLY_E_CORRUPT, "the block is not the genesis block of this ledger");
     if (store_last(store) != 0)
         return fail(diag, TALLY_E_CONFLICT, "the database already contains a ledger");

@@ -421,6 +421,25 @@ START_TEST(record_times_never_fall)
 }
 END_TEST
 
+/* The store stays empty, so that a rebuild can try its other copy of the block. */
+START_TEST(a_damaged_header_of_the_genesis_block_is_refused)
+{
+    const struct bytes block = arena_copy(run.fixture.arena, run.fixture.genesis_block);
+    const struct tally_hash *id = &run.fixture.ledger_id;
+    struct store *store = NULL;
+
+    ck_assert_int_eq(store_mem_open(&store), TALLY_OK);
+    for (size_t i = 0; i < BLOCK_HEADER_SIZE; i++) {
+        ((uint8_t *)block.data)[i] ^= 1;
+        ck_assert_int_eq(ledger_create_block(store, id, block, NULL), TALLY_E_CORRUPT);
+        ck_assert_uint_eq(store_last(store), 0);
+        ((uint8_t *)block.data)[i] ^= 1;
+    }
+    ck_assert_int_eq(ledger_create_block(store, id, block, NULL), TALLY_OK);
+    store_close(store);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("ledger");
@@ -439,6 +458,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, block_without_records);
     tcase_add_test(tc, failed_flush);
     tcase_add_test(tc, record_times_never_fall);
+    tcase_add_test(tc, a_damaged_header_of_the_genesis_block_is_refused);
     suite_add_tcase(suite, tc);
     return suite;
 }
