@@ -42,8 +42,8 @@ enum tally_err history_decode(const struct tally_bytes *leaf, struct arena *aren
     return record_event(record, arena, &ret_event->event, diag);
 }
 
-static enum tally_err take_record(struct reading *reading, const struct tally_bytes *leaf,
-                                  struct tally_diag *diag)
+static enum tally_err take_record(struct reading *reading, uint32_t type,
+                                  const struct tally_bytes *leaf, struct tally_diag *diag)
 {
     struct history *history = reading->history;
     struct history_event event;
@@ -51,6 +51,8 @@ static enum tally_err take_record(struct reading *reading, const struct tally_by
     if (reading->visit != NULL) arena_reset(reading->arena, 0);
     const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    /* Callers read the payload of the type that they asked for, whatever the node sends. */
+    if (type != 0 && (uint32_t)event.event.type != type) return TALLY_OK;
     if (reading->visit != NULL) return reading->visit(reading->context, &event);
     return ARENA_APPEND(reading->arena, history->events, history->count, event);
 }
@@ -77,7 +79,7 @@ static enum tally_err read_pages(struct cluster cluster, struct tally_log_query 
         err = cluster.calls->log(cluster.client, &query, &result, diag);
         if (err != TALLY_OK) break;
         for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
-            err = take_record(reading, &result->records[i], diag);
+            err = take_record(reading, query.type, &result->records[i], diag);
         is_end = result->next >= result->size || result->next <= query.from ||
                  (query.to != 0 && result->next >= query.to);
         query.from = result->next;

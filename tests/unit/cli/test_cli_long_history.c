@@ -5,7 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/allocated.h"
 #include "base/count.h"
+#include "client/build/defaults/defaults.h"
+#include "client/read/history.h"
 #include "diff/records.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
@@ -302,10 +305,44 @@ START_TEST(a_review_checks_no_retired_version)
 }
 END_TEST
 
+static enum tally_err log_of_any_type(struct tally_client *client,
+                                      const struct tally_log_query *query,
+                                      const struct tally_log_result **ret_result,
+                                      struct tally_diag *diag)
+{
+    struct tally_log_query wider = *query;
+
+    wider.type = 0;
+    return cluster_calls->log(client, &wider, ret_result, diag);
+}
+
+START_TEST(a_response_of_another_type_or_form_is_harmless)
+{
+    char name[LIMIT_SUBJECT_SIZE + 1];
+    struct arena *arena = arena_or_stop();
+    struct history found;
+
+    team_open(LEVEL_NEWEST);
+    struct cluster_calls calls = *cluster_calls;
+
+    calls.log = log_of_any_type;
+    ck_assert_int_eq(history_read((struct cluster){.calls = &calls}, NULL, EVENT_LEDGER_GENESIS,
+                                  arena, &found, NULL),
+                     TALLY_OK);
+    ck_assert_uint_eq(found.count, 1);
+    ck_assert_str_eq(find_short_version("", name), "");
+    ck_assert_str_eq(find_short_version("model/m", name), "model/m");
+    ck_assert_str_eq(find_short_version("model/m/version/1", name), "m/1");
+    arena_close(arena);
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli long history");
     TCase *all = tcase_create("all"), *rollbacks = tcase_create("rollbacks");
+    TCase *responses = tcase_create("responses");
 
     tcase_set_timeout(all, 300);
     tcase_add_loop_test(all, a_command_reads_no_more_in_a_later_year, 0, 2);
@@ -318,5 +355,7 @@ int main(void)
     tcase_set_timeout(rollbacks, 300);
     tcase_add_loop_test(rollbacks, a_rollback_passes_other_models_in_linear_time, 0, 2);
     suite_add_tcase(suite, rollbacks);
+    tcase_add_test(responses, a_response_of_another_type_or_form_is_harmless);
+    suite_add_tcase(suite, responses);
     return check_main(suite);
 }

@@ -154,6 +154,10 @@ const char *find_model(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
 
 const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
 {
+    if (event_subject_kind(subject, NULL) != SUBJECT_VERSION) { /* a node can send any text */
+        (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%s", subject);
+        return to;
+    }
     const char *model = subject + strlen("model/"), *end = strchr(model, '/');
 
     (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s/%s", (int)(end - model), model,
