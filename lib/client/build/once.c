@@ -92,25 +92,51 @@ static enum tally_err check_approval(struct workflow_run *run)
     return err;
 }
 
+/* Ask for a dry run of the command's event. The caller frees the result. */
+static enum tally_err try_repeated(struct workflow_run *run,
+                                   const struct tally_ask_result **ret_result)
+{
+    struct bytes event = {0};
+    enum tally_err err =
+        workflow_encode(run, 1, &run->repeated->event.ledger_id, &event, &run->diag);
+
+    *ret_result = NULL;
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
+    if (err != TALLY_OK) return err;
+    return run->cluster.calls->ask(run->cluster.client, event.data, event.size, ret_result,
+                                   &run->diag);
+}
+
+/* Metrics that were no failure before an approval can miss its relative limits now. */
+static enum tally_err check_approved_limits(struct workflow_run *run)
+{
+    const struct tally_ask_result *result = NULL;
+
+    if (run->repeated == NULL || run->repeated->event.metrics.count == 0) return TALLY_OK;
+    const enum tally_err err = try_repeated(run, &result);
+
+    if (err != TALLY_OK) return find_checked(run, err);
+    if (result->outcome.allowed &&
+        strstr(result->why, "misses a threshold of a current approval") != NULL)
+        run->repeated = NULL;
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
 /* A retracted failure is recorded again, but a retracted pass must not be restored. Only a dry
  * run tells whether metrics are a failure. */
 static enum tally_err check_retracted(struct workflow_run *run)
 {
     const struct event *same = &run->repeated->event;
     const struct tally_ask_result *result = NULL;
-    struct bytes event = {0};
 
     if (!event_is_stop(same)) return TALLY_OK;
     if (stop_is_stated(same)) {
         run->repeated = NULL;
         return TALLY_OK;
     }
-    enum tally_err err = workflow_encode(run, 1, &same->ledger_id, &event, &run->diag);
+    enum tally_err err = try_repeated(run, &result);
 
-    if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
-    if (err == TALLY_OK)
-        err = run->cluster.calls->ask(run->cluster.client, event.data, event.size, &result,
-                                      &run->diag);
     if (err != TALLY_OK) return find_checked(run, err);
     if (!result->outcome.allowed)
         err = context_failf(run->context, TALLY_E_INVALID,
@@ -130,7 +156,7 @@ static enum tally_err check_failure(struct workflow_run *run)
     const struct tally_approvals_query query = {.version = run->subject};
     const uint64_t index = run->repeated->index;
     const struct tally_approvals_result *version = NULL;
-    bool listed = false;
+    bool listed = false, blocks = false;
     const enum tally_err err =
         run->cluster.calls->approvals(run->cluster.client, &query, &version, &run->diag);
 
@@ -139,11 +165,13 @@ static enum tally_err check_failure(struct workflow_run *run)
         const struct tally_version_result *result = &version->judged[i];
 
         listed |= result->index == index;
+        blocks |= result->index == index && result->blocks;
         if (result->index == index && strcmp(result->outcome, "failed") == 0 && !result->blocks)
             run->repeated = NULL;
     }
     run->cluster.calls->free_result(version);
-    return listed ? TALLY_OK : check_retracted(run);
+    if (blocks) return TALLY_OK;
+    return listed ? check_approved_limits(run) : check_retracted(run);
 }
 
 static bool is_of_repeated_suite(void *context, const struct history_event *item)

@@ -380,6 +380,37 @@ START_TEST(a_proof_has_only_the_metrics_of_suites_with_thresholds)
 }
 END_TEST
 
+START_TEST(a_relative_limit_is_not_called_met_without_a_version_in_use)
+{
+    publish(gate(DROP));
+    evaluate("m/2", "measured", "auc=0.80");
+    team_do("ann", "request --version=m/2 --environment=production");
+    ck_assert_int_eq(cli_run("pending --cluster=u"), 0);
+    cli_must_print("max drop 0.01: not judged (no version is in use)\n");
+}
+END_TEST
+
+START_TEST(once_records_a_relative_miss_that_has_become_a_failure)
+{
+    static const char miss[] = EVALUATE "--once --version=m/2 --metrics=auc=0.5";
+
+    open_at(LEVEL_NEWEST);
+    team_approve("m/1");
+    publish(gate(DROP));
+    evaluate("m/1", "measured", "auc=0.9");
+    team_do("eve", "%s", miss);
+    team_do("eve", "%s", miss);
+    cli_must_print("unchanged");
+    evaluate("m/2", "measured", "auc=0.9");
+    team_do("ops", PROMOTE "m/2");
+    team_do("eve", "%s", miss);
+    team_answer("b", "evaluation_failed");
+    team_do("eve", "%s", miss);
+    cli_must_print("unchanged");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli thresholds");
@@ -402,6 +433,8 @@ int main(void)
     tcase_add_test(many, a_request_lists_the_newest_result);
     tcase_add_test(many, a_review_shows_an_archived_miss);
     tcase_add_test(many, a_proof_has_only_the_metrics_of_suites_with_thresholds);
+    tcase_add_test(all, a_relative_limit_is_not_called_met_without_a_version_in_use);
+    tcase_add_test(many, once_records_a_relative_miss_that_has_become_a_failure);
     suite_add_tcase(suite, many);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, older);

@@ -74,9 +74,17 @@ static const char *text_or(const json_t *metric, const char *key, const char *ab
     return out_text_in(metric, key)[0] == '\0' ? absent : out_text_in(metric, key);
 }
 
-static const char *outcome_text(const char *outcome)
+static const char *outcome_text(const json_t *metric)
 {
-    if (strcmp(outcome, "met") == 0) return "met";
+    const char *outcome = out_text_in(metric, "outcome");
+    const char *threshold = out_text_in(metric, "threshold");
+    const bool is_relative =
+        strcmp(threshold, "max_drop") == 0 || strcmp(threshold, "max_rise") == 0;
+
+    if (strcmp(outcome, "met") == 0)
+        return is_relative && out_text_in(metric, "value_in_use")[0] == '\0'
+                   ? "not judged (no version is in use)"
+                   : "met";
     if (strcmp(outcome, "too_few") == 0) return "TOO FEW";
     if (strcmp(outcome, "lacking") == 0) return "NOT MEASURED";
     return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
@@ -91,8 +99,7 @@ static json_t *cells_of(const json_t *metric)
 
     if (threshold[0] != '\0')
         (void)snprintf(limit, sizeof limit, "%s %s: %s", threshold,
-                       out_text_in(metric, "limit"),
-                       outcome_text(out_text_in(metric, "outcome")));
+                       out_text_in(metric, "limit"), outcome_text(metric));
     if ((underscore = strchr(limit, '_')) != NULL) *underscore = ' ';
     return json_pack("[s++, s+++, s, s, s]", out_text_in(metric, "category"), " ",
                      out_text_in(metric, "suite"), out_text_in(metric, "name"),
