@@ -266,6 +266,26 @@ START_TEST(the_signers_learn_of_uses_and_findings)
 }
 END_TEST
 
+START_TEST(a_pack_does_not_compare_with_a_copy_that_was_never_approved)
+{
+    open_ledger(LEVEL_NEWEST);
+    team_register("m/1", "a", "");
+    team_register("m/2", "a", "");
+    team_approve("m/2");
+    team_deploy("m/2", "a");
+    team_adapter("b", 2, "");
+    team_register("m/3", "b", "");
+    team_approve("m/3");
+    cli_fleet_export();
+    const char *changes = strstr(page_of("m/3"), "<section id=changes>");
+
+    ck_assert_ptr_nonnull(changes);
+    ck_assert_ptr_nonnull(strstr(changes, M2));
+    must_lack(changes, M1);
+    team_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_mistakes");
@@ -281,6 +301,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, a_retracted_version_is_not_led_to_end_a_finding);
     tcase_add_test(cases, a_void_retraction_is_shown_as_void);
     tcase_add_test(cases, the_signers_learn_of_uses_and_findings);
+    tcase_add_test(cases, a_pack_does_not_compare_with_a_copy_that_was_never_approved);
     suite_add_tcase(suite, cases);
     return suite;
 }

@@ -32,7 +32,26 @@ static void end_serving(struct pack_in_use *uses, struct pack_use_record at,
     }
 }
 
-/* An activation names only an artifact, which stands for its first version in the model. */
+/* Let the artifact stand for its version that was last approved in the environment. */
+static void prefer_approved(const struct pack_in_use *uses, struct pack_use_record *serving)
+{
+    for (uint32_t i = uses->count; i-- > 0;) {
+        const struct pack_use_record *item = &uses->items[i];
+
+        if (item->place != NULL || !hash_equal(&item->root, &serving->root) ||
+            strcmp(item->environment, serving->environment) != 0)
+            continue;
+        const char **root = MAP_GET(&uses->roots, item->version);
+
+        if (root == NULL || *root == NULL) continue;
+        serving->version = item->version;
+        serving->approved_by = item->index;
+        return;
+    }
+}
+
+/* An activation names only an artifact. Below edition 5, or without an approval, that stands
+ * for its first version in the model. */
 static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
                                        const struct event *event)
 {
@@ -49,6 +68,7 @@ static enum tally_err learn_deployment(struct pack_in_use *uses, uint64_t index,
     end_serving(uses, item,
                 activates && deployment->mode == 0 ? NULL : &deployment->manifest_root);
     item.version = version == NULL || *version == NULL ? "" : *version;
+    if (uses->edition >= 5) prefer_approved(uses, &item);
     return event->type == EVENT_DEPLOYMENT_RETIRED ? TALLY_OK : add_use(uses, item);
 }
 
@@ -101,6 +121,7 @@ static void learn_retraction(struct pack_in_use *uses, const char *version)
 
         if (strcmp(item->version, version) != 0) continue;
         if (item->place == NULL) approved_by = item->index;
+        if (item->approved_by != 0) continue;
         if (approved_by != 0)
             item->approved_by = approved_by;
         else if (*next != NULL)
@@ -126,7 +147,8 @@ enum tally_err pack_in_use_learn(struct pack_in_use *uses, uint64_t index,
     if (event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
     return add_use(uses, (struct pack_use_record){.index = index,
                                                   .version = event->subject,
-                                                  .environment = event->environment});
+                                                  .environment = event->environment,
+                                                  .root = event->transition.manifest_root});
 }
 
 bool pack_in_use_is_approval(const struct pack_in_use *uses, const struct pack_use_record *item)

@@ -20,12 +20,13 @@ struct pack_use_record {
     const char *place; /* an endpoint, or model/<name>@<alias>; NULL for an approval */
     struct tally_hash root;
     uint64_t ended_by;    /* the record that ended its serving there; 0: none did */
-    uint64_t approved_by; /* if the version was later retracted, an approval of it; or 0 */
+    uint64_t approved_by; /* the approval that ties the artifact to the version; or 0 */
 };
 
-/* Set `version` and `arena`, which holds everything, and zero the rest. */
+/* Set `version`, `edition` and `arena`, which holds everything, and zero the rest. */
 struct pack_in_use {
     const char *version;
+    uint32_t edition; /* of the pack */
     struct arena *arena;
     MAP_OF(const char *) known; /* root -> version; endpoint -> environment */
     struct pack_use_record *items;

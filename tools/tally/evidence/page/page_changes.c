@@ -558,7 +558,8 @@ static void put_approvals(struct page *page, const struct pack_in_use *uses)
 void page_changes(struct page *page)
 {
     const struct pack *pack = page->pack;
-    struct pack_in_use uses = {.version = pack->question.subject, .arena = page->arena};
+    struct pack_in_use uses = {
+        .version = pack->question.subject, .edition = pack->edition, .arena = page->arena};
 
     if (pack->edition < 3 || event_subject_kind(uses.version, NULL) != SUBJECT_VERSION) return;
     PAGE_EACH (page, event) {

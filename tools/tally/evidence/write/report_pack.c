@@ -28,7 +28,8 @@ static enum tally_err work_open(struct report *report)
 
     report->work = work;
     work->report = report;
-    work->uses = (struct pack_in_use){.version = report->subject, .arena = report->arena};
+    work->uses = (struct pack_in_use){
+        .version = report->subject, .edition = PACK_EDITION, .arena = report->arena};
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
