@@ -437,6 +437,7 @@ def malformed_status():
     for limit in ("100,0", "1 000", "1,0E+02"):
         report = saved(f"metric;value;max_samples\nauc;0,9;{limit}\n", "report.csv")
         refused(report, "'max_samples' is set", "--tool=t")
+    refused(saved("metric;value;max_samples\nauc;0,9;1,0E-01\n", "report.csv"), "'max_samples' is set", "--tool=t")
     Draft(saved("metric;value;max_samples\nauc;0,9;0,0\n", "report.csv"), "--tool=t")
     refused(saved("PK\3\4", "truncated.eval"), "not a complete", *typed, "--result=passed")
     Draft(saved("PK\3\4", "report.zip"), *typed, "--result=passed")

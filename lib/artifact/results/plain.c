@@ -57,9 +57,11 @@ bool plain_whole_number(const char *written, uint64_t *ret_number)
 static bool is_positive(const char *value)
 {
     const char first = value[strspn(value, "0., ")];
+    const char *end = value + strspn(value, "0123456789., ");
 
+    if ((end[0] == 'E' || end[0] == 'e') && end[1] == '-') end += 2;
     return tool_real(value) > 0 ||
-           (first >= '1' && first <= '9' && value[strspn(value, "0123456789., Ee+")] == '\0');
+           (first >= '1' && first <= '9' && end[strspn(end, "0123456789., Ee+")] == '\0');
 }
 
 const char *plain_sign(struct reader *reader, const char *name, const char *value)
