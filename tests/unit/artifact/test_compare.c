@@ -230,7 +230,7 @@ START_TEST(subjects)
           {"weights", "sha256", "0123456789"},
           {"sub/empty", "sha256", ""},
           {"page", "sha256", "other"}}},
-        /* A file is read for one digest besides its SHA-256, so a further one is not verified. */
+        /* Only one digest of a file is compared besides its SHA-256. */
         {COMPARE_SAME,
          {{"weights", "sha512", "0123456789"}, {"weights", "sha512", "0123456789"}}},
         {COMPARE_UNSURE,
