@@ -20,8 +20,8 @@ TALLY_NODISCARD enum tally_err submit_receipt(struct submit *submit,
                                               const struct tally_append_result *result,
                                               uint64_t deadline_ms);
 
-/* Is this a stop or a data set that is denied only because another event overtook it, and that the command
- * can build again? If so, it says so and sets submit->passed_over. */
+/* Is this a stop or a data set that is denied only because another event overtook it, and that
+ * the command can build again? If so, it says so and sets submit->passed_over. */
 bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome);
 /* Returns `err`, or TALLY_E_QUORUM if all went well except that the receipt is unwitnessed. */
 enum tally_err submit_status(const struct submit *submit, enum tally_err err);

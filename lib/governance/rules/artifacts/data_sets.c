@@ -54,7 +54,7 @@ static bool is_large(const struct event *event)
     return event_artifact(event, "data")->files_count >= EVENT_DATA_FILES_LISTED_MAX;
 }
 
-/* A new data set has no head, so its expected head names the newest registration that the client
+/* A new data set has no head, so its expected head is the newest registration that the client
  * has compared it with. That counts as its head unless a later one needs a comparison too. Two
  * data sets that list all of their files need none. */
 static enum tally_err gather_head(const struct event *event, struct facts *facts)
