@@ -769,7 +769,7 @@ static enum tally_err take_test(const struct report *report)
                : workflow_set_hash(run, "suite_digest", task->digest.bytes);
 }
 
-/* Completes the event of a copy of the run, and asks whether the ledger takes it for a failure. */
+/* Completes the event of a copy of the run, and asks the ledger whether it is a failure. */
 static bool misses_threshold(struct report *copy, const char *field, const char *measured)
 {
     struct workflow_run *run = copy->run;

@@ -1,6 +1,6 @@
 /* Searches for a publication that a policy always allows (policy_renewal.h).
  *
- * The publishers choose the delay, the actor, the cosigners and their meanings. The search first
+ * The publishers choose the delay, the actor, the cosigners and their meanings. The search
  * finds the possible actors of each PERMIT, and then fills the approval seats for each actor.
  * A clause about something that the publishers do not choose has its least favourable value. */
 #include "governance/policy/policy_renewal.h"
