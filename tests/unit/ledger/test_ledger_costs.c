@@ -25,7 +25,7 @@ static const struct {
     [EVALUATE] = {"evaluation.recorded", {6, 18, 7}},
     [REQUEST] = {"approval.requested", {2, 15, 3}},
     [APPROVE] = {"approval.granted", {3, 16, 4}},
-    [PROMOTE] = {"stage.transitioned", {8, 25, 6}},
+    [PROMOTE] = {"stage.transitioned", {8, 25, 7}},
     [MONITOR] = {"monitoring.reported", {1, 11, 1}},
     [NOTE] = {"annotation.added", {0, 13, 1}},
     [NOTES] = {"annotation.added*64", {0, 173, 76}},
