@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "explorer/notation.h"
 #include "explorer/real_ledger.h"
 #include "explorer/references.h"
 #include "explorer/state.h"
@@ -194,6 +195,7 @@ struct history_answer player_describe(const struct player *player,
     return described;
 }
 
+/* A role that expires does not prevent a lock-out, so the publications are tried much later. */
 static bool is_locked_out(struct player *player)
 {
     const struct actions *publications = &player->scenario.world->publications;
@@ -203,6 +205,7 @@ static bool is_locked_out(struct player *player)
         struct move move;
 
         begin_move(player, publications->items[i], &step, &move);
+        step.time_ms += 3650 * DAY_MS;
         if (decide_move(player, &step, &move) != NULL && player->verdict.allowed) return false;
     }
     return true;

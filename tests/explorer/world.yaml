@@ -100,7 +100,7 @@ policies:
       - {verbs: [quarantine], role: reviewer}
     further_rule: "require: notice, events: [policy.published], clauses: [{field: {name: delay, at_least: 1000}}]"
 
-# The admins are locked out if all of these would be denied.
+# The admins are locked out if all of these would be denied once every expiring role has ended.
 publications: [adam+bea publish lax, adam+cal publish lax, bea+cal publish lax, adam+nat publish lax,
   bea+nat publish lax, cal+nat publish lax, adam publish lax, bea publish lax, cal publish lax, nat publish lax]
 
