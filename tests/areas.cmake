@@ -85,7 +85,7 @@ tally_area(python
   TESTS process/test_python process/test_wheel
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(cli
-  TESTS unit/cli/ "process/test_(bare_seed|documents.*|mistakes|review|sandbox|short_commands|signers|stops|version_list)"
+  TESTS unit/cli/ "process/test_(bare_seed|class_inputs|documents.*|mistakes|review|sandbox|short_commands|signers|stops|version_list)"
   PROGRAMS tally-signer-pkcs11)
 tally_area(exec
   TESTS "process/test_(exec|observer|supervisor)"
