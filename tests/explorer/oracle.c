@@ -475,17 +475,11 @@ static bool is_permitted_stop(const struct scan *scan)
     return is_finding(step);
 }
 
-/* A declaration of compromise may leave only the root keys able to publish a policy. That
- * shows only later if the remaining administrators need a role that expires. */
+/* A declaration of compromise may leave only the root keys able to publish a policy. */
 static bool locks_out(const struct scan *scan, const struct step *last)
 {
-    bool role_expires = false;
-
-    for (const struct step *earlier = scan->steps; earlier < last; earlier++) {
-        if (earlier->kind == STEP_GRANT && earlier->until_ms != 0) role_expires = true;
-        if (earlier->locked_out || (earlier->kind == STEP_COMPROMISE && role_expires))
-            return false;
-    }
+    for (const struct step *earlier = scan->steps; earlier < last; earlier++)
+        if (earlier->locked_out) return false;
     return last->locked_out && last->kind != STEP_COMPROMISE;
 }
 
