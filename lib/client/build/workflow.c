@@ -685,7 +685,7 @@ static enum tally_err find_again(struct workflow_run *run)
 static enum tally_err find_answered(struct workflow_run *run)
 {
     const char *field = run->row->answers_field;
-    char option[WORKFLOW_OPTION_SIZE], nothing[64];
+    char option[WORKFLOW_OPTION_SIZE], nothing[320];
     struct find_choice choice = {0};
     const struct history_search search = {
         run->subject, .types = SEARCH_TYPES(run->row->answers, run->row->type)};
@@ -700,9 +700,21 @@ static enum tally_err find_answered(struct workflow_run *run)
             !history_is_answered(&history, &event->hash, run->row->type))
             find_add(&choice, &history.events[i]);
     }
-    (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
-                   event_type_name(run->row->answers));
-    err = find_choose(run, &choice, workflow_option(field, option), nothing);
+    const struct history_event *ended = history_newest(&history, run->row->type);
+    struct text text = text_begin(nothing, sizeof nothing);
+
+    (void)workflow_option(field, option);
+    text_put(&text, "there is no open %s event", event_type_name(run->row->answers));
+    /* The history does not show whether a key compromise has undone such a record. */
+    if (ended != NULL &&
+        (run->row->type == EVENT_VERSION_RELEASED || run->row->type == EVENT_DATASET_RELEASED ||
+         run->row->type == EVENT_PRINCIPAL_REINSTATED))
+        text_put(&text,
+                 ", unless the last %s event does not count, for example after a key "
+                 "compromise; to repeat that event, add --%s=%s",
+                 event_type_name(run->row->type), option,
+                 OUT_HEX(history_answered(&ended->event)->bytes));
+    err = find_choose(run, &choice, option, nothing);
     return err == TALLY_OK ? workflow_set_hash(run, field, choice.items[0]->event.hash.bytes)
                            : err;
 }

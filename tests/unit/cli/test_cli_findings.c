@@ -299,6 +299,15 @@ START_TEST(a_release_by_a_compromised_key_does_not_count)
             "--compromised-since=%" PRIu64,
             key_compromise);
     team_answer("a", "quarantined");
+
+    team_do("admin+everyone", "role grant --principal=eve --role=reviewer");
+    ck_assert_int_eq(cli_run("release m/1 --report=report --key=ria --cluster=u"),
+                     TALLY_E_NOT_FOUND);
+    const char *option = strstr(cli_run_err, "--quarantine=");
+
+    ck_assert_ptr_nonnull(option);
+    team_do("ria+eve", "release --version=m/1 --report=report %.77s", option);
+    team_answer("a", "yes");
 }
 END_TEST
 
