@@ -136,8 +136,9 @@ static const struct rule_info rules[] = {
     {RULE_POLICY_LOCK_OUT, "policy_lock_out", PRECONDITION,
      .text = "under the new policy, its signers or the policy administrators could not "
              "publish the next one",
-     .remedy = "run 'tally policy check --persons=FILE' on the policy, and grant the roles "
-               "that publishing needs without expiry",
+     .remedy = "sign with as many people as the new policy requires; if you did, run 'tally "
+               "policy check --persons=FILE' on the policy, and grant the roles that "
+               "publishing needs without expiry",
      .unless = {RULE_POLICY_MALFORMED}},
     {RULE_FACTS_LIMIT, "facts_limit", PRECONDITION,
      .text = "the policy would have to consider more than 64 principals, which is the limit "

@@ -476,10 +476,14 @@ REPORT(command_report_access, "access", interval_options,
        "in the interval." INTERVAL,
        "");
 REPORT(command_report_compromised, "compromised", interval_options,
-       "list the events signed by compromised keys",
+       "list the events affected by compromised keys",
        "For each key that was revoked as compromised from a given record onwards, lists the "
        "revocation and the events that the key signed from that record onwards. Also lists the "
-       "events signed by keys that it enrolled since then, or that replaced it." INTERVAL,
+       "events signed by keys that it enrolled since then, or that replaced it.\n\n"
+       "Other people's grants, votes, results, approvals and releases are listed if they "
+       "depend on the key, for example because only a policy that it signed allowed them. "
+       "Their registrations of models, versions and data are not listed; find those with "
+       "'tally log'." INTERVAL,
        "");
 REPORT(command_report_compute, "compute", compute_options,
        "show the compute used for fine-tuning, by model and base",
