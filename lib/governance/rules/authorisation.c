@@ -4,6 +4,7 @@
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/result_uses.h"
 #include "governance/rules/govern.h"
 
 /* Returns false if the chain is full. */
@@ -25,21 +26,33 @@ static bool add_item(struct auth_chain *auth_chain, const struct auth_chain_item
     return true;
 }
 
-/* The roles that signers can need beyond the policy's rules for this type: those that a
- * promotion requires for a vote or a result, and the right to revoke for an override. */
-static uint64_t asked_elsewhere(const struct policy *policy, const struct event *event)
+bool authorisation_implies(const struct auth_chain *chain, const struct auth_chain_item *item)
+{
+    for (uint32_t i = 0; i < chain->count; i++)
+        if (chain->items[i].line == item->line) return chain->items[i].index >= item->index;
+    return false;
+}
+
+uint64_t authorisation_recorder_roles(const struct policy *policy)
 {
     uint64_t roles = 0;
 
-    if (event->type == EVENT_CORRECTION_RECORDED)
-        return policy_gate_roles(policy, policy_event_of(EVENT_VERSION_REVOKED));
-    if (event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_RECIPE_APPROVED)
-        return policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
-    for (uint32_t i = 0; evidence_adds(event) && i < policy->rules_count; i++)
+    for (uint32_t i = 0; i < policy->rules_count; i++)
         for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++)
             if (policy->rules[i].clauses[k].type == POLICY_CLAUSE_EVIDENCE)
                 roles |= policy->rules[i].clauses[k].evidence.by_roles;
     return roles;
+}
+
+/* The roles that signers can need beyond the policy's rules for this type: those that a
+ * promotion requires for a vote or a result, and the right to revoke for an override. */
+static uint64_t asked_elsewhere(const struct policy *policy, const struct event *event)
+{
+    if (event->type == EVENT_CORRECTION_RECORDED)
+        return policy_gate_roles(policy, policy_event_of(EVENT_VERSION_REVOKED));
+    if (event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_RECIPE_APPROVED)
+        return policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
+    return evidence_adds(event) ? authorisation_recorder_roles(policy) : 0;
 }
 
 uint64_t authorisation_roles(const struct policy *policy, const struct event *event)
@@ -81,6 +94,30 @@ static enum tally_err add_signer(const struct event *event, const struct ledger_
         if (!role_covers(role->scope, event->subject)) continue;
         if (is_asked(event, facts, role, asked))
             err = authorisation_add_record(facts, role->granted_index);
+    }
+    return err;
+}
+
+/* An approval keeps its clauses, so it can accept a result through a role that the policy in
+ * force does not ask for. Depend on the grants of such roles too. */
+static enum tally_err add_roles_of_approvals(const struct event *event, uint64_t asked,
+                                             struct facts *facts)
+{
+    struct names accepted = {.count = 0};
+    bool is_read = false;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < facts->actor.roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &facts->actor.roles[i];
+
+        if (role->granted_index == 0 || !role_covers(role->scope, event->subject) ||
+            is_asked(event, facts, role, asked))
+            continue;
+        if (!is_read) err = result_uses_roles(event, facts, &accepted);
+        is_read = true;
+        for (uint32_t k = 0; k < accepted.count && err == TALLY_OK; k++)
+            if (bytes_equal(role->name, text_bytes(accepted.items[k])))
+                err = authorisation_add_record(facts, role->granted_index);
     }
     return err;
 }
@@ -148,6 +185,8 @@ enum tally_err authorisation_gather(const struct event *event, struct facts *fac
         err = authorisation_add_record(facts, facts->approvals[i].index); /* a vote */
     if (err == TALLY_OK && facts->facts.delegation.used_index != 0)
         err = authorisation_add_record(facts, facts->facts.delegation.used_index);
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_AGEING && evidence_adds(event))
+        err = add_roles_of_approvals(event, asked, facts);
     /* The service's last update named the giver. */
     if (err == TALLY_OK && event->type == EVENT_DELEGATION_GRANTED)
         err = authorisation_add_record(facts, facts->target.updated_index);

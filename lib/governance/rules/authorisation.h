@@ -23,6 +23,10 @@ TALLY_NODISCARD enum tally_err authorisation_uses_authority(const struct event *
                                                             bool *ret_uses);
 /* The bits of the roles whose grants enter the event's chain, from feature level 6 on. */
 uint64_t authorisation_roles(const struct policy *policy, const struct event *event);
+/* The bits of the roles that any evidence clause asks of a recorder. */
+uint64_t authorisation_recorder_roles(const struct policy *policy);
+/* Does every compromise that affects the item affect the chain too? */
+bool authorisation_implies(const struct auth_chain *chain, const struct auth_chain_item *item);
 /* Make the gathered chain depend on one more signature, or on the chain of record `index`. */
 void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature);
 TALLY_NODISCARD enum tally_err authorisation_add_record(struct facts *facts, uint64_t index);

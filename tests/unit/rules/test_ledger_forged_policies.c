@@ -26,6 +26,11 @@
         "     [{approvals: {role: [admin], count: 2, meaning: [author, approve]}}]}\n"         \
         "  - {id: 1103, require: evaluators, events: [evaluation.recorded],\n"                 \
         "     clauses: [{actor_role: [evaluator]}]}\n"
+#define TESTED                                                                                 \
+    LAX "  - {id: 1102, require: tested, events: [stage.transitioned],\n"                      \
+        "     clauses: [{evidence: {kind: safety, by: [evaluator]}}]}\n"
+
+enum { HOUR_MS = 60 * 60 * 1000 };
 
 static struct stage_run stages;
 static struct ledger_run *const run = &stages.run;
@@ -197,9 +202,7 @@ END_TEST
 START_TEST(a_forged_role_after_the_result)
 {
     open_at((uint32_t)_i);
-    publish(ADMIN, EVERYONE,
-            LAX "  - {id: 1102, require: tested, events: [stage.transitioned],\n"
-                "     clauses: [{evidence: {kind: safety, by: [evaluator]}}]}\n");
+    publish(ADMIN, EVERYONE, TESTED);
     evaluate(NOBODY, false);
     promote(1102);
     const uint64_t forged = append(STRANGER, ALONE, trust_run_grant(NOBODY, "evaluator"));
@@ -207,6 +210,71 @@ START_TEST(a_forged_role_after_the_result)
 
     declare(forged);
     ck_assert(is_void(approval) == (_i >= LEVEL_AGEING));
+}
+END_TEST
+
+START_TEST(a_forged_role_that_only_a_later_policy_needs)
+{
+    open_at((uint32_t)_i);
+    publish(ADMIN, EVERYONE, LAX);
+    const uint64_t forged = append(STRANGER, ALONE, trust_run_grant(NOBODY, "evaluator"));
+    const uint64_t pass = evaluate(NOBODY, false);
+
+    publish(ADMIN, EVERYONE, TESTED);
+    const uint64_t approval = promote(0);
+
+    declare(forged);
+    ck_assert(!is_void(pass));
+    ck_assert(is_void(approval) == (_i >= LEVEL_AGEING));
+}
+END_TEST
+
+START_TEST(a_forged_renewal_after_the_result)
+{
+    open_at((uint32_t)_i);
+    publish(ADMIN, EVERYONE, TESTED);
+    struct fixture_spec grant = trust_run_grant(NOBODY, "evaluator");
+
+    grant.expires_ms = run->chain.time_ms + HOUR_MS;
+    append(ADMIN, ALONE, grant);
+    evaluate(NOBODY, false);
+    const uint64_t forged = append(STRANGER, ALONE, trust_run_grant(NOBODY, "evaluator"));
+
+    run->chain.time_ms += HOUR_MS;
+    const uint64_t approval = promote(0);
+
+    declare(forged);
+    ck_assert(is_void(approval) == (_i >= LEVEL_AGEING));
+}
+END_TEST
+
+/* A newer result can then replace the pass. */
+START_TEST(a_grant_in_the_chain_of_a_pass_is_not_in_that_of_the_approval)
+{
+    open_at(LEVEL_AGEING);
+    publish(ADMIN, EVERYONE, TESTED);
+    const uint64_t forged = append(STRANGER, ALONE, trust_run_grant(NOBODY, "evaluator"));
+    const uint64_t pass = evaluate(NOBODY, false), approval = promote(0);
+
+    declare(forged);
+    ck_assert(is_void(pass));
+    ck_assert(!is_void(approval));
+}
+END_TEST
+
+/* The second pass could replace the first, or clear a failure. */
+START_TEST(a_forged_role_that_only_an_approval_needs)
+{
+    open_at((uint32_t)_i);
+    publish(ADMIN, EVERYONE, TESTED);
+    evaluate(FIXTURE_EVALUATOR, false);
+    promote(0);
+    publish(ADMIN, EVERYONE, LAX);
+    const uint64_t forged = append(STRANGER, ALONE, trust_run_grant(NOBODY, "evaluator"));
+    const uint64_t pass = evaluate(NOBODY, false);
+
+    declare(forged);
+    ck_assert(is_void(pass) == (_i >= LEVEL_AGEING));
 }
 END_TEST
 
@@ -294,6 +362,10 @@ static Suite *make_suite(void)
     tcase_add_test(tc, a_forged_first_policy_permits_nothing_of_its_own);
     tcase_add_loop_test(tc, a_forged_reinstatement, FIRST, END);
     tcase_add_loop_test(tc, a_forged_role_after_the_result, FIRST, END);
+    tcase_add_loop_test(tc, a_forged_role_that_only_a_later_policy_needs, FIRST, END);
+    tcase_add_loop_test(tc, a_forged_renewal_after_the_result, FIRST, END);
+    tcase_add_test(tc, a_grant_in_the_chain_of_a_pass_is_not_in_that_of_the_approval);
+    tcase_add_loop_test(tc, a_forged_role_that_only_an_approval_needs, FIRST, END);
     tcase_add_loop_test(tc, a_forged_role_widens_the_authority_of_a_pass, FIRST, END);
     tcase_add_loop_test(tc, a_forged_unit, FIRST, END);
     tcase_add_test(tc, grounds_do_not_grow_with_policies);

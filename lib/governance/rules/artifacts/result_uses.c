@@ -81,6 +81,28 @@ enum tally_err result_uses_change(const struct event *event, const struct facts 
 
 /* ---- what they need ---- */
 
+enum tally_err result_uses_roles(const struct event *event, const struct facts *facts,
+                                 struct names *roles)
+{
+    const struct result *result = &facts->result;
+    struct list_marks marks;
+    enum tally_err err = result_uses_marks(event, facts, &result->list, &marks);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < marks.users_count; i++) {
+        const struct list_user *user = &marks.users[i];
+        struct terms terms;
+
+        err = terms_get(facts->entries, user->version, text_bytes(user->environment), &terms);
+        for (uint32_t k = 0; err == TALLY_OK && k < terms.requirements.count; k++) {
+            const struct requirement *clause = &terms.requirements.items[k];
+
+            if (clause->evidence_kind == result->kind)
+                err = names_add_all(facts->entries->arena, roles, &clause->by);
+        }
+    }
+    return err;
+}
+
 struct search {
     const struct facts *facts;
     const struct result *result;

@@ -41,6 +41,10 @@ TALLY_NODISCARD enum tally_err result_uses_find(const struct facts *facts,
                                                 const struct result *result,
                                                 struct list_marks *marks,
                                                 struct result_uses *ret_uses);
+/* Add the roles through which the approvals' clauses can accept the event's result. */
+TALLY_NODISCARD enum tally_err result_uses_roles(const struct event *event,
+                                                 const struct facts *facts,
+                                                 struct names *roles);
 /* Add the stage of a request, a vote or a promotion to the users. It ignores other events. */
 govern_const_step result_uses_change;
 

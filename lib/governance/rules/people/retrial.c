@@ -153,15 +153,10 @@ static enum tally_err add_grounds(const struct retrial *retrial, struct grounds 
                             *other = retrial->copy->auth_chain;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0, at = 0; i < other->count && err == TALLY_OK; i++) {
-        const struct auth_chain_item item = other->items[i];
-
-        while (at < own->count && own->items[at].line < item.line) at++;
-        if (at == own->count || own->items[at].line != item.line ||
-            own->items[at].index < item.index)
+    for (uint32_t i = 0; i < other->count && err == TALLY_OK; i++)
+        if (!authorisation_implies(own, &other->items[i]))
             err = ARENA_APPEND(retrial->facts->entries->arena, grounds->items, grounds->count,
-                               item);
-    }
+                               other->items[i]);
     return err;
 }
 

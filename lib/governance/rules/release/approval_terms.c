@@ -309,62 +309,84 @@ static enum tally_err gather_grants(const struct policy_view *view, const struct
     return err;
 }
 
-/* The roles through which the terms' clauses accept results that a person recorded before
- * `index`. Without them, the approval would depend on other results. */
-static uint64_t roles_behind_passes(const struct terms *terms, const struct policy_view *view,
-                                    const struct policy_person *person, uint64_t index)
+/* The roles through which the terms' clauses accept this result. Without them, the approval
+ * would depend on other results. If a failure was cleared, any result can have done that. */
+static uint64_t roles_behind_result(const struct terms *terms,
+                                    const struct policy_result *result, bool may_clear)
 {
     uint64_t roles = 0;
 
-    for (uint32_t i = 0; i < view->results_count; i++) {
-        const struct policy_result *result = &view->results[i];
+    for (uint32_t i = 0; i < terms->requirements.count; i++) {
+        const struct policy_evidence_need *need = terms->requirements.items[i].need;
 
-        if (result->by != person - view->persons || result->index > index) continue;
-        for (uint32_t k = 0; k < terms->passes_count; k++) {
-            const struct approval_pass *pass = &terms->passes[k];
-
-            if (pass->index != result->index || pass->requirement == 0) continue;
-            const struct policy_evidence_need *need =
-                terms->requirements.items[pass->requirement - 1].need;
-
-            if (need != NULL) roles |= need->by_roles; /* a recipe's test has no clause */
-        }
+        if (need == NULL) continue; /* a recipe's test has no clause */
+        if (may_clear && policy_evidence_about(need, result)) roles |= need->by_roles;
+        for (uint32_t k = 0; k < terms->passes_count; k++)
+            if (terms->passes[k].index == result->index &&
+                terms->passes[k].requirement == i + 1)
+                roles |= need->by_roles;
     }
     return roles;
 }
 
-/* A clause asks for the roles that a recorder has now. A result depends only on those that
- * preceded it. From feature level 7 on, depend on the later ones that the promotion or its
- * terms need. Such grants are rare, so `terms` is all zeros until the first one. */
-static enum tally_err gather_late_grants(const struct event *event,
-                                         const struct policy_view *view,
-                                         struct policy_person *person, struct terms *terms,
-                                         struct facts *facts)
+/* List the positions of the person's results that do not depend on the grant. */
+static enum tally_err find_independent(const struct entries *entries,
+                                       const struct policy_view *view,
+                                       const struct policy_person *person, uint64_t grant,
+                                       struct indexes *positions)
 {
+    struct auth_chain of_grant, of_result;
+    enum tally_err err = auth_chain_get(entries, CHAIN_OF_RECORD, grant, &of_grant);
+
+    for (uint32_t i = 0; i < view->results_count && err == TALLY_OK; i++) {
+        const struct policy_result *result = &view->results[i];
+        bool depends = true;
+
+        if (result->by != person - view->persons || result->retracted) continue;
+        err = auth_chain_get(entries, CHAIN_OF_RECORD, result->index, &of_result);
+        for (uint32_t k = 0; err == TALLY_OK && k < of_grant.count && depends; k++)
+            depends = authorisation_implies(&of_result, &of_grant.items[k]);
+        if (!depends) err = indexes_add(entries->arena, positions, i);
+    }
+    return err;
+}
+
+/* A clause asks for the roles that a recorder has now. A result depends only on the earlier
+ * grants that were asked for at its time. From feature level 7 on, depend on others that the
+ * promotion or its terms need. They are rare, so `terms` is all zeros until the first one. */
+static enum tally_err gather_recorder_grants(const struct event *event,
+                                             const struct policy_view *view,
+                                             struct policy_person *person, struct terms *terms,
+                                             struct facts *facts)
+{
+    const struct policy *policy = facts->facts.governed.policy;
     struct principal *recorder = &facts->view.person;
-    uint64_t oldest = UINT64_MAX;
+    bool has_result = false;
 
     for (uint32_t i = 0; i < view->results_count; i++)
-        if (view->results[i].by == person - view->persons && !view->results[i].retracted)
-            oldest = min_u64(oldest, view->results[i].index);
-    if (oldest == UINT64_MAX || facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+        has_result |=
+            view->results[i].by == person - view->persons && !view->results[i].retracted;
+    if (!has_result || facts->governance.level < LEVEL_AGEING) return TALLY_OK;
     if (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)) return TALLY_OK;
+    const uint64_t asked = authorisation_recorder_roles(policy);
     enum tally_err err =
         compromise_principal_get(facts->entries, &facts->compromises, person->id, recorder);
 
     for (uint32_t i = 0; err == TALLY_OK && i < recorder->roles_count; i++) {
         struct held_role *role = &recorder->roles[i];
-        bool kept = true;
+        struct indexes results = {.count = 0};
+        uint64_t needed = 0;
 
-        if (role_is_live(role, view->now_ms) && role_covers(role->scope, view->subject))
-            err = compromise_role_kept(facts->entries, &facts->compromises,
-                                       text_bytes(person->id), role, oldest, false, &kept);
-        if (err != TALLY_OK || kept) continue;
+        if (role->granted_index != 0 && (role_bit(policy, role) & asked) != 0 &&
+            role_is_live(role, view->now_ms) && role_covers(role->scope, view->subject))
+            err = find_independent(facts->entries, view, person, role->granted_index, &results);
+        if (err != TALLY_OK || results.count == 0) continue;
         if (terms->changed_index == 0) err = approval_terms_make(event, facts, terms);
         if (err != TALLY_OK) return err;
-        const uint64_t needed = roles_behind_passes(terms, view, person, role->granted_index);
-
-        if ((role_bit(facts->facts.governed.policy, role) & needed) != 0 ||
+        for (uint32_t k = 0; k < results.count; k++)
+            needed |= roles_behind_result(terms, &view->results[results.items[k]],
+                                          facts->usage.cleared);
+        if ((role_bit(policy, role) & needed) != 0 ||
             !drop_if_needless(facts->govern, view, recorder, role, person))
             err = authorisation_add_record(facts, role->granted_index);
     }
@@ -447,7 +469,7 @@ enum tally_err approval_premises_gather(const struct event *event, struct facts 
                 err = gather_grants(&view, vote, &persons[k], facts);
     }
     for (uint32_t i = 0; i < view.persons_count && err == TALLY_OK; i++)
-        err = gather_late_grants(event, &view, &persons[i], &terms, facts);
+        err = gather_recorder_grants(event, &view, &persons[i], &terms, facts);
     for (uint32_t i = 0; i < licences->count; i++) all[i] = licences->items[i];
     view.licences = all;
     for (uint32_t i = 0; i < licences->former_count && err == TALLY_OK; i++) {
