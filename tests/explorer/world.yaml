@@ -112,6 +112,9 @@ starts:
       adam+bea grant sam reviewer scorer, adam+bea grant sue reviewer scorer,
       adam+bea grant ted reviewer ranker, adam+bea grant tia reviewer ranker,
       adam+bea grant tia evaluator ranker, adam+bea grant tia approver ranker]
+  - name: tested-by-newcomer
+    from: registered
+    actions: [adam+cal grant nat evaluator, nat pass scorer/1]
   - name: requested
     from: registered
     actions: [eva pass scorer/1, ann request-with-pass scorer/1]
@@ -266,6 +269,20 @@ searches:
     questions: [scorer/1]
     actions: [nat pass scorer/1, eva pass scorer/1 bias, eva retract scorer/1 pass, eva retract scorer/1 oldest pass,
       adam+cal grant nat evaluator, adam revoke-role eva evaluator, dev promote scorer/1, adam+bea compromise cal]
+  - name: former-roles # only the approval's own clauses still ask for the evaluator's role
+    depth: 5
+    policies: [open]
+    starts: [approved]
+    questions: [scorer/1]
+    actions: [adam+bea publish lax, adam+cal grant nat evaluator, nat pass scorer/1, eva fail scorer/1,
+      eva retract scorer/1 oldest pass, adam+bea compromise cal]
+  - name: later-roles # only a later policy asks for it
+    depth: 5
+    policies: [lax]
+    starts: [tested-by-newcomer]
+    questions: [scorer/1]
+    actions: [adam+bea publish open, ann request scorer/1, val vote scorer/1, dev promote scorer/1,
+      adam+bea compromise cal]
   - name: scopes
     depth: 5
     policies: [small]
