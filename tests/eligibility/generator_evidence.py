@@ -8,6 +8,7 @@ from typing import Any
 
 from generator import TESTS, Generator, random_policy
 from history import DAY, Clause, Limit, Metric, Policy, Test
+from identities import as_file
 from lineage import Subject
 
 HOLDOUT = Test("quality", "holdout", "tests1")
@@ -100,7 +101,7 @@ class EvidenceGenerator(Generator):
             splits = [self.register_split(source, "dataset/t") for _ in range(self.pick((1, 2)))]
             tested_on = tuple(filter(None, splits)) or tested_on
         if test == HOLDOUT and self.chance(0.15):
-            digest = self.pick((data.root, min(data.contains), max(data.files or data.contains), "tests2"))
+            digest = as_file(self.pick((data.root, min(data.contains), max(data.files or data.contains), "tests2")))
             test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))
         if sum(each.step.test == test for each in self.model.recorded(version)) >= 4:
             return 0

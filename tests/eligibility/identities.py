@@ -59,7 +59,7 @@ def digest_of_folder(folder: str) -> str:
 @cache
 def digest(name: str) -> str:
     """Return the hash that a name stands for; the empty name stands for no hash."""
-    contents, pairs, weights = name.partition("&")
+    contents, pairs, weights = as_file(name).partition("&")
     if pairs:
         return tagged("prompts", bytes.fromhex(digest(weights) + digest(contents)))
     folder, at, weights = name.partition("@")
@@ -77,6 +77,11 @@ def contents_of(folder: str) -> str:
     """Return the digest that a folder has as a data set, which omits its README."""
     name = folder.partition("+")[0]
     return name and name + "-contents"
+
+
+def as_file(name: str) -> str:
+    """No file has the key of an application (FOLDER on WEIGHTS) as its hash, so that name stands for another hash."""
+    return name.replace(" on ", " on-")
 
 
 def carrier_of(root: str) -> str:

@@ -1,4 +1,4 @@
-"""Properties that relate two answers of the implementation. They do not use the reference model."""
+"""Properties that relate two answers of the implementation. They do not use the reference model's answers."""
 
 from __future__ import annotations
 
@@ -21,15 +21,18 @@ class Observation(NamedTuple):
     answer: Answer
     time: int
     changes: int  # the time at which the implementation expects the answer to change; 0: never
+    ancestors: tuple[str, ...]  # of the version; the answer names only the declared ones
 
 
-def is_outsider(step: Step, roles: Roles, answer: Answer) -> bool:
+def is_outsider(step: Step, roles: Roles, before: Observation) -> bool:
     """Do the signers lack every role over the version and over its inputs?
 
-    Whoever runs a rollout is no outsider: if it fails, the artifact may never have served.
+    Whoever runs a rollout is no outsider: if it fails, the artifact may never have served. Nor is the team of an
+    ancestor when it names further inputs for that ancestor.
     """
     scopes = [scope for person in step.by for _, scope in roles[person]]
-    subjects = (answer.version, *answer.inputs)
+    subjects = (before.answer.version, *before.answer.inputs)
+    subjects += before.ancestors if step.command in REGISTRATIONS else ()
     return step.command not in ("wait", "deploy fail") and not any(
         in_scope(scope, each) for scope in scopes for each in subjects
     )
@@ -109,7 +112,7 @@ def violation(
             return "the passing of time turned a no into a yes"
     # The retraction of a pass restores a failure, and that failure is no outsider's.
     restores = step.command.endswith("retract") and after.answer.reason == "evaluation_failed"
-    if not (yes or before.answer.reason or restores) and is_outsider(step, roles, before.answer):
+    if not (yes or before.answer.reason or restores) and is_outsider(step, roles, before):
         return "an outsider turned a yes into a no"
     if step.command == "wait" and not 0 < before.changes <= after.time:
         return "the answer changed before the time that it gave"

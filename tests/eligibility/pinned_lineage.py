@@ -8,6 +8,7 @@ from typing import Any
 import caps
 from generator import TESTS
 from history import START, Artifact, Policy, Question
+from identities import GPT, hosted
 from pinned import A1, A2, B1, Script
 from session import Failure
 
@@ -112,6 +113,38 @@ def longest_lineage(script: Script) -> None:
     script.expect(SECOND, "data_withdrawn")
 
 
+def application_stays_untraced(script: Script) -> None:
+    """It shares only its manifest root with the version of level 5."""
+    script.set_up()
+    script.do("register", B1, word="quantised", artifact=hosted(GPT, "p1"), names=("base/b1",))
+    script.generator.upgrade(6)
+    script.do("register", A2, word="full", artifact=hosted(GPT, "p1"), names=("base/b1",))
+    script.approve(A2)
+    script.expect(Question(hosted(GPT, "p1").root, "production"), "", "untraced")
+
+
+def no_file_is_an_application(script: Script) -> None:
+    script.set_up()
+    script.do("register", A2, word="full", artifact=hosted(GPT, "p1"), names=("base/b1",))
+    script.do("quarantine", A2)
+    add_data(script, "export", "p1 on " + GPT)
+    script.expect(Question("export", "production"), "unknown")
+
+
+def team_of_an_attributed_ancestor_names_data(script: Script) -> None:
+    """The maker of the base has named B1 as its source, so the team of B1 is no outsider."""
+    script.set_up()
+    script.administer("role grant", "principal/bea", word="author", other="model/b")
+    source: dict[str, Any] = {"word": "adapter", "artifact": Artifact("source")}
+    script.do("register", B1, ("bea",), names=("base/b1",), **source)
+    script.do("register", "model/a/version/merged", word="merge", artifact=Artifact("base"), names=("base/b1", B1))
+    approve_trained_on(script, "dataset/d1")
+    script.do("dataset withdraw", data := add_data(script, "withdrawn"), time=START)
+    script.expect(SECOND, "")
+    script.do("register", "model/b/version/v2", ("bea",), names=("base/b1", data), **source)
+    script.expect(SECOND, "data_withdrawn")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -120,4 +153,7 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), split_beside_a_set_that_names_the_same_source),
     (7, Policy(), more_stops_than_a_test_set_lists),
     (7, Policy(), longest_lineage),
+    (5, Policy(), application_stays_untraced),
+    (7, Policy(), no_file_is_an_application),
+    (7, Policy(), team_of_an_attributed_ancestor_names_data),
 ]

@@ -314,10 +314,11 @@ class Session:
         model = self.model
         compare = self.expect_answer("answer", step, question, self.count(model.answer(question)))
         now, roles, observed, answers = model.now, model.roles, self.observed, self.trace[-1].answers
+        ancestors = tuple(each.name for each in model.lineage.ancestors(model.lineage.subjects[question.version]))
 
         def observe(reply: str) -> None:
             compare(reply)
-            seen = Observation(parse_answer(reply), now, int(reply.rpartition(" ")[2]))
+            seen = Observation(parse_answer(reply), now, int(reply.rpartition(" ")[2]), ancestors)
             if broken := violation(self.history, step, roles, question, seen, observed):
                 self.fail(step, "metamorphic: " + broken, describe(seen.answer), question)
             observed[question], answers[question] = seen, seen.answer
