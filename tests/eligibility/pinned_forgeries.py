@@ -9,6 +9,7 @@ from generator_evidence import HOLDOUT
 from history import DAY, FORGERS, START, Artifact, Clause, Limit, Metric, Policy, Question
 from pinned import A1, A2, B1, Script
 from pinned_lineage import FIRST, SECOND, add_data
+from pinned_results import RELATIVE, candidate, deny, measure, nights, vote
 from pinned_retractions import TWO, retract
 
 LAX, STRICT = Policy(releasers=1), Policy(votes=(2, 2, 2))
@@ -186,6 +187,19 @@ def a_retraction_hid_an_ancestor(script: Script) -> None:
     script.expect(SECOND, "key_compromised")
 
 
+def an_interrupted_request_keeps_its_results(script: Script) -> None:
+    """The miss makes the vote lapse, so later passes must not displace it."""
+    candidate(script)
+    measure(script, version=A2)
+    promotion = vote(script, A2)
+    since = publish(script, LAX)
+    measure(script, "0.7", A2)
+    nights(script, 6, version=A2)
+    declare(script, since)
+    deny(script, "promote", A2, **promotion)
+    script.approve(A2)
+
+
 PINNED_FORGERIES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     *((level, STRICT, only_the_honest_policy_judges) for level in (6, 7)),
     (7, STRICT, an_honest_policy_on_top),
@@ -199,4 +213,5 @@ PINNED_FORGERIES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), a_retraction_needs_its_pass),
     (7, Policy(quality=(Clause(test_data="not_training"),)), a_retraction_hid_training_data),
     (7, Policy(quality=(Clause(subject="model/b"),)), a_retraction_hid_an_ancestor),
+    (7, RELATIVE, an_interrupted_request_keeps_its_results),
 ]

@@ -108,13 +108,15 @@ def passes_do_not_restore_a_vote(script: Script) -> None:
 
 
 def ended_request_keeps_no_result(script: Script) -> None:
-    """A policy that was published before the request comes into force after it."""
+    """Another policy does not end the request, but its requester still can."""
     script.set_up()
     script.administer("policy publish", "policy/generated", policy=ABSOLUTE, time=START + DAY)
     listed = measure(script)
-    vote(script, A1, listed)
+    request = vote(script, A1, listed)["target"]
     script.do("wait", "", time=START + 2 * DAY)
     nights(script, 4)
+    script.do("close", A1, target=request, **PRODUCTION)
+    measure(script)
     deny(script, "request", A1, listed=(listed,), **PRODUCTION)
 
 

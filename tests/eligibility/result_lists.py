@@ -47,7 +47,10 @@ class ResultLists(ClassRules):
         sharing = {name for name, each in subjects.items() if self.list_of(each) == self.list_of(version)} - self.ended
         approvals = [each for (name, _), each in self.approvals.items() if name in sharing and not each.withdrawn]
         approvals = sorted((each for each in approvals if each.record.level > 4), key=lambda each: -each.record.step.id)
-        clauses = (*self.policy.quality, *(clause for each in approvals for clause in each.kept))
+        known = (each for each in self.all("request") if (each.step.subject, each.step.environment) in self.stages)
+        requests = [each for each in known if each.step.subject in sharing and self.is_open(each)]
+        clauses = [*self.policy.quality, *(clause for each in approvals for clause in each.kept)]
+        clauses += [clause for each in requests for clause in each.policy.quality]
         suite = Suite(
             results,
             valid={each for each in results if self.trusted(each) and not retraction(each)},
@@ -57,6 +60,7 @@ class ResultLists(ClassRules):
             roles={each: self.roles_of(each) for each in results},
             clauses=[each for each in clauses if is_about(each._replace(digest=""), example.step)],
             in_production=any(self.is_production(each.record.step.environment) for each in approvals),
+            requests=requests,
         )
         for position, approval in enumerate(approvals):
             for result, clause in approval.relied:
@@ -66,10 +70,6 @@ class ResultLists(ClassRules):
                 if not self.is_valid(result):
                     owner = subjects[approval.record.step.subject]
                     suite.needed.update(self.replacements(result, clause, owner, approval)[:1])
-        for request in self.all("request"):
-            stage = (request.step.subject, request.step.environment)
-            if stage[0] in sharing and stage in self.stages and self.is_current(request):
-                suite.requests.append(request)
         return suite
 
     def has_left(self, person: str) -> bool:

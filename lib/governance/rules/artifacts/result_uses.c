@@ -109,6 +109,7 @@ struct search {
     struct arena *arena;
     struct inquiry inquiry;
     struct result_uses *uses;
+    struct hashes policies; /* the digests that add_former_policy() has searched for */
     uint32_t approvals_count;
     struct found_approval {
         const char *version;
@@ -147,6 +148,30 @@ static enum tally_err add_policy(struct search *search, const struct policy *pol
     return err;
 }
 
+/* If the newer policies turn out to be forged, a request and its votes count again. The misses
+ * of its own policy's limits must then still be in the list. */
+static enum tally_err add_former_policy(struct search *search, const struct tally_hash *digest)
+{
+    const struct facts *facts = search->facts;
+    const uint64_t newest = facts->governance.newest;
+
+    if (requests_policy_same(facts->govern, digest) || hashes_have(&search->policies, digest))
+        return TALLY_OK;
+    enum tally_err err = hashes_add(search->arena, &search->policies, digest);
+
+    for (uint64_t back = 0; back < newest && back <= POLICIES_BACK_MAX && err == TALLY_OK;
+         back++) {
+        struct policy_note note;
+        struct policy policy;
+
+        err = policy_note_get(facts->entries, newest - back, &note);
+        if (err != TALLY_OK || !hash_equal(&note.digest, digest)) continue;
+        err = in_force_decode(facts->entries, newest - back, &policy);
+        return err == TALLY_OK ? add_policy(search, &policy) : err;
+    }
+    return err;
+}
+
 static enum tally_err add_request(struct search *search, const char *version,
                                   const struct tally_hash *name, bool *ret_open)
 {
@@ -160,8 +185,7 @@ static enum tally_err add_request(struct search *search, const char *version,
 
     if (err == TALLY_OK && found)
         err = requests_end(facts->govern, facts->governance.level, version, &request, &end);
-    *ret_open =
-        end == REQUEST_END_NONE && requests_policy_same(facts->govern, &request.policy_digest);
+    *ret_open = end == REQUEST_END_NONE || end == REQUEST_END_POLICY;
     if (err != TALLY_OK || !*ret_open) return err;
     err = event_position_get(facts->entries, name, NULL, &position);
     if (uses->requested_index == 0 || position.index < uses->requested_index)
@@ -174,7 +198,7 @@ static enum tally_err add_request(struct search *search, const char *version,
         err = approval_at(facts->entries, name, i, &vote);
         if (err == TALLY_OK) err = indexes_add(search->arena, &uses->votes, vote.index);
     }
-    return err;
+    return err == TALLY_OK ? add_former_policy(search, &request.policy_digest) : err;
 }
 
 /* An expired approval counts, because its renewal asks who retracted its results. One from
