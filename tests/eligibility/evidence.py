@@ -161,10 +161,11 @@ class Evidence(State):
         sources = self.test_sources(result) if training else frozenset()
         sets = self.tested_sets(result) if training else []
         for data in training:
-            overlaps = data.index < result.step.id and any(overlap(data, each) for each in sets)
+            # A test digest that is one of a set's several digests does not stand for the others.
+            overlaps = data.index < result.step.id and any(overlap(data, each, each.own - tested) for each in sets)
             shares = overlaps or bool(self.contents(data) & tested)
             derived = bool(sources & self.contents(data) - frozenset().union(*(each.own for each in data.shares)))
-            is_listed = overlaps and any(data.own & each.files for each in sets)
+            is_listed = overlaps and any(data.own & each.files - each.own for each in sets)
             if data.root == digest or data.own & tested or is_listed:
                 return True
             if self.level < 6 or data in lineage.trained_on(version):
@@ -182,7 +183,7 @@ class Evidence(State):
         at = result.step.id
         splits = [each for each in sets if any(one.own & parts for one in sources_of(each, at) if one not in sets)]
         others = [each for each in sets if each not in splits and source.index < result.step.id]
-        files = tested.union(*(each.files for each in others))
+        files = tested.union(*(each.files - each.own for each in others))
         files = files.difference(*(each.contains | each.files for each in splits))
         return bool(files & contents) or any(is_named_by(source, each) for each in others)
 
@@ -351,9 +352,11 @@ class Evidence(State):
 
     @staticmethod
     def lacks_kept(clause: Clause, step: Step, baselines: Baselines) -> bool:
-        """Did the approval compare a limit with a version in use, but not on the tests of this result?"""
+        """Did the approval compare with a version in use, but not for every limit on the tests of this result?"""
         compared = {(limit, test) for (each, limit, test), found in baselines.items() if each == clause and found}
-        return any((limit, step.test) not in compared for limit, _ in compared)
+        relative = (each for each in clause.limits if each.kind in RELATIVE)
+        was_compared = any(found and is_alike(each, clause) for (each, _, _), found in baselines.items())
+        return was_compared and any((each, step.test) not in compared for each in relative)
 
     @staticmethod
     def misses_kept(clause: Clause, step: Step, baselines: Baselines) -> bool:

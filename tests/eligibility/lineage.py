@@ -85,9 +85,9 @@ def is_named_by(data: Subject, other: Subject) -> bool:
     return bool(data.named_as & other.naming) or any(each in data.named_by + data.namers for each in other.namers)
 
 
-def overlap(data: Subject, tested: Subject) -> bool:
-    names = any(each.own & (tested.contains | tested.files) for each in data.shares)
-    return bool(data.files & tested.files) or names or is_named_by(data, tested)
+def overlap(data: Subject, tested: Subject, unread: frozenset[str]) -> bool:
+    names = any(each.own & (tested.contains | tested.files) - unread for each in data.shares)
+    return bool(data.files & tested.files - unread) or names or is_named_by(data, tested)
 
 
 def sources_of(data: Subject, step: int = 0) -> Iterator[Subject]:

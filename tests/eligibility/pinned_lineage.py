@@ -145,6 +145,16 @@ def team_of_an_attributed_ancestor_names_data(script: Script) -> None:
     script.expect(SECOND, "data_withdrawn")
 
 
+def one_digest_is_not_the_whole_test_set(script: Script) -> None:
+    script.set_up()
+    script.do("dataset register", "dataset/both", artifact=Artifact("both", frozenset(["one", "two"])))
+    approve_trained_on(script, add_data(script, "training", "one"))
+    script.do("evaluate", A2, word="passed", test=TESTS[0]._replace(digest="two"))
+    script.expect(SECOND, "")
+    script.do("evaluate", A2, word="passed", test=TESTS[0]._replace(digest="both"))
+    script.expect(SECOND, "", "tested_on_training_data")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -156,4 +166,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(), application_stays_untraced),
     (7, Policy(), no_file_is_an_application),
     (7, Policy(), team_of_an_attributed_ancestor_names_data),
+    (7, Policy(), one_digest_is_not_the_whole_test_set),
 ]

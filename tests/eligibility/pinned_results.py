@@ -309,6 +309,17 @@ def old_approval_still_ends_with_its_result(script: Script) -> None:
     script.expect(LIVE, "evidence_retracted")
 
 
+def result_without_a_baseline_is_not_stale(script: Script) -> None:
+    """The new clause does not count the result at any age."""
+    candidate(script)
+    metrics = (Metric("auc", "", "0.9"), Metric("loss", "", "0.1"))
+    script.approve(A2, script.do("evaluate", A2, word="passed", test=HOLDOUT, metrics=metrics))
+    clause = Clause("holdout", (NO_DROP, Limit("loss", "", "max_rise", "0")), max_age=DAY)
+    script.administer("policy publish", "policy/generated", policy=Policy(quality=(clause,)))
+    script.do("wait", "", time=START + 2 * DAY)
+    script.expect(Question("next", "production"), "", "stricter_policy")
+
+
 PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ABSOLUTE, years_do_not_enlarge_a_proof),
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
@@ -328,4 +339,5 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, RECIPES, recipe_finds_an_archived_pass),
     (7, Policy(), full_list_accepts_a_failure),
     (7, Policy(), old_approval_still_ends_with_its_result),
+    (7, RELATIVE, result_without_a_baseline_is_not_stale),
 ]
