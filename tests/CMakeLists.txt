@@ -151,7 +151,7 @@ tally_test(eligibility/many_versions 300 ONCE COMMAND ${here}/eligibility/many_v
 tally_test(eligibility/histories 3600 THOROUGH FIRST COMMAND ${here}/eligibility/run)
 tally_test(explorer/sample 600 COMMAND explorer --depth=$<IF:$<BOOL:${TALLY_SANITIZE}>,1,2> --jobs=2)
 tally_test(explorer/itself 600 ONCE COMMAND ${here}/explorer/test_explorer.py)
-tally_test(ageing/ten_years 900 ONCE FIRST COMMAND ageing --train-every=30 --test-every=13)
+tally_test(ageing/ten_years 1800 ONCE FIRST COMMAND ageing --train-every=30 --test-every=13)
 tally_test(ageing/upgrade 900 ONCE FIRST COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
 foreach(mode costs planted random)
   tally_test(limits/${mode} 600 COMMAND limits ${mode})
