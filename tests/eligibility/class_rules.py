@@ -85,6 +85,11 @@ class ClassRules(Premises):
         with self.deciding(record.step, self.level):
             return super().approval(record)
 
+    def situation(self, promotion: Step) -> object:
+        matters = self.policy.forbidden_classes or self.policy.assessed_classes
+        with self.deciding(promotion, self.level):
+            return super().situation(promotion), matters and self.tested_class
+
     def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         promotion = self.approvals[version.name, environment].record
         with self.deciding(promotion.step, promotion.level):

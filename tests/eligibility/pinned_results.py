@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import product
 from typing import Any
 
 import caps
 from generator_evidence import HOLDOUT
 from history import DAY, SERVICE, START, Artifact, Clause, Limit, Metric, Policy, Question, Test
-from pinned import A1, A2, JOB, NO_DROP, Script, delegate, train_by_recipe
+from pinned import A1, A2, B1, JOB, NO_DROP, Script, delegate, train_by_recipe
 from properties_ledger import Trial
 from properties_surfaces import report
 from session import Failure, words_of
@@ -320,6 +321,24 @@ def result_without_a_baseline_is_not_stale(script: Script) -> None:
     script.expect(Question("next", "production"), "", "stricter_policy")
 
 
+@caps.small
+def displaced_result_alone_gives_no_warning(script: Script) -> None:
+    """Another model's approvals take over the list, and other suites fill it."""
+    script.set_up()
+    script.approve(A1, measure(script))
+    for name in (B1, "model/b/version/v2"):
+        script.register(name, "dataset/d1")
+        script.approve(name, measure(script, version=name, by="gail"))
+    script.do("evaluate", A1, ("gus",), word="inconclusive", test=HOLDOUT)
+    for by, suite in product(("gail", "gus"), ("one", "two")):
+        measure(script, by=by, test=HOLDOUT._replace(suite=suite))
+    measure(script, by="gail", test=HOLDOUT._replace(suite="two"))
+    script.do("wait", "", time=START + 20 * DAY)
+    script.expect(LIVE, "")
+    script.administer("policy publish", "policy/generated", policy=ABSOLUTE._replace(releasers=1))
+    script.expect(LIVE, "", "stricter_policy")
+
+
 PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ABSOLUTE, years_do_not_enlarge_a_proof),
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
@@ -340,4 +359,5 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), full_list_accepts_a_failure),
     (7, Policy(), old_approval_still_ends_with_its_result),
     (7, RELATIVE, result_without_a_baseline_is_not_stale),
+    (7, ABSOLUTE, displaced_result_alone_gives_no_warning),
 ]

@@ -22,6 +22,7 @@ class Circumstances(NamedTuple):
     voters: set[str]  # of the request or of the recipe
     authors: frozenset[str]
     had_predecessor: bool
+    situation: object
 
 
 class Premises(Retractions):
@@ -42,7 +43,16 @@ class Premises(Retractions):
         version = self.lineage.subjects[step.subject]
         self.by_recipe = bool(step.other)
         in_use = self.versions_in_use(version, step.environment)
-        self.circumstances[step.id] = Circumstances(self.consenting(step), self.authors(version), bool(in_use))
+        self.circumstances[step.id] = Circumstances(
+            self.consenting(step), self.authors(version), bool(in_use), self.situation(step)
+        )
+
+    def situation(self, promotion: Step) -> object:
+        """Return what must change before a check tests the premises."""
+        version = self.lineage.subjects[promotion.subject]
+        data = (each for each in self.lineage.attested_inputs(version) if each.kind == "dataset")
+        overlaps = {(self.contents(each), each.named_by, each.named_as) for each in data}
+        return self.published, self.tier(version), self.facts(promotion), overlaps
 
     def apply(self, step: Step) -> None:
         if self.level > 5 and step.command == "approve":
@@ -256,6 +266,8 @@ class Premises(Retractions):
             if 0 < self.stale_time(version, environment) <= self.now:
                 yield "stale_evaluation"
             holding = self.reach("premises hold", self.would_be_approved(version, environment))
+            if not holding and any(each.place != "listed" for each, _ in approval.relied):
+                holding = self.situation(approval.record.step) == self.circumstances[approval.record.step.id].situation
         else:
             older = set(super().policy_warnings(version, environment))
             yield from older
