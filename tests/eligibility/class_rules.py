@@ -100,7 +100,7 @@ class ClassRules(Premises):
     def refuses(self, step: Step, version: Subject, data_class: int) -> bool:
         """Would the policy deny an allowed promotion if the version had this class?"""
         tested = data_class and max(data_class, step.data_class)
-        if self.tested_class in (UNKNOWN, PERSONAL) or not self.is_production(step.environment):
+        if self.class_value(version).data_class in (UNKNOWN, PERSONAL) or not self.is_production(step.environment):
             return False
         return matches(self.policy.forbidden_classes, tested) or (
             matches(self.policy.assessed_classes, tested)

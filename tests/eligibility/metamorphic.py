@@ -46,7 +46,7 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     """Return None unless the step promotes a version with the same weights as `original`.
 
     Otherwise return whether an override names the copy, a release had a narrow scope, or the copy or
-    the failed artifact has passed since.
+    the failed artifact has passed since. A copy with another behaviour may also have passed before.
     """
     artifacts = {each.subject: each.artifact for each in history.steps if each.artifact}
     copy, first = artifacts[step.subject], artifacts[original]
@@ -66,8 +66,10 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
         return True
     tests = [each for each in earlier if each.test]
     results = [(each.word.replace("measured", "passed"), each.test, artifacts[each.subject].root) for each in tests]
+    differs = bool(copy.behaviour and first.behaviour) and copy.behaviour != first.behaviour
     return any(each.command == "set aside" and each.other == step.subject for each in earlier) or any(
-        ("passed", test, root) in results[position:] or ("passed", test, copy.root) in results[position:]
+        ("passed", test, root) in results[position:]
+        or ("passed", test, copy.root) in results[0 if differs else position :]
         for position, (word, test, root) in enumerate(results)
         if word == "failed" or tests[position].metrics  # a threshold can make it a failure
     )
@@ -92,10 +94,10 @@ def violation(
     before = observed.get(question)
     if before is None or before.answer == after.answer:
         return ""
+    exempts = any(each.command == "set aside" and each.other.startswith("dataset/") for each in history.steps)
     if step.command == "cluster upgrade":
         if not (yes and before.answer.reason) and any(map(declares_forger, history.steps)):
             return ""  # level 7 judges old approvals by their honest policies
-        exempts = any(each.command == "set aside" and each.other.startswith("dataset/") for each in history.steps)
         return "" if exempts else "the upgrade changed an answer without an exemption that an edition could inherit"
     if step.command.startswith(PERMISSIONS):
         return "a change of permissions changed an answer"
@@ -112,6 +114,8 @@ def violation(
             return "the passing of time turned a no into a yes"
     # The retraction of a pass restores a failure, and that failure is no outsider's.
     restores = step.command.endswith("retract") and after.answer.reason == "evaluation_failed"
+    # Anybody's claim about the weights can bypass an exempt data set, and so restore the finding against its source.
+    restores |= exempts and step.command in ("register", "run complete") and after.answer.reason in FINDING_REASONS
     if not (yes or before.answer.reason or restores) and is_outsider(step, roles, before):
         return "an outsider turned a yes into a no"
     if step.command == "wait" and not 0 < before.changes <= after.time:

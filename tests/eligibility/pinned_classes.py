@@ -177,6 +177,15 @@ def approval_needs_the_retraction_of_a_personal_copy(script: Script) -> None:
     script.expect(FIRST, "key_compromised")
 
 
+def class_of_the_event_replaces_no_correction(script: Script) -> None:
+    """Without the correction, the class would be unknown whatever the promotion states."""
+    script.set_up()
+    correction = classify(script, D1, PUBLIC)
+    script.do("promote", A1, data_class=PERSONAL, **vote(script, A1))
+    script.administer("key revoke", "principal/" + TWO[0], target=correction)
+    script.expect(FIRST, "key_compromised")
+
+
 PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ASSESSED, edition_of_personal_data_needs_an_assessment),
     (7, ASSESSED, class_passes_through_versions),
@@ -192,4 +201,5 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), unknown_class_warns_an_approval_of_level_7),
     (6, Policy(), vote_survives_the_upgrade_but_not_a_higher_class),
     (7, FORBIDDEN, approval_needs_the_retraction_of_a_personal_copy),
+    (7, Policy(assessed_classes=(INTERNAL,)), class_of_the_event_replaces_no_correction),
 ]

@@ -8,7 +8,7 @@ from typing import Any
 import caps
 from generator import TESTS
 from history import START, Artifact, Policy, Question
-from identities import GPT, hosted
+from identities import GPT, IDENTIFIERS, TUNED, hosted
 from pinned import A1, A2, B1, Script
 from session import Failure
 
@@ -67,7 +67,8 @@ def source_of_exempt_data_is_named_later(script: Script) -> None:
     script.do("set aside", jan, ("gus", "val"), target=withdrawal, word="for", other=feb)
     approve_trained_on(script, feb)
     script.expect(SECOND, "")
-    script.do("register", B1, word="adapter", artifact=Artifact("second"), names=("base/b1", jan))
+    script.administer("role grant", "principal/bea", word="author", other="model/b")
+    script.do("register", B1, ("bea",), word="adapter", artifact=Artifact("second"), names=("base/b1", jan))
     script.expect(SECOND, "data_withdrawn")
 
 
@@ -155,6 +156,19 @@ def one_digest_is_not_the_whole_test_set(script: Script) -> None:
     script.expect(SECOND, "", "tested_on_training_data")
 
 
+def another_spelling_is_another_behaviour(script: Script) -> None:
+    script.set_up()
+    dated, undated = hosted(TUNED), hosted(IDENTIFIERS[TUNED][0])
+    for version, artifact in (A2, dated), (B1, undated):
+        script.do("register", version, word="full", artifact=artifact, names=("base/b1",))
+    script.approve(A2)
+    script.do("evaluate", B1, word="passed", test=TESTS[0])
+    script.do("evaluate", A2, word="failed", test=TESTS[0])
+    script.approve(B1)
+    script.do("evaluate", A2, word="failed", test=TESTS[0]._replace(suite="other"))
+    script.expect(Question(undated.root, "production"), "", "outside_finding")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -167,4 +181,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), no_file_is_an_application),
     (7, Policy(), team_of_an_attributed_ancestor_names_data),
     (7, Policy(), one_digest_is_not_the_whole_test_set),
+    (7, Policy(), another_spelling_is_another_behaviour),
 ]
