@@ -386,7 +386,7 @@ class Lineage:
         """Return what an application runs on."""
         if not version.is_application:
             return []
-        bases = (each for each in self.parents(version) if each.kind == "base")
+        bases = (each for each in (*version.named, *self.bases_by_identifier(version)) if each.kind == "base")
         direct = [version.runs_on] if version.runs_on else bases
         weights = frozenset().union(*(each.own for each in direct))
         return [each for each in self.built_from(self.parents(version)) if each.own & weights and each is not version]

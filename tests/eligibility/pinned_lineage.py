@@ -8,7 +8,7 @@ from typing import Any
 import caps
 from generator import TESTS
 from history import START, Artifact, Policy, Question
-from identities import GPT, IDENTIFIERS, TUNED, hosted
+from identities import GPT, IDENTIFIERS, NOVA, TUNED, hosted
 from pinned import A1, A2, B1, Script
 from session import Failure
 
@@ -169,6 +169,21 @@ def another_spelling_is_another_behaviour(script: Script) -> None:
     script.expect(Question(undated.root, "production"), "", "outside_finding")
 
 
+def application_does_not_run_on_an_inherited_base(script: Script) -> None:
+    """Only an earlier registration states that base, and the identifier names another model."""
+    script.set_up()
+    application = hosted(NOVA, "p1")
+    script.do("base register", "base/gpt", artifact=hosted(GPT))
+    script.do("register", "model/a/version/earlier", word="full", artifact=application, names=("base/gpt",))
+    script.do("register", A2, word="full", artifact=application, names=("base/b1",))
+    script.approve(A2)
+    script.do("register", B1, word="full", artifact=Artifact("copy", frozenset([GPT])), names=("base/gpt",))
+    script.do("evaluate", B1, word="failed", test=TESTS[0])
+    script.expect(Question(application.root, "production"), "")
+    script.do("base status", "base/gpt", ("gail", "gus"), word="revoked")
+    script.expect(Question(application.root, "production"), "input_revoked")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -182,4 +197,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), team_of_an_attributed_ancestor_names_data),
     (7, Policy(), one_digest_is_not_the_whole_test_set),
     (7, Policy(), another_spelling_is_another_behaviour),
+    (7, Policy(), application_does_not_run_on_an_inherited_base),
 ]
