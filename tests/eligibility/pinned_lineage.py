@@ -184,6 +184,20 @@ def application_does_not_run_on_an_inherited_base(script: Script) -> None:
     script.expect(Question(application.root, "production"), "input_revoked")
 
 
+def old_approval_misses_the_licence_of_an_implied_base(script: Script) -> None:
+    script.set_up()
+    question = Question(hosted(GPT, "p1").root, "production")
+    script.do("base register", "base/stated", artifact=Artifact("stated"), licence="mit")
+    script.do("register", A2, word="full", artifact=hosted(GPT, "p1"), names=("base/stated",))
+    script.approve(A2)
+    script.generator.upgrade(6)
+    script.do("base register", "base/implied", artifact=hosted(GPT), licence="gpl-3.0")
+    script.generator.upgrade(7)
+    script.expect(question, "")
+    script.administer("policy publish", "policy/generated", policy=script.session.model.policy)
+    script.expect(question, "", "stricter_policy")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -198,4 +212,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), one_digest_is_not_the_whole_test_set),
     (7, Policy(), another_spelling_is_another_behaviour),
     (7, Policy(), application_does_not_run_on_an_inherited_base),
+    (5, Policy(base_licences=("mit",)), old_approval_misses_the_licence_of_an_implied_base),
 ]

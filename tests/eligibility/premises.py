@@ -260,6 +260,21 @@ class Premises(Retractions):
         self.approvals[version.name, environment] = approval
         return time
 
+    def misses_implied_base(self, version: Subject, approval: Approval) -> bool:
+        """A base that an identifier implies is no reason to judge the inputs of an approval without premises again."""
+        record, ancestors = approval.record, self.ancestors(version)
+        claims = (one for each in ancestors for one in self.lineage.claims(each.contains) if one.model == each.model)
+        stating = {each.name for _, _, each in statements(self, version) if each}
+        changes = [self.published, *(each.index for each in claims)]
+        changes += [each.step.id for name in stating for each in self.corrections(name)]
+        return (
+            any(map(self.lineage.bases_by_identifier, ancestors))
+            and max(changes) < record.step.id
+            and (self.policy, self.tier(version)) == (record.policy, approval.tier)
+            and not (self.compromised or self.corrections("environment/" + record.step.environment))
+            and not self.is_licensed(version)
+        )
+
     def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         approval = self.approvals[version.name, environment]
         if approval.record.step.id in self.circumstances:
@@ -272,7 +287,7 @@ class Premises(Retractions):
             older = set(super().policy_warnings(version, environment))
             yield from older
             is_examined = self.level > 5 and not older - {"stale_evaluation"} and self.is_production(environment)
-            holding = not is_examined or self.accepts_inputs(version)
+            holding = not is_examined or self.accepts_inputs(version) or self.misses_implied_base(version, approval)
         if not holding:
             yield "stricter_tier" if self.tier(version) > approval.tier else "stricter_policy"
 
