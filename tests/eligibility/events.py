@@ -24,7 +24,7 @@ from history import (
     Recipe,
     Step,
 )
-from identities import contents_of, digest
+from identities import contents_of, digest, is_older_form
 from state import State
 
 Json = dict[str, Any]
@@ -350,8 +350,7 @@ def event(step: Step, state: State, fields: Json) -> Json:
         kinds = {"weights-primary": artifact.primary, "weights-secondary": artifact.secondary}
         aliases = [{"kind": kind, "digest": digest(name)} for kind in kinds for name in sorted(kinds[kind])]
         if len(artifact.primary) == 1 and not (artifact.hosted or artifact.prompts):  # the alias of level 3
-            older_client = step.id % 4 == 0 and not artifact.secondary and not artifact.behaviour  # gives it alone
-            aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
+            aliases = [aliases[0] | {"kind": "weights"}] + ([] if is_older_form(step.id, artifact) else aliases)
         if artifact.behaviour:
             aliases.append({"kind": "behaviour", "digest": digest(artifact.behaviour)})
         if artifact.hosted and artifact.prompts:

@@ -111,6 +111,12 @@ def repackaged(artifact: Artifact, readme: str) -> Artifact:
     return artifact._replace(root=readme)
 
 
+def is_older_form(step: int, artifact: Artifact) -> bool:
+    """Does this registration give its only digest in the older form alone, and so list no primary digest?"""
+    is_plain = not (artifact.hosted or artifact.prompts or artifact.secondary or artifact.behaviour)
+    return step % 4 == 0 and len(artifact.primary) == 1 and is_plain
+
+
 def asked_digests(root: str) -> list[str]:
     """Return the weight digests with which a client asks about a hosted model."""
     identifier = carrier_of(root)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeVar
 
 from history import Artifact, model_of
-from identities import IDENTIFIERS, as_file, carrier_of, contents_of, is_movable, is_tuned, tuned_from
+from identities import IDENTIFIERS, as_file, carrier_of, contents_of, is_movable, is_older_form, is_tuned, tuned_from
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -155,7 +155,8 @@ class Lineage:
         if subject.is_version and (subject.hosted or (first and first.hosted and subject.level > 5)):
             subject.contains |= {subject.root}  # an application with the same root owns that
         if subject.kind == "dataset":
-            subject.listed = frozenset() if subject.is_old else artifact.primary | set(map(as_file, artifact.files))
+            primary = frozenset() if is_older_form(subject.index, artifact) else artifact.primary
+            subject.listed = frozenset() if subject.is_old else primary | set(map(as_file, artifact.files))
             subject.files = subject.own - {subject.root} | subject.listed
         self.inherit(subject)
         if subject.level < 7:  # the ledger cannot tell later which sources it inherited

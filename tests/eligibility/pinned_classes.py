@@ -7,6 +7,7 @@ from typing import Any
 
 from generator_classes import IMPACT
 from history import CLASSES, CONFIDENTIAL, INTERNAL, PERSONAL, PUBLIC, UNKNOWN, Artifact, Policy
+from identities import is_older_form
 from pinned import A1, A2, B1, DATA, Script
 from pinned_lineage import FIRST, SECOND, add_data, approve_trained_on
 from pinned_retractions import TWO, deny, retract
@@ -186,6 +187,18 @@ def class_of_the_event_replaces_no_correction(script: Script) -> None:
     script.expect(FIRST, "key_compromised")
 
 
+def older_digest_is_no_listed_file(script: Script) -> None:
+    """The mixture is thus the oldest data set that lists the file."""
+    script.set_up()
+    rows = Artifact("single", frozenset(["file"]))
+    while not is_older_form(script.generator.steps + 1, rows):
+        script.generator.steps += 1
+    script.do("dataset register", "dataset/single", artifact=rows, data_class=PUBLIC)
+    add_data(script, "mixture", "file", data_class=CONFIDENTIAL)
+    script.do("dataset register", "dataset/copy", artifact=rows)
+    expect_class(script, "dataset/copy", CONFIDENTIAL)
+
+
 PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ASSESSED, edition_of_personal_data_needs_an_assessment),
     (7, ASSESSED, class_passes_through_versions),
@@ -202,4 +215,5 @@ PINNED_CLASSES: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), vote_survives_the_upgrade_but_not_a_higher_class),
     (7, FORBIDDEN, approval_needs_the_retraction_of_a_personal_copy),
     (7, Policy(assessed_classes=(INTERNAL,)), class_of_the_event_replaces_no_correction),
+    (7, Policy(), older_digest_is_no_listed_file),
 ]

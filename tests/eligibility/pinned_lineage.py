@@ -190,6 +190,7 @@ def old_approval_misses_the_licence_of_an_implied_base(script: Script) -> None:
     script.do("base register", "base/stated", artifact=Artifact("stated"), licence="mit")
     script.do("register", A2, word="full", artifact=hosted(GPT, "p1"), names=("base/stated",))
     script.approve(A2)
+    script.do("register", "model/a/version/v3", word="full", artifact=hosted(GPT, "p2"), names=("base/stated",))
     script.generator.upgrade(6)
     script.do("base register", "base/implied", artifact=hosted(GPT), licence="gpl-3.0")
     script.generator.upgrade(7)

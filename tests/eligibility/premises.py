@@ -263,9 +263,15 @@ class Premises(Retractions):
     def misses_implied_base(self, version: Subject, approval: Approval) -> bool:
         """A base that an identifier implies is no reason to judge the inputs of an approval without premises again."""
         record, ancestors = approval.record, self.ancestors(version)
-        claims = (one for each in ancestors for one in self.lineage.claims(each.contains) if one.model == each.model)
+        first_named = {
+            (each, named): claim.index
+            for each in ancestors
+            for claim in reversed(self.lineage.claims(each.contains))
+            for named in claim.named
+            if claim.model == each.model
+        }
         stating = {each.name for _, _, each in statements(self, version) if each}
-        changes = [self.published, *(each.index for each in claims)]
+        changes = [self.published, *first_named.values()]
         changes += [each.step.id for name in stating for each in self.corrections(name)]
         return (
             any(map(self.lineage.bases_by_identifier, ancestors))
