@@ -199,6 +199,15 @@ def new_grant_restores_no_emergency(script: Script) -> None:
     script.expect(WEIGHTS, "")
 
 
+def emergency_covers_only_its_environment(script: Script) -> None:
+    script.set_up()
+    script.do("incident open", "incident/i1", ("ops",))
+    opening = script.do("breakglass open", "incident/i1", ("ops",), environment="production")
+    script.generator.do("quarantine", A1, by=("ops",), target=opening)
+    script.approve(A1)
+    script.expect(WEIGHTS, "")
+
+
 def stop_again(script: Script, command: str, reason: str, *warnings: str) -> None:
     """From level 6 on, a stop that reaches further is recorded, but only once."""
     script.expect(WEIGHTS, "", *warnings)
@@ -258,6 +267,7 @@ PINNED_ADVERSE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), rejection_and_its_rejecter),
     (6, Policy(), rejection_by_two_people),
     (6, Policy(), new_grant_restores_no_emergency),
+    (7, Policy(), emergency_covers_only_its_environment),
     *((level, Policy(), each) for level in (5, 6) for each in (wider_stop, wider_revocation, stop_after_an_exemption)),
     (6, Policy(), incident_after_a_late_observation),
     (5, BY_TIER, raised_tier_applies_in_service),
