@@ -199,8 +199,9 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     const bool head = event->has_expected_head &&
                       !(facts->facts.subject.has_head &&
                         hash_equal(&facts->facts.subject.head, &event->expected_head));
-    /* The head of a new data set depends on the files that it lists. */
-    const bool knows_head = event->type != EVENT_DATASET_REGISTERED ||
+    /* The head of a new data set depends on the files that it lists, and a truncated event has
+     * no type that would show it to be a registration. */
+    const bool knows_head = event_subject_kind(event->subject, NULL) != SUBJECT_DATASET ||
                             !event->has_expected_head || facts->governance.level < LEVEL_AGEING;
 
     if (!record_fits_denied(&item->record, item->leaf.size)) {

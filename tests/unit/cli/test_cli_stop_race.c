@@ -14,6 +14,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 
 #define REVOKE  "revoke m/1 --cause=safety --key=ria --with=rob --cluster=u"
 #define RECEIPT "model-m-version-1.version.revoked.tlog-proof"
@@ -137,6 +138,18 @@ START_TEST(a_quarantine_reaches_a_data_set_that_was_registered_concurrently)
     team_approve("m/2");
     team_do("ria", "dataset quarantine --dataset=x --cause=privacy");
     team_answer("b", "data_quarantined");
+}
+END_TEST
+
+/* The record of a large denied event lacks the payload, and thus the type. */
+START_TEST(an_audit_accepts_the_denial_of_a_large_data_set)
+{
+    ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "documents", 1), 0);
+    write_data("x", 120);
+    ck_assert_int_eq(cli_run("dataset register --dataset=x x --derived-from=absent --key=ria "
+                             "--cluster=u --out=r"),
+                     TALLY_E_DENIED);
+    ledger_run_audit(&ledger_cluster.run);
 }
 END_TEST
 
@@ -363,6 +376,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, the_search_for_an_undoing_ends_at_the_first_match);
     tcase_add_loop_test(cases, a_quarantine_reaches_a_data_set_that_was_registered_concurrently,
                         0, 10);
+    tcase_add_test(cases, an_audit_accepts_the_denial_of_a_large_data_set);
     suite_add_tcase(suite, cases);
     return suite;
 }
