@@ -14,7 +14,6 @@
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
-#include "support/command/ledger_cluster.h"
 
 #define REVOKE  "revoke m/1 --cause=safety --key=ria --with=rob --cluster=u"
 #define RECEIPT "model-m-version-1.version.revoked.tlog-proof"
@@ -141,15 +140,18 @@ START_TEST(a_quarantine_reaches_a_data_set_that_was_registered_concurrently)
 }
 END_TEST
 
-/* The record of a large denied event lacks the payload, and thus the type. */
+/* The record of a large denied event lacks the payload, and thus the type. The fixture ends
+ * with the audit. */
 START_TEST(an_audit_accepts_the_denial_of_a_large_data_set)
 {
     ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "documents", 1), 0);
     write_data("x", 120);
-    ck_assert_int_eq(cli_run("dataset register --dataset=x x --derived-from=absent --key=ria "
-                             "--cluster=u --out=r"),
-                     TALLY_E_DENIED);
-    ledger_run_audit(&ledger_cluster.run);
+    const int status = cli_run("dataset register --dataset=x x --derived-from=absent "
+                               "--name=%0250d --source=%0250d --licence=%0250d --key=ria "
+                               "--record-denial --cluster=u --out=r",
+                               0, 0, 0);
+
+    ck_assert_msg(status == TALLY_E_DENIED, "%s", cli_run_err);
 }
 END_TEST
 
