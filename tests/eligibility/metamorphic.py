@@ -42,6 +42,17 @@ def declares_forger(step: Step) -> bool:
     return step.command == "key revoke" and step.subject.removeprefix("principal/") in FORGERS
 
 
+def is_narrow_release(step: Step) -> bool:
+    return step.command.endswith("release") and not all(map(PEOPLE.get, step.by))
+
+
+def widens_old_release(history: History, step: Step, before: Answer) -> bool:
+    """Can a new input have brought the version under a narrow release? Levels 1 to 6 keep that fault."""
+    earlier = [each for each in history.steps if each.id < step.id]
+    is_old = max(history.level, *(each.level for each in earlier)) < 7
+    return is_old and before.reason.endswith("quarantined") and any(map(is_narrow_release, earlier))
+
+
 def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     """Return None unless the step promotes a version with the same weights as `original`.
 
@@ -62,7 +73,7 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     if copy != first and not (repackaged and len(claims) == 1):
         return None
     earlier = [each for each in history.steps if each.id < step.id]
-    if any(each.command.endswith("release") and not all(map(PEOPLE.get, each.by)) for each in earlier):
+    if any(map(is_narrow_release, earlier)):
         return True
     tests = [each for each in earlier if each.test]
     results = [(each.word.replace("measured", "passed"), each.test, artifacts[each.subject].root) for each in tests]
@@ -105,7 +116,7 @@ def violation(
         return "a monitoring report or the withdrawal of a recipe changed more than the warnings"
     if yes and before.answer.reason:
         policies = (each for each in history.steps if each.policy)  # a delayed one can lengthen a grace period
-        if step.command in REGISTRATIONS:
+        if step.command in REGISTRATIONS and not widens_old_release(history, step, before.answer):
             return "a registration turned a no into a yes"
         restores_grace = declares_forger(step) and before.answer.reason == "data_withdrawn"
         if finding_of(step) or (step.command == "key revoke" and not restores_grace):

@@ -9,7 +9,7 @@ import caps
 from generator import TESTS
 from history import START, Artifact, Policy, Question
 from identities import GPT, IDENTIFIERS, NOVA, TUNED, hosted
-from pinned import A1, A2, B1, Script
+from pinned import A1, A2, B1, FILES, Script
 from session import Failure
 
 FIRST, SECOND = Question("files", "production"), Question("second", "production")
@@ -199,6 +199,18 @@ def old_approval_misses_the_licence_of_an_implied_base(script: Script) -> None:
     script.expect(question, "", "stricter_policy")
 
 
+def later_input_widens_a_release(script: Script) -> None:
+    """This is a known limit: the release covers only the other model, until A1 gains an input from it."""
+    script.set_up()
+    script.approve(A1)
+    script.register(B1)
+    script.administer("role grant", "principal/bea", word="reviewer", other="model/b")
+    script.do("release", B1, ("bea", "gus"), target=script.do("quarantine", B1))
+    script.expect(FIRST, "quarantined")
+    script.do("register", A2, word="merge", artifact=FILES, names=("base/b1", B1))
+    script.expect(FIRST, "")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -214,4 +226,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), another_spelling_is_another_behaviour),
     (7, Policy(), application_does_not_run_on_an_inherited_base),
     (5, Policy(base_licences=("mit",)), old_approval_misses_the_licence_of_an_implied_base),
+    (6, Policy(), later_input_widens_a_release),
 ]
