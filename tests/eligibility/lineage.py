@@ -435,7 +435,7 @@ class Lineage:
             lost = (each for each in base.own if self.origin(each).is_version and self.origin(each).turns)
             records += [each for digest in lost for each in self.making(digest)]
         for version in ancestors:
-            if not version.is_old or (version is ancestors[0] and not approved):
+            if version.is_version and (not version.is_old or (version is ancestors[0] and not approved)):
                 records += [version, *(each for each in version.code if not each.is_old)]
         return frozenset().union(*(each.parties | each.givers for each in records))
 

@@ -7,9 +7,11 @@ from typing import Any
 
 import caps
 from generator import TESTS
-from history import START, Artifact, Policy, Question
+from generator_evidence import HOLDOUT
+from generator_services import DELEGATED, PRINCIPAL
+from history import DAY, START, Artifact, Metric, Policy, Question, Recipe
 from identities import GPT, IDENTIFIERS, NOVA, TUNED, hosted
-from pinned import A1, A2, B1, FILES, Script
+from pinned import A1, A2, B1, FILES, JOB, NO_DROP, Script
 from session import Failure
 
 FIRST, SECOND = Question("files", "production"), Question("second", "production")
@@ -211,6 +213,25 @@ def later_input_widens_a_release(script: Script) -> None:
     script.expect(FIRST, "")
 
 
+def secondary_digest_registers_no_content(script: Script) -> None:
+    """A recipe asks for the first owner of the data."""
+    script.set_up()
+    script.administer("principal update", PRINCIPAL, other="gail")
+    script.do("delegation grant", PRINCIPAL, scopes=("dataset", "model"), commands=DELEGATED, time=START + DAY)
+    code = script.do("code register", "code/trainer", artifact=Artifact("trainer"))
+    recipe = Recipe("a", "production", 0, ("base",), "trainer", (), ("job*",), HOLDOUT, (NO_DROP,))
+    proposal = script.do("recipe propose", "recipe/r1", recipe=recipe, time=START + DAY)
+    script.do("recipe approve", "recipe/r1", ("vic",), target=proposal)
+    rows, run = frozenset(["new rows"]), "model/a/run/r1"
+    script.do("dataset register", "dataset/other", artifact=Artifact("other", frozenset(["other rows"]), rows))
+    script.do("dataset register", "dataset/job1", JOB, artifact=Artifact("export", rows))
+    script.do("run start", run, JOB, names=("base/b1", "dataset/job1"), code=code)
+    script.do("run complete", run, JOB, root="second")
+    script.do("register", A2, JOB, word="adapter", artifact=Artifact("second"), names=("base/b1",), other=run)
+    script.do("evaluate", A2, JOB, word="passed", test=HOLDOUT, metrics=(Metric("auc", "", "0.9"),))
+    script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+
+
 PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (6, Policy(), exemption_from_the_upgrade_to_a_compromise),
     (7, Policy(), editions_that_do_not_inherit),
@@ -227,4 +248,5 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), application_does_not_run_on_an_inherited_base),
     (5, Policy(base_licences=("mit",)), old_approval_misses_the_licence_of_an_implied_base),
     (6, Policy(), later_input_widens_a_release),
+    (7, Policy(services=True, recipe_votes=1), secondary_digest_registers_no_content),
 ]

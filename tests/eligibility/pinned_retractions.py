@@ -177,6 +177,24 @@ def signers_and_later_findings(script: Script) -> None:
     script.expect(FIRST, "quarantined")
 
 
+def only_level_7_knows_who_copied_a_base(script: Script) -> None:
+    script.set_up()
+    script.do("base register", "base/old", ("gus",), artifact=Artifact("base"))
+    retract(script, "base/old", ("gus", "gail"))
+    script.do("base register", "base/new", ("gus",), artifact=Artifact("base"))
+    deny(script, "author", "retract", "base/new", ("gus", "gail"))
+
+
+def evaluator_who_registers_a_base_stays_independent(script: Script) -> None:
+    """The author's pass therefore does not clear the failure for the base."""
+    script.set_up()
+    script.do("evaluate", A1, ("gus",), word="failed", test=TESTS[0])
+    script.do("evaluate", A1, word="passed", test=TESTS[0])
+    script.do("register", B1, word="merge", artifact=Artifact("merged"), names=("base/b1", A1))
+    script.do("base register", "base/merged", ("gus",), artifact=Artifact("merged"))
+    deny(script, "retraction_ends_finding", "retract", B1)
+
+
 PINNED_RETRACTIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(), wrong_data_until_a_compromise),
     (7, Policy(), wrong_data_until_a_compromise),
@@ -191,4 +209,6 @@ PINNED_RETRACTIONS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), failed_weights_return_as_a_base),
     (7, Policy(), no_way_back_into_service),
     (7, Policy(), signers_and_later_findings),
+    (6, Policy(), only_level_7_knows_who_copied_a_base),
+    (7, Policy(), evaluator_who_registers_a_base_stays_independent),
 ]

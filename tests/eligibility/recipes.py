@@ -56,7 +56,7 @@ class Recipes(Adverse, Delegations):
         def is_named(origin: Subject) -> bool:
             return any(matches("dataset/" + each, origin.name) for each in recipe.names)
 
-        origins = [data, *(next(each for each in subjects if digest in each.contains) for digest in data.contains)]
+        origins = [data, *(next((each for each in subjects if digest in each.own), data) for digest in data.contains)]
         alone = frozenset().union(*(each.own for each in subjects if each.root in recipe.data))
         parts = [self.first_with_file(file) for file in data.files - data.own - alone]
         parts += [self.lineage.origin(digest) for each in data.shares for digest in each.own]

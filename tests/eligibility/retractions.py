@@ -75,10 +75,15 @@ class Retractions(Rules):
     def allows_retract(self, step: Step) -> bool:
         subject = self.lineage.subjects[step.subject]
         signers = {each for each in step.by if holds(self.roles, each, ("reviewer",), "")}
+        authors = self.authors(subject)
+        if subject.level > 6:
+            authors |= subject.parties | subject.givers
+        elif subject.kind == "dataset":  # earlier levels stored only its actor, and nobody for a base
+            authors |= subject.parties
         return (
             self.allows_correct(step)
             and subject.counts
-            and not signers <= self.authors(subject)
+            and not signers <= authors
             and not self.reach("a subject to retract is in use", self.is_used(subject))
             and not self.reach("a retraction would end a finding", bool(self.lost_findings(subject, step.id)))
         )
