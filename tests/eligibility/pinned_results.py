@@ -339,6 +339,20 @@ def displaced_result_alone_gives_no_warning(script: Script) -> None:
     script.expect(LIVE, "", "stricter_policy")
 
 
+def miss_of_another_team_warns_only_after_a_change(script: Script) -> None:
+    """The promotion asks for the recorder's role over its own version, and the premises for that at the recording."""
+    script.set_up()
+    script.register(B1, "dataset/d1")
+    script.administer("role grant", "principal/bob", word="evaluator", other="model/b")
+    measure(script, "0.7", B1, "bob", HOLDOUT._replace(digest="other"))
+    policy = Policy(quality=(Clause("holdout", (AT_LEAST,), by="evaluator"),))
+    script.administer("policy publish", "policy/generated", policy=policy)
+    script.approve(A1, measure(script))
+    script.expect(LIVE, "")
+    script.administer("policy publish", "policy/generated", policy=policy)
+    script.expect(LIVE, "", "stricter_policy")
+
+
 PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ABSOLUTE, years_do_not_enlarge_a_proof),
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
@@ -360,4 +374,5 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), old_approval_still_ends_with_its_result),
     (7, RELATIVE, result_without_a_baseline_is_not_stale),
     (7, ABSOLUTE, displaced_result_alone_gives_no_warning),
+    (7, Policy(), miss_of_another_team_warns_only_after_a_change),
 ]

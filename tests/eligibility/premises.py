@@ -287,7 +287,9 @@ class Premises(Retractions):
             if 0 < self.stale_time(version, environment) <= self.now:
                 yield "stale_evaluation"
             holding = self.reach("premises hold", self.would_be_approved(version, environment))
-            if not holding and any(each.place != "listed" for each, _ in approval.relied):
+            # Without a change, only a result that has left, or another team's miss, is judged differently now.
+            has_left = any(each.place != "listed" for each, _ in approval.relied)
+            if not holding and (has_left or not all(is_under(each, version) for each in self.results(version))):
                 holding = self.situation(approval.record.step) == self.circumstances[approval.record.step.id].situation
         else:
             older = set(super().policy_warnings(version, environment))
