@@ -109,6 +109,8 @@ def violation(
     if step.command == "cluster upgrade":
         if not (yes and before.answer.reason) and any(map(declares_forger, history.steps)):
             return ""  # level 7 judges old approvals by their honest policies
+        if after.answer.reason.endswith("quarantined") and any(map(is_narrow_release, history.steps)):
+            return ""  # a later input no longer widens that release
         return "" if exempts else "the upgrade changed an answer without an exemption that an edition could inherit"
     if step.command.startswith(PERMISSIONS):
         return "a change of permissions changed an answer"

@@ -188,12 +188,21 @@ class Model(Evidence, Monitoring):
             return False
         return not approval or self.satisfies_clauses(passes, {each.root for each in owners}, version, approval)
 
+    def release_suffices(self, release: Record, quarantine: Record, target: Subject, version: Subject) -> bool:
+        stated = [version]
+        for each in stated:
+            inputs = self.lineage.parents(each) if each.kind == "base" else each.named
+            stated += [one for one in inputs if one not in stated]
+        stopping = filter(quarantine.covers, [version, *self.declared(version)])
+        return any(map(release.covers, [target, *stated])) or all(map(release.covers, stopping))
+
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
         releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
         return any(
             not binding or (target, True) in self.targets(replace(each, endings=quarantine.endings), version)
             for each in releases
             if self.trusted(each)
+            if not binding or self.level < 7 or self.release_suffices(each, quarantine, target, version)
         )
 
     def concerns(self, version: Subject, approval: Approval | None = None) -> Iterator[Concern]:

@@ -202,7 +202,7 @@ def old_approval_misses_the_licence_of_an_implied_base(script: Script) -> None:
 
 
 def later_input_widens_a_release(script: Script) -> None:
-    """This is a known limit: the release covers only the other model, until A1 gains an input from it."""
+    """The release covers only the other model. Below level 7, that suffices once A1 gains an input from it."""
     script.set_up()
     script.approve(A1)
     script.register(B1)
@@ -210,7 +210,11 @@ def later_input_widens_a_release(script: Script) -> None:
     script.do("release", B1, ("bea", "gus"), target=script.do("quarantine", B1))
     script.expect(FIRST, "quarantined")
     script.do("register", A2, word="merge", artifact=FILES, names=("base/b1", B1))
-    script.expect(FIRST, "")
+    if script.session.model.level < 7:
+        script.expect(FIRST, "")
+        script.generator.upgrade(7)
+    script.expect(FIRST, "quarantined")
+    script.approve(A2)
 
 
 def secondary_digest_registers_no_content(script: Script) -> None:
@@ -247,6 +251,6 @@ PINNED_LINEAGE: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, Policy(), another_spelling_is_another_behaviour),
     (7, Policy(), application_does_not_run_on_an_inherited_base),
     (5, Policy(base_licences=("mit",)), old_approval_misses_the_licence_of_an_implied_base),
-    (6, Policy(), later_input_widens_a_release),
     (7, Policy(services=True, recipe_votes=1), secondary_digest_registers_no_content),
+    *((level, Policy(), later_input_widens_a_release) for level in (6, 7)),
 ]

@@ -25,6 +25,7 @@ struct search {
     struct evidence evidence; /* opened for the first failure */
     struct input_findings findings;
     bool only_assessments;
+    struct indexes stated; /* positions in the provenance; filled by list_stated() */
 };
 
 static bool is_binding(const struct search *search, const struct provenance_item *item,
@@ -55,8 +56,57 @@ static enum tally_err is_cleared(struct search *search, struct concern *concern,
                         search->concerns->clearings_count, *concern);
 }
 
+/* List the version and, recursively, the inputs with which each item was registered. */
+static enum tally_err list_stated(struct search *search)
+{
+    const struct provenance *provenance = &search->concerns->provenance;
+    struct arena *arena = search->inquiry->entries->arena;
+    struct indexes *stated = &search->stated;
+    bool *is_listed = arena_zalloc(arena, provenance->count, sizeof *is_listed);
+
+    if (is_listed == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = indexes_add(arena, stated, 0);
+
+    for (uint32_t i = 0; i < stated->count && err == TALLY_OK; i++) {
+        const struct names *inputs = &provenance->items[stated->items[i]].registration.inputs;
+
+        for (uint32_t k = 0; k < inputs->count && err == TALLY_OK; k++) {
+            const struct provenance_item *input = provenance_find(provenance, inputs->items[k]);
+            const uint64_t position = input == NULL ? 0 : (uint64_t)(input - provenance->items);
+
+            if (position == 0 || is_listed[position]) continue;
+            is_listed[position] = true;
+            err = ARENA_APPEND(arena, stated->items, stated->count, position);
+        }
+    }
+    return err;
+}
+
+/* One author can give an approved version further inputs. From feature level 7 on, those do not
+ * widen a release, unless it covers every input that makes the quarantine binding. */
+static enum tally_err release_suffices(struct search *search, const struct concern *concern,
+                                       const struct authority *release, bool *ret_suffices)
+{
+    const struct provenance *provenance = &search->concerns->provenance;
+
+    *ret_suffices = is_binding(search, concern->item, release);
+    if (!*ret_suffices || !inquiry_at_level_7(search->inquiry) ||
+        authority_covers(release, concern->item->subject))
+        return TALLY_OK;
+    const enum tally_err err = search->stated.count == 0 ? list_stated(search) : TALLY_OK;
+
+    for (uint32_t i = 0; i < search->stated.count && err == TALLY_OK; i++)
+        if (authority_covers(release, provenance->items[search->stated.items[i]].subject))
+            return TALLY_OK;
+    for (uint32_t i = 0; i < provenance->declared_count && *ret_suffices; i++)
+        *ret_suffices =
+            authority_covers(release, provenance->items[i].subject) ||
+            !authority_covers(&concern->finding->authority, provenance->items[i].subject);
+    return err;
+}
+
 /* Where a quarantine is binding, a release ends it only if the release is binding, too. */
-static enum tally_err is_released(const struct search *search, const struct concern *concern,
+static enum tally_err is_released(struct search *search, const struct concern *concern,
                                   bool *ret_released)
 {
     const struct inquiry *inquiry = search->inquiry;
@@ -66,11 +116,12 @@ static enum tally_err is_released(const struct search *search, const struct conc
     for (uint32_t i = 0; i < quarantine->endings_count && err == TALLY_OK && !*ret_released;
          i++) {
         const struct ending *release = &quarantine->endings[i];
-        bool compromised = false;
+        bool compromised = false, suffices = true;
 
-        if (release->extent != ENDING_IN_SCOPE ||
-            (concern->binding && !is_binding(search, concern->item, &release->authority)))
-            continue;
+        if (release->extent != ENDING_IN_SCOPE) continue;
+        if (concern->binding)
+            err = release_suffices(search, concern, &release->authority, &suffices);
+        if (err != TALLY_OK || !suffices) continue;
         err = compromise_check_ending(inquiry->entries, &inquiry->compromises, release->index,
                                       &compromised);
         *ret_released = !compromised;
