@@ -178,6 +178,22 @@ def end_of_revocation(tail: bytes) -> int:
     return at
 
 
+def split_records(bundle: bytes) -> list[bytes]:
+    records = []
+    while bundle:
+        size = 2 + int.from_bytes(bundle[:2], "big")
+        records.append(bundle[:size])
+        bundle = bundle[size:]
+    return records
+
+
+def with_older_checkpoint(snapshot: Path, count: int) -> bytes:
+    """Return the tail of `count` records as it would be if it had been saved for a checkpoint two records earlier."""
+    bundle = max((path.read_bytes() for path in snapshot.glob("**/entries/000.p/*")), key=len)
+    tail = (snapshot / "tail").read_bytes()[ROOT_SIZE:]
+    return bytes(ROOT_SIZE) + b"".join(split_records(bundle)[-2:] + split_records(tail)[-count:])
+
+
 def a_recovery_keeps_the_revocation(machines: Machines) -> None:
     machines.type("n9", "tally snapshot save saved --timeout=4")
     machines.end("n3")
@@ -191,6 +207,9 @@ def a_recovery_keeps_the_revocation(machines: Machines) -> None:
     short = tail[: end_of_revocation(tail)]
     results = [json.loads(machines.type("n9", f"{RECOVER}{copies} --json")) for copies in ("plain", "plain,saved")]
     check(results[0]["tail"] == 0 < results[1]["tail"] <= results[1]["size"] - results[0]["size"], results)
+    changed.write_bytes(with_older_checkpoint(Path(machines.path("n9", "saved")), results[1]["tail"]))
+    kept = json.loads(machines.type("n9", RECOVER + "changed --json"))
+    check(kept["tail"] == results[1]["tail"], f"a newer checkpoint makes the recovery drop the tail: {kept}")
     changed.write_bytes(tail[:-1])
     check(machines.ask("n9", RECOVER + "changed").returncode == MALFORMED, "a truncated record is accepted")
     changed.write_bytes(short.replace(b"second", b"forged"))

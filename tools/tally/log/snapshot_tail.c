@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "formats/record/record.h"
 #include "formats/record/recovered_genesis.h"
 #include "log/tiles.h"
 
@@ -16,6 +17,17 @@ static const char *path_in(const char *directory, char ret_path[DISK_PATH_MAX])
 {
     (void)snprintf(ret_path, DISK_PATH_MAX, "%s/tail", directory);
     return ret_path;
+}
+
+/* Returns the index of the reader's next record, or UINT64_MAX if there is no valid one. */
+static uint64_t next_index(struct bytes_reader reader, struct arena *arena)
+{
+    const struct bytes leaf = history_next(&reader);
+    struct record record;
+
+    if (leaf.data == NULL || record_decode(leaf, arena, &record, NULL) != TALLY_OK)
+        return UINT64_MAX;
+    return record.index;
 }
 
 enum tally_err snapshot_tail_read(const char *directory, const struct checkpoint *checkpoint,
@@ -32,11 +44,15 @@ enum tally_err snapshot_tail_read(const char *directory, const struct checkpoint
     struct bytes_reader reader = bytes_reader(file.data, file.size);
     const uint8_t *root = bytes_get(&reader, sizeof checkpoint->root.bytes);
     size_t begin = reader.at;
+    uint64_t first = checkpoint->size;
 
+    /* A later save can have found a newer checkpoint, but no node with all of these records. */
     if (root != NULL &&
-        memcmp(root, checkpoint->root.bytes, sizeof checkpoint->root.bytes) != 0)
-        return TALLY_OK;
-    for (uint64_t index = checkpoint->size; history_next(&reader).data != NULL; index++) {
+        memcmp(root, checkpoint->root.bytes, sizeof checkpoint->root.bytes) != 0) {
+        first = next_index(reader, arena);
+        if (first >= checkpoint->size) return TALLY_OK;
+    }
+    for (uint64_t index = first; history_next(&reader).data != NULL; index++) {
         if (index < from)
             begin = reader.at;
         else

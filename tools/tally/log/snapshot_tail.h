@@ -18,8 +18,8 @@ struct snapshot_tail {
 };
 
 /* Reads the tail's records from index `from` on into the arena. The result is empty if there is
- * no file, or if it follows another checkpoint. Errors: TALLY_E_MALFORMED, and those of
- * disk_read(). */
+ * no file, or if it follows neither this checkpoint nor a smaller one. Errors:
+ * TALLY_E_MALFORMED, and those of disk_read(). */
 TALLY_NODISCARD enum tally_err snapshot_tail_read(const char *directory,
                                                   const struct checkpoint *checkpoint,
                                                   uint64_t from, struct arena *arena,
