@@ -386,6 +386,9 @@ class Evidence(State):
             return ""
         if self.misses_kept(clause, step, baselines):
             return "lacking" if self.is_small(clause, step) else "missed"
+        is_compared = any(each.kind in RELATIVE and values(each, step.metrics) for each in clause.limits)
+        if is_compared and self.lacks_kept(clause, step, baselines):  # that hides a lacking metric, a known limit
+            return "lacking" if self.is_small(clause, step) else ""
         if lacks(clause.limits, step.metrics):
             suite = (each.step for each in self.results(result.subject) if suite_of(each) == suite_of(result))
             demanded = any(thresholds_for([clause], each) for each in suite)

@@ -18,6 +18,7 @@ LIVE = Question("files", "production", version=A1)
 AT_LEAST = Limit("auc", "", "at_least", "0.8")
 ABSOLUTE = Policy(quality=(Clause("holdout", (AT_LEAST,), max_age=15 * DAY),))
 RELATIVE = Policy(quality=(Clause("holdout", (NO_DROP,)),))
+TWO_METRICS = Policy(quality=(Clause("holdout", (NO_DROP, Limit("loss", "", "at_most", "0.3"))),))
 RECIPES = Policy(services=True, recipe_votes=1)
 PRODUCTION: dict[str, Any] = {"environment": "production"}
 
@@ -353,6 +354,26 @@ def miss_of_another_team_warns_only_after_a_change(script: Script) -> None:
     script.expect(LIVE, "", "stricter_policy")
 
 
+def pass_without_a_metric_and_a_baseline_clears_nothing(script: Script) -> None:
+    """It is classified as a pass, and so displaces one, but the clause still demands the metric."""
+
+    def complete(version: str, test: Test = HOLDOUT) -> int:
+        metrics = (Metric("auc", "", "0.9"), Metric("loss", "", "0.1"))
+        return script.do("evaluate", version, ("gus",), word="passed", test=test, metrics=metrics)
+
+    script.set_up()
+    script.approve(A1, complete(A1))
+    script.do("register", A2, word="adapter", artifact=Artifact("next"), names=("base/b1",))
+    script.approve(A2, complete(A2))
+    complete(A2, other := HOLDOUT._replace(digest="other"))
+    editions(script, 3, version=A2)
+    script.do("evaluate", A2, ("gus",), word="failed", test=other)
+    measure(script, version=A2, test=other)
+    script.expect(Question("next", "production"), "evaluation_failed")
+    complete(A2, other)
+    script.expect(Question("next", "production"), "")
+
+
 PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, ABSOLUTE, years_do_not_enlarge_a_proof),
     *((level, ABSOLUTE, passes_leave_votes_and_other_suites_alone) for level in (6, 7)),
@@ -375,4 +396,5 @@ PINNED_RESULTS: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (7, RELATIVE, result_without_a_baseline_is_not_stale),
     (7, ABSOLUTE, displaced_result_alone_gives_no_warning),
     (7, Policy(), miss_of_another_team_warns_only_after_a_change),
+    (7, TWO_METRICS, pass_without_a_metric_and_a_baseline_clears_nothing),
 ]
