@@ -387,14 +387,17 @@ class Evidence(State):
         if self.misses_kept(clause, step, baselines):
             return "lacking" if self.is_small(clause, step) else "missed"
         is_compared = any(each.kind in RELATIVE and values(each, step.metrics) for each in clause.limits)
-        if is_compared and self.lacks_kept(clause, step, baselines):  # that hides a lacking metric, a known limit
-            return "lacking" if self.is_small(clause, step) else ""
+        if is_compared and self.lacks_kept(clause, step, baselines):
+            if self.is_small(clause, step):
+                return "lacking"
+            if self.level < 7:  # the missing baseline hides what the result lacks
+                return ""
         if lacks(clause.limits, step.metrics):
             suite = (each.step for each in self.results(result.subject) if suite_of(each) == suite_of(result))
             demanded = any(thresholds_for([clause], each) for each in suite)
             return "lacking" if self.reach("metric is demanded", demanded) else ""
         if step.samples < clause.min_samples:
-            return "lacking" if self.is_small(clause, step) or not self.lacks_kept(clause, step, baselines) else ""
+            return "lacking"
         comparable = has_absolute(clause) or (approval and approval.record.level > 4)
         return "met" if comparable and not self.lacks_kept(clause, step, baselines) else ""
 

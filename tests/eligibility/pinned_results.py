@@ -355,7 +355,7 @@ def miss_of_another_team_warns_only_after_a_change(script: Script) -> None:
 
 
 def pass_without_a_metric_and_a_baseline_clears_nothing(script: Script) -> None:
-    """It is classified as a pass, and so displaces one, but the clause still demands the metric."""
+    """The missing baseline does not hide the missing metric, so the result displaces no pass either."""
 
     def complete(version: str, test: Test = HOLDOUT) -> int:
         metrics = (Metric("auc", "", "0.9"), Metric("loss", "", "0.1"))

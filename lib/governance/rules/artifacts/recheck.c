@@ -74,6 +74,14 @@ static enum tally_err by_requirement(struct work *work, const struct terms *term
                                                 .metrics = event->metrics},
                          &miss);
 
+    if (miss.outcome == THRESHOLD_NO_BASELINE && inquiry_at_level_7(&work->inquiry)) {
+        /* The missing baseline must not hide what the result itself lacks. */
+        struct threshold_miss own;
+
+        if (thresholds_judge(&requirement->thresholds, &event->metrics, NULL, &own) !=
+            THRESHOLD_MET)
+            miss = own;
+    }
     if (err == TALLY_OK && miss.outcome == THRESHOLD_LACKING) {
         if (!demanded) err = was_reported(work, requirement, &demanded);
         found = demanded ? RECHECK_LACKING : RECHECK_NONE;
