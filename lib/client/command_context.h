@@ -2,7 +2,7 @@
  * progress.
  *
  * `tally` fills it from the command line and tally_workflow_make() from its arguments, so the
- * same code serves both and prints nothing itself. In lib/client/build, "Errors, reported"
+ * same code serves both and prints nothing itself. In lib/client/workflow, "Errors, reported"
  * means that a function has already passed its error message to this context. One thread. */
 #ifndef CLIENT_COMMAND_CONTEXT_H
 #define CLIENT_COMMAND_CONTEXT_H

@@ -23,7 +23,7 @@ STATE = EVENT | below("lib/governance", "policy state")
 GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
 CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
 LIB = CLIENT | GOVERNANCE | below("lib", "artifact config store ledger formats/state_tree")
-LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read older build recorder gate watch")
+LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read older workflow recorder gate watch")
 HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
 TOOL = LIB | tally("output submit/pending")
@@ -58,9 +58,9 @@ MAY = {
     "lib/client/read": FORMATS | below("lib", "governance/policy client"),
     "lib/client/documents": FORMATS | below("lib", "wire client/read"),
     "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
-    "lib/client/build": FORMATS | below("lib", "artifact governance/policy client client/documents client/read"),
+    "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read"),
     "lib/client/recorder": FORMATS | {"lib/client"},
-    "lib/client/gate": CLIENT | below("lib", "artifact client/read client/build"),
+    "lib/client/gate": CLIENT | below("lib", "artifact client/read client/workflow"),
     "lib/client/watch": FORMATS | below("lib", "wire client client/gate"),
     "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML
     "lib/include": set(),
@@ -123,7 +123,7 @@ THIRD = {
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/(tally|verifier)/main|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/workflow|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/(tally|verifier)/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",

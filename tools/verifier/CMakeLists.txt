@@ -68,8 +68,8 @@ set(patterns
   lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
-  lib/client/{command_context,build/workflow,read/names}.c
-  lib/client/build/register/{contents,folder,prompts}.c
+  lib/client/{command_context,workflow/workflow,read/names}.c
+  lib/client/workflow/register/{contents,folder,prompts}.c
   lib/client/documents/{document,documents}.c
   lib/client/gate/{cache,gate,gate_files,kept,result}.c
   lib/{config/config,ledger/replay/replay,ledger/views/serving}.c

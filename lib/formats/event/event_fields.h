@@ -3,7 +3,7 @@
  * Each row gives a field's form, whether it is required, its limits, an example and a
  * description. The table drives validation (event_check.c), descriptions, examples and JSON
  * Schemas (event_describe.c), the commands that build events from options
- * (lib/client/build/workflow.h), and thus the docs. A message has one row per field, in
+ * (lib/client/workflow/workflow.h), and thus the docs. A message has one row per field, in
  * field number order, which a test enforces. Thread-safe; static data. */
 #ifndef EVENT_EVENT_FIELDS_H
 #define EVENT_EVENT_FIELDS_H

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "artifact/texts.h"
-#include "client/build/register/contents.h"
 #include "client/read/history.h"
+#include "client/workflow/register/contents.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"

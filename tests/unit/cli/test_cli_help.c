@@ -6,7 +6,7 @@
 
 #include "base/count.h"
 #include "cli/cli_help.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

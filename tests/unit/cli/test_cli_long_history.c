@@ -7,8 +7,8 @@
 
 #include "base/allocated.h"
 #include "base/count.h"
-#include "client/build/defaults/defaults.h"
 #include "client/read/history.h"
+#include "client/workflow/defaults/defaults.h"
 #include "diff/records.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "client/build/register/differences.h"
 #include "client/read/history.h"
+#include "client/workflow/register/differences.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
 #include "support/check_main.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"

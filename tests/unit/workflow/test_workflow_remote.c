@@ -17,7 +17,7 @@
 
 #include "artifact/manifest.h"
 #include "base/assert.h"
-#include "client/build/remote.h"
+#include "client/workflow/remote.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "support/check_main.h"
@@ -210,7 +210,7 @@ START_TEST(only_the_export_folder_is_refused)
             ck_assert_msg(
                 (remote_form(row, &option) == REMOTE_REFUSED) ==
                     (row->type == EVENT_AUDIT_EXPORTED && strcmp(option.name, "log") == 0),
-                "classify %s --%s in client/build/remote.c", row->name, option.name);
+                "classify %s --%s in client/workflow/remote.c", row->name, option.name);
 }
 END_TEST
 

@@ -115,7 +115,7 @@ struct cli {
     size_t program_count;
     int program_status;             /* the exit status if the command returns TALLY_OK */
     uint64_t expiry_look_ms;        /* monotonic: when cli_expiry_warn() next reads the files */
-    struct command_context context; /* the same options, for lib/client/build */
+    struct command_context context; /* the same options, for lib/client/workflow */
 
     /* What a command may acquire, mostly with command/options.h. It lasts until the return. */
     struct cluster cluster;      /* after options_connect() */

@@ -8,7 +8,7 @@
 #include "base/text/duration.h"
 #include "base/text/moment.h"
 #include "cli/cli.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 
 /* Returns options_count if the command has no such option. */
 static size_t find_option(const struct cli *cli, const char *name)

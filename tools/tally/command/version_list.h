@@ -3,7 +3,7 @@
 #define COMMAND_VERSION_LIST_H
 
 #include "cli/cli.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 
 /* Writes the options that lists add to a command, and returns their number. That is 0 if the
  * command takes no list, and at most 3. */

@@ -1,4 +1,4 @@
-/* The commands that record one event. Each row of lib/client/build/rows.c becomes a command,
+/* The commands that record one event. Each row of lib/client/workflow/rows.c becomes a command,
  * whose options and help come from the event's fields. libtally and the HTTP API build their
  * events from the same rows, so the three cannot disagree.
  *
@@ -14,8 +14,8 @@
 #include "artifact/file_list.h"
 #include "base/assert.h"
 #include "base/text/text.h"
-#include "client/build/register/register.h"
 #include "client/stops.h"
+#include "client/workflow/register/register.h"
 #include "command/old_observations.h"
 #include "command/options.h"
 #include "command/version_list.h"

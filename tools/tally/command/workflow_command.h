@@ -1,5 +1,5 @@
 /* workflow_command - Generates a command, with its options, help and implementation, from each
- * row of the workflow table in lib/client/build. */
+ * row of the workflow table in lib/client/workflow. */
 #ifndef COMMAND_WORKFLOW_COMMAND_H
 #define COMMAND_WORKFLOW_COMMAND_H
 
@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
-#include "client/build/once.h"
-#include "client/build/workflow.h"
+#include "client/workflow/once.h"
+#include "client/workflow/workflow.h"
 #include "formats/event/event_types.h"
 #include "governance/policy/policy.h"
 #include "submit/submit.h"
@@ -28,7 +28,7 @@ const struct cli_command *workflow_command(size_t n);
 
 /* ---- submit ---------------------------------------------------------------------------- */
 
-/* Prepares the submission of an event that lib/client/build builds from a
+/* Prepares the submission of an event that lib/client/workflow builds from a
  * command line. */
 
 #define WORKFLOW_ONCE OPTION_FLAG("once", ONCE_TEXT)

@@ -8,7 +8,7 @@
 
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/register/contents.h"
+#include "client/workflow/register/contents.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
 

@@ -8,7 +8,7 @@
 
 #include <tally/manifest.h>
 
-#include "client/build/register/contents.h"
+#include "client/workflow/register/contents.h"
 #include "compare/compare.h"
 
 enum { SIDE_FROM, SIDE_TO };

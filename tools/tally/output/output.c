@@ -118,7 +118,7 @@ void output_note(struct output *output, const char *format, ...)
                   output->command == NULL ? "" : output->command, text);
 }
 
-/* ---- callbacks for lib/client/build, which prints nothing itself ---- */
+/* ---- callbacks for lib/client/workflow, which prints nothing itself ---- */
 
 static void report_line(void *context, enum tally_err err, const char *text)
 {

@@ -65,7 +65,7 @@ struct output {
     void (*shorten)(const void *context, char *text);
     const void *shorten_context;
 
-    /* For the functions of lib/client/build that only report. It has no options. */
+    /* For the functions of lib/client/workflow that only report. It has no options. */
     struct command_context reporter;
     struct progress progress; /* shown while the reporter's user hashes files */
 };

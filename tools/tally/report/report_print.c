@@ -11,7 +11,7 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/register/contents.h"
+#include "client/workflow/register/contents.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "output/out.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
-#include "client/build/result_file.h"
+#include "client/workflow/result_file.h"
 #include "diff/diff_print.h"
 #include "formats/event/event.h"
 #include "log/cluster.h"

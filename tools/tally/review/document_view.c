@@ -7,8 +7,8 @@
 #include "base/text/inert.h"
 #include "base/text/lines.h"
 #include "base/text/text.h"
-#include "client/build/notes.h"
-#include "client/build/register/contents.h"
+#include "client/workflow/notes.h"
+#include "client/workflow/register/contents.h"
 #include "output/out.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */

@@ -7,7 +7,7 @@
 
 #include "base/count.h"
 #include "base/text/text.h"
-#include "client/build/defaults/defaults.h"
+#include "client/workflow/defaults/defaults.h"
 #include "config/config.h"
 #include "config/metrics_yaml.h"
 #include "config/policy_yaml.h"

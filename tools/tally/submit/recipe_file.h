@@ -3,7 +3,7 @@
 #ifndef SUBMIT_RECIPE_FILE_H
 #define SUBMIT_RECIPE_FILE_H
 
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 
 /* Names of bases, code and data sets are replaced by their registered manifest roots. The run's
  * context must be that of a struct output. */

@@ -15,10 +15,10 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
-#include "client/build/register/differences.h"
-#include "client/build/register/folder.h"
-#include "client/build/register/prompts.h"
 #include "client/gate/gate.h"
+#include "client/workflow/register/differences.h"
+#include "client/workflow/register/folder.h"
+#include "client/workflow/register/prompts.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
 

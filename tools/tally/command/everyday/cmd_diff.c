@@ -1,7 +1,7 @@
 /* The command 'tally diff', which shows how two registered versions differ. */
 #include <jansson.h>
 
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"

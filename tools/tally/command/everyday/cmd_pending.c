@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"

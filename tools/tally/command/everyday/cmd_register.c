@@ -1,7 +1,7 @@
 #include <jansson.h>
 
-#include "client/build/register/contents.h"
-#include "client/build/register/prompts.h"
+#include "client/workflow/register/contents.h"
+#include "client/workflow/register/prompts.h"
 #include "command/options.h"
 #include "command/workflow_command.h"
 

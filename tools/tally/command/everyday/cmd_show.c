@@ -6,10 +6,10 @@
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/build/workflow.h"
 #include "client/documents/documents.h"
 #include "client/gate/gate.h"
 #include "client/read/catalog.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "diff/diff.h"
 #include "governance/eligibility/provenance.h"

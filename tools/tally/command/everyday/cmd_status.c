@@ -4,7 +4,7 @@
 
 #include "artifact/weights.h"
 #include "base/text/text.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "command/everyday/question.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"

@@ -20,7 +20,7 @@
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/register/folder.h"
+#include "client/workflow/register/folder.h"
 #include "command/everyday/question.h"
 #include "crypto/hash.h"
 #include "crypto/webauthn.h"

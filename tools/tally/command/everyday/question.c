@@ -6,8 +6,8 @@
 #include <tally/inputs.h>
 
 #include "artifact/location.h"
-#include "client/build/register/folder.h"
-#include "client/build/workflow.h"
+#include "client/workflow/register/folder.h"
+#include "client/workflow/workflow.h"
 #include "log/cluster.h"
 
 static enum tally_err take_names(struct cli *cli, struct tally_check_query *to)

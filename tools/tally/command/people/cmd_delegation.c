@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "base/os/clock.h"
-#include "client/build/workflow.h"
 #include "client/read/delegations.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };

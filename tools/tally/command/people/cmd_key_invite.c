@@ -4,7 +4,7 @@
 
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
 #include "wire/http/url.h"

@@ -7,9 +7,9 @@
 
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/result_file.h"
-#include "client/build/result_values.h"
 #include "client/command_context.h"
+#include "client/workflow/result_file.h"
+#include "client/workflow/result_values.h"
 #include "explain/policy_idle.h"
 #include "explain/policy_load.h"
 #include "formats/event/level.h"

@@ -3,9 +3,9 @@
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/build/workflow.h"
 #include "client/read/mistakes.h"
 #include "client/read/validity.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"

@@ -9,8 +9,8 @@
 #include "artifact/weights.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "client/build/register/adapter_text.h"
-#include "client/build/register/folder.h"
+#include "client/workflow/register/adapter_text.h"
+#include "client/workflow/register/folder.h"
 #include "crypto/hash.h"
 #include "formats/event/metric.h"
 

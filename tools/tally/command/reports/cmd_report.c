@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/text/duration.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "log/audit/audit.h"

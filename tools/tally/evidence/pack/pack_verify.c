@@ -11,7 +11,7 @@
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/out_values.h"
-#include "client/build/register/folder.h"
+#include "client/workflow/register/folder.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
 #include "formats/event/event_types.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "client/build/register/contents.h"
 #include "client/read/names.h"
+#include "client/workflow/register/contents.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"

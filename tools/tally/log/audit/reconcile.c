@@ -6,8 +6,8 @@
 
 #include "base/os/scratch.h"
 #include "base/text/text.h"
-#include "client/build/erase.h"
 #include "client/documents/documents_client.h"
+#include "client/workflow/erase.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
 #include "store/budget.h"

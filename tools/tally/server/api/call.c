@@ -17,7 +17,7 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/build/workflow.h"
+#include "client/workflow/workflow.h"
 #include "log/mirror/mirror.h"
 #include "server/api/guard.h"
 #include "server/api/routes.h"

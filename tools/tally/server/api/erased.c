@@ -3,8 +3,8 @@
 #include <jansson.h>
 
 #include "base/allocated.h"
-#include "client/build/erase.h"
 #include "client/read/history.h"
+#include "client/workflow/erase.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "server/api/api_mirror.h"

@@ -20,7 +20,7 @@ TALLY_NODISCARD enum tally_err erased_check(struct call *call, const struct docu
 TALLY_NODISCARD enum tally_err erased_find(struct call *call, const struct document_id *id,
                                            bool *ret_erased);
 /* Deletes a document that erased_check() has found erased, after its copies in the store
- * (client/build/erase.h) and in signature requests. Errors: as above, and the store's. */
+ * (client/workflow/erase.h) and in signature requests. Errors: as above, and the store's. */
 TALLY_NODISCARD enum tally_err erased_delete(struct call *call, const struct document_id *id);
 /* Adds an allowed record to an inventory. An erasure is added with its request, which may list
  * no hashes. Errors: those of the reader. */

@@ -13,7 +13,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
-#include "client/build/erase.h"
+#include "client/workflow/erase.h"
 #include "crypto/hash.h"
 #include "formats/event/delegation.h"
 #include "governance/authority/compromise.h"

@@ -1,5 +1,5 @@
 /* write_draft - Builds the event of a request with a confined workflow
- * (client/build/remote.h), and evaluates it in a dry run. Nothing is signed or sent. One
+ * (client/workflow/remote.h), and evaluates it in a dry run. Nothing is signed or sent. One
  * thread. */
 #ifndef API_WRITE_DRAFT_H
 #define API_WRITE_DRAFT_H

@@ -7,8 +7,8 @@
 #ifndef API_WRITE_REQUEST_H
 #define API_WRITE_REQUEST_H
 
-#include "client/build/remote.h"
 #include "client/documents/document.h"
+#include "client/workflow/remote.h"
 #include "server/api/schema.h"
 
 struct call;

@@ -1,0 +1,925 @@
+/* Stores and reads back the documents that describe an artifact's contents.
+ *
+ * Both directions are here, because they define one format. What is read comes from a
+ * registrant and is checked before it is returned: the file list against the manifest root, a
+ * text against the file list, and the tensors against the event's weight digests. What is
+ * stored never includes the text of a withheld file, of a copy of one, or of a credential. */
+#include "client/workflow/register/contents.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "artifact/file_list.h"
+#include "artifact/location.h"
+#include "artifact/manifest.h"
+#include "artifact/texts.h"
+#include "artifact/weights/digests.h"
+#include "base/os/disk.h"
+#include "base/text/base64.h"
+#include "base/text/encoding.h"
+#include "base/text/inert.h"
+#include "base/text/json_scan.h"
+#include "base/text/leak.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/command_context.h"
+#include "client/workflow/remote.h"
+#include "client/workflow/workflow_documents.h"
+#include "crypto/hash.h"
+
+/* A listed file, with the members that it adds to a weight digest. */
+struct member {
+    struct content_tensor_file *file;
+    struct tally_hash *digests;
+};
+
+/* The member `state` of an object, if a registrant may state it; otherwise CONTENT_DAMAGED. */
+static enum content_state stated_state(const struct json_t *object)
+{
+    if (out_is(object, "reason", content_state_word(CONTENT_CREDENTIAL)))
+        return CONTENT_CREDENTIAL;
+    for (int state = CONTENT_WITHHELD; state <= CONTENT_BINARY; state++)
+        if (out_is(object, "state", content_state_word((enum content_state)state)))
+            return (enum content_state)state;
+    return CONTENT_DAMAGED;
+}
+
+/* ---- the model card -------------------------------------------------------------------- */
+
+const struct tally_manifest_file *model_card_find(const struct tally_manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->files_count; i++)
+        if (strcasecmp(manifest->files[i].path, "README.md") == 0) return &manifest->files[i];
+    return NULL;
+}
+
+bool model_card_is_proven(const struct document *card, const struct document *files,
+                          const struct tally_hash *manifest_root, struct arena *arena)
+{
+    struct tally_manifest list;
+    struct tally_hash digest;
+
+    if (files->size > MODEL_CARD_SIZE_MAX ||
+        file_list_parse(bytes_of(files->data, (size_t)files->size), manifest_root->bytes, arena,
+                        &list, NULL) != TALLY_OK)
+        return false;
+    const struct tally_manifest_file *file = model_card_find(&list);
+    hash_sha256(card->data, (size_t)card->size, &digest);
+    return file != NULL && hash_equal(&file->digest, &digest);
+}
+
+/* ---- reading: the list of tensors -------------------------------------------------------- */
+
+static enum content_state parse_tensor(const json_t *json, struct arena *arena,
+                                       struct content_tensor *tensor,
+                                       struct tally_hash *ret_digest)
+{
+    const json_t *dimensions = json_object_get(json, "shape");
+    struct tally_hash description;
+
+    tensor->name = out_text_or_null(json, "name");
+    tensor->dtype = out_text_or_null(json, "dtype");
+    if (tensor->name == NULL || tensor->dtype == NULL || !json_is_array(dimensions) ||
+        json_array_size(dimensions) > TENSOR_RANK_MAX ||
+        !out_hash_in(json, "data", &tensor->data))
+        return CONTENT_DAMAGED;
+    struct tensor_entry entry = {.name = text_bytes(tensor->name),
+                                 .dtype = text_bytes(tensor->dtype),
+                                 .rank = (uint32_t)json_array_size(dimensions)};
+    uint64_t *shape = arena_zalloc(arena, entry.rank, sizeof *shape);
+
+    if (shape == NULL) return CONTENT_UNREADABLE;
+    for (uint32_t i = 0; i < entry.rank; i++) {
+        const json_t *dimension = json_array_get(dimensions, i);
+
+        if (!json_is_integer(dimension) || json_integer_value(dimension) < 0)
+            return CONTENT_DAMAGED;
+        shape[i] = entry.shape[i] = (uint64_t)json_integer_value(dimension);
+    }
+    tensor->rank = entry.rank;
+    tensor->shape = shape;
+    tensors_describe(&entry, &description);
+    tensors_digest(&description, &tensor->data, ret_digest);
+    return CONTENT_PRESENT;
+}
+
+static enum content_state parse_file(const json_t *json, struct arena *arena,
+                                     struct member *member)
+{
+    struct content_tensor_file *file = member->file;
+    const json_t *list = json_object_get(json, "tensors");
+    const json_t *metadata = json_object_get(json, "metadata");
+    struct content_tensor *tensors =
+        arena_zalloc(arena, json_array_size(list), sizeof *tensors);
+
+    file->format = out_text_or_null(json, "format");
+    file->count = json_array_size(list);
+    file->tensors = tensors;
+    file->metadata = json_is_object(metadata) ? metadata : NULL;
+    file->metadata_state = file->metadata != NULL ? CONTENT_PRESENT : stated_state(json);
+    member->digests = arena_zalloc(arena, file->count, sizeof *member->digests);
+    if (tensors == NULL || member->digests == NULL) return CONTENT_UNREADABLE;
+    if (!json_is_array(list) || file->format == NULL ||
+        (strcmp(file->format, "gguf") != 0 && strcmp(file->format, "safetensors") != 0))
+        return CONTENT_DAMAGED;
+    for (size_t i = 0; i < file->count; i++) {
+        const enum content_state state =
+            parse_tensor(json_array_get(list, i), arena, &tensors[i], &member->digests[i]);
+
+        if (state != CONTENT_PRESENT) return state;
+        if (i > 0 && strcmp(tensors[i - 1].name, tensors[i].name) >= 0) return CONTENT_DAMAGED;
+    }
+    return CONTENT_PRESENT;
+}
+
+/* ---- reading: weight digests ------------------------------------------------------------- */
+
+/* Orders files by their paths without the digits, so that the shards of a set are adjacent. */
+static int by_set(const void *a, const void *b)
+{
+    const unsigned char *x = (const unsigned char *)((const struct member *)a)->file->path;
+    const unsigned char *y = (const unsigned char *)((const struct member *)b)->file->path;
+
+    for (;; x++, y++) {
+        while (isdigit(*x)) x++;
+        while (isdigit(*y)) y++;
+        if (*x != *y || *x == '\0') return (int)*x - (int)*y;
+    }
+}
+
+/* C libraries order ties differently. */
+static int by_set_and_path(const void *a, const void *b)
+{
+    const struct member *x = a, *y = b;
+    const int order = by_set(a, b);
+
+    return order != 0 ? order : strcmp(x->file->path, y->file->path);
+}
+
+/* Marks the files and the event's digest if they agree. Returns false without memory. */
+static bool match_digest(const struct member *members, size_t count,
+                         const struct event_artifact *artifact, bool *matched)
+{
+    struct weight_digests weights = {0};
+    struct digests digests = {0};
+
+    for (size_t i = 0; i < count; i++)
+        digests_add(&digests, &(struct tally_manifest_file){.path = members[i].file->path},
+                    &(struct tensor_file){.digests = members[i].digests,
+                                          .count = members[i].file->count},
+                    RANK_LOADED);
+    digests_close_set(&digests);
+    if (digests_finish(&digests, &weights) != TALLY_OK) return false;
+    for (uint32_t k = 0; weights.count > 0 && k < artifact->digests_count; k++) {
+        if (!hash_equal(&artifact->digests[k], &weights.digests[0])) continue;
+        matched[k] = true;
+        for (size_t i = 0; i < count; i++) members[i].file->matches_digest = true;
+    }
+    return true;
+}
+
+static bool match_all(struct member *members, const struct event_artifact *artifact,
+                      struct arena *arena, struct content_tensors *tensors)
+{
+    bool *matched = arena_zalloc(arena, artifact->digests_count, sizeof *matched);
+    const size_t count = tensors->count;
+    bool good = matched != NULL;
+
+    qsort(members, count, sizeof *members, by_set_and_path);
+    for (size_t first = 0, end = 0; good && first < count; first = end) {
+        for (; good && end < count && by_set(&members[first], &members[end]) == 0; end++)
+            good = match_digest(&members[end], 1, artifact, matched);
+        if (good && end - first > 1)
+            good = match_digest(&members[first], end - first, artifact, matched);
+    }
+    tensors->complete = good && artifact->primary_count > 0;
+    for (uint32_t k = 0; tensors->complete && k < artifact->primary_count; k++)
+        tensors->complete = matched[k];
+    for (size_t i = 0; tensors->complete && i < count; i++)
+        tensors->complete = members[i].file->matches_digest;
+    return good;
+}
+
+/* Parse the member `files` of the document. The result borrows from it, from `manifest` and
+ * from the arena, and is valid only with CONTENT_PRESENT. */
+static enum content_state parse_tensors(const struct json_t *files,
+                                        const struct tally_manifest *manifest,
+                                        const struct event_artifact *artifact,
+                                        struct arena *arena,
+                                        struct content_tensors *ret_tensors)
+{
+    const size_t count = json_object_size(files);
+    struct content_tensor_file *listed = arena_zalloc(arena, count, sizeof *listed);
+    struct member *members = arena_zalloc(arena, count, sizeof *members);
+    size_t found = 0;
+
+    if (listed == NULL || members == NULL) return CONTENT_UNREADABLE;
+    for (size_t i = 0; i < manifest->files_count && found < count; i++) {
+        const json_t *json = json_object_get(files, manifest->files[i].path);
+
+        if (json == NULL) continue;
+        listed[found].path = manifest->files[i].path;
+        members[found].file = &listed[found];
+        const enum content_state state = parse_file(json, arena, &members[found++]);
+        if (state != CONTENT_PRESENT) return state;
+    }
+    if (found != count) return CONTENT_DAMAGED;
+    *ret_tensors = (struct content_tensors){.count = count, .files = listed};
+    return match_all(members, artifact, arena, ret_tensors) ? CONTENT_PRESENT
+                                                            : CONTENT_UNREADABLE;
+}
+
+/* ---- reading: the state of a reader ------------------------------------------------------ */
+
+/* One document, which is read at most once. */
+struct part {
+    bool read;
+    enum content_state state;
+    struct document document;
+    json_t *json;
+};
+
+struct contents {
+    const struct event *event;
+    const struct event_artifact *artifact; /* or NULL */
+    const struct documents *store;
+    const struct erasure_index *erasures;
+    struct arena *arena;
+    struct event_documents named;
+    struct part list, card, texts, tensors;
+    struct tally_manifest manifest; /* only its root and files */
+    struct content_tensors listed;
+};
+
+const char *content_state_word(enum content_state state)
+{
+    static const char *const words[] = {
+        "present",  "missing",   "erased", "damaged",    "unreadable", DOCUMENTS_OUT_OF_SCOPE,
+        "withheld", "too_large", "binary", "credential", "not_stored"};
+
+    return words[state];
+}
+
+enum tally_err contents_open(const struct event *registered, const struct documents *store,
+                             const struct erasure_index *erasures,
+                             struct contents **ret_contents)
+{
+    const bool base = registered->type == EVENT_BASE_MODEL_REGISTERED;
+    struct contents *contents = calloc(1, sizeof *contents);
+
+    if (contents == NULL) return TALLY_E_NO_MEMORY;
+    *contents =
+        (struct contents){.event = registered,
+                          .artifact = event_artifact(registered, base ? "weights" : "adapter"),
+                          .store = store,
+                          .erasures = erasures};
+    if (arena_open(0, &contents->arena) != TALLY_OK ||
+        event_documents(registered, contents->arena, &contents->named) != TALLY_OK) {
+        contents_close(contents);
+        return TALLY_E_NO_MEMORY;
+    }
+    *ret_contents = contents;
+    return TALLY_OK;
+}
+
+void contents_close(struct contents *contents)
+{
+    if (contents == NULL) return;
+    document_free(&contents->list.document);
+    document_free(&contents->card.document);
+    json_decref(contents->texts.json);
+    json_decref(contents->tensors.json);
+    arena_close(contents->arena);
+    free(contents);
+}
+
+/* ---- reading: documents ------------------------------------------------------------------ */
+
+static enum content_state fetch_document(const struct contents *contents, const char *kind,
+                                         struct document *ret_document)
+{
+    const struct event_document *named = event_document(&contents->named, kind);
+
+    if (named == NULL || contents->artifact == NULL) return CONTENT_NOT_STORED;
+    if (erasure_index_find(contents->erasures, &contents->event->hash, &named->id.hash, NULL))
+        return CONTENT_ERASED;
+    if (contents->store == NULL) return CONTENT_MISSING;
+    const enum tally_err err = documents_get(contents->store, &named->id, ret_document, NULL);
+
+    if (documents_out_of_scope(contents->store, err)) return CONTENT_OUT_OF_SCOPE;
+    return err == TALLY_OK            ? CONTENT_PRESENT
+           : err == TALLY_E_NOT_FOUND ? CONTENT_MISSING
+           : err == TALLY_E_CORRUPT   ? CONTENT_DAMAGED
+                                      : CONTENT_UNREADABLE;
+}
+
+/* Returns true if this call has read the document, and it is present. */
+static bool read_once(const struct contents *contents, const char *kind, struct part *part)
+{
+    if (part->read) return false;
+    part->read = true;
+    part->state = fetch_document(contents, kind, &part->document);
+    return part->state == CONTENT_PRESENT;
+}
+
+/* A value takes up to a hundred times its bytes in a tree, so the values are counted first. */
+static enum content_state count_values(const struct document *document)
+{
+    enum { VALUES_MAX = 1024 * 1024 };
+    struct json_scan scan = json_scan(bytes_of(document->data, (size_t)document->size));
+    struct json_item item;
+
+    for (size_t count = 0; count <= VALUES_MAX; count += item.kind != JSON_KIND_END) {
+        const enum json_kind kind = json_scan_next(&scan, &item);
+
+        if (kind == JSON_KIND_DONE) return CONTENT_PRESENT;
+        if (kind == JSON_KIND_BAD) return CONTENT_DAMAGED;
+    }
+    return CONTENT_TOO_LARGE;
+}
+
+/* Replaces the part's document with its JSON. */
+static void parse_part(struct part *part)
+{
+    json_error_t error = {0};
+
+    part->state = count_values(&part->document);
+    if (part->state == CONTENT_PRESENT)
+        part->json = json_loadb((const char *)part->document.data, (size_t)part->document.size,
+                                JSON_REJECT_DUPLICATES, &error);
+    document_free(&part->document);
+    if (part->state != CONTENT_PRESENT) return;
+    if (part->json == NULL && json_error_code(&error) == json_error_out_of_memory)
+        part->state = CONTENT_UNREADABLE;
+    else if (out_number_in(part->json, "format") != 1)
+        part->state = CONTENT_DAMAGED;
+    else if (!json_is_object(json_object_get(part->json, "files")))
+        part->state = stated_state(part->json);
+}
+
+/* ---- reading: the list of files ---------------------------------------------------------- */
+
+/* A root can be computed over any order, and over a path that occurs twice. */
+static bool is_ordered(const struct tally_manifest_file *files, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!bytes_utf8(files[i].path, strlen(files[i].path)) ||
+            (i > 0 && strcmp(files[i - 1].path, files[i].path) >= 0))
+            return false;
+    return true;
+}
+
+static enum content_state read_list(struct contents *contents)
+{
+    struct part *part = &contents->list;
+    struct tally_manifest list;
+
+    if (!read_once(contents, MODEL_CARD_FILES, part)) return part->state;
+    if (part->document.size > MODEL_CARD_SIZE_MAX) {
+        part->state = CONTENT_TOO_LARGE;
+        return part->state;
+    }
+    const enum tally_err err =
+        file_list_parse(bytes_of(part->document.data, (size_t)part->document.size),
+                        contents->artifact->files_root.bytes, contents->arena, &list, NULL);
+
+    if (err == TALLY_OK && is_ordered(list.files, list.files_count))
+        contents->manifest = list;
+    else
+        part->state = err == TALLY_E_NO_MEMORY ? CONTENT_UNREADABLE : CONTENT_DAMAGED;
+    return part->state;
+}
+
+enum content_state contents_files(struct contents *contents, struct tally_manifest *ret_list)
+{
+    const enum content_state state = read_list(contents);
+
+    *ret_list = contents->manifest;
+    return state;
+}
+
+/* ---- reading: texts ---------------------------------------------------------------------- */
+
+static enum content_state decode_base64(const char *text, struct arena *arena,
+                                        struct bytes *ret_file)
+{
+    const size_t size = base64_decoded_size(text, strlen(text));
+    uint8_t *data = arena_alloc(arena, size + 1);
+
+    if (data == NULL) return CONTENT_UNREADABLE;
+    *ret_file = bytes_of(data, size);
+    return base64_decode(text, strlen(text), data) ? CONTENT_PRESENT : CONTENT_DAMAGED;
+}
+
+static enum content_state find_text(struct contents *contents,
+                                    const struct tally_manifest_file *file, bool any_encoding,
+                                    struct bytes *ret_text)
+{
+    struct part *card = &contents->card, *texts = &contents->texts;
+
+    if (file == model_card_find(&contents->manifest)) {
+        (void)read_once(contents, MODEL_CARD_KIND, card);
+        *ret_text = bytes_of(card->document.data, (size_t)card->document.size);
+        if (card->state != CONTENT_NOT_STORED) return card->state;
+    }
+    if (read_once(contents, CONTENTS_TEXTS, texts)) parse_part(texts);
+    if (texts->state != CONTENT_PRESENT) return texts->state;
+    const json_t *entry = json_object_get(json_object_get(texts->json, "files"), file->path);
+    const json_t *text = json_object_get(entry, "text");
+
+    if (entry == NULL) return CONTENT_NOT_STORED;
+    if (any_encoding && !json_is_string(text) && stated_state(entry) == CONTENT_BINARY &&
+        !out_is(entry, "base64", ""))
+        return decode_base64(out_text_in(entry, "base64"), contents->arena, ret_text);
+    if (!json_is_string(text)) return stated_state(entry);
+    *ret_text = bytes_of(json_string_value(text), json_string_length(text));
+    return CONTENT_PRESENT;
+}
+
+static enum content_state read_text(struct contents *contents, const char *path,
+                                    bool any_encoding, struct bytes *ret_text)
+{
+    enum content_state state = read_list(contents);
+    struct bytes text = {0};
+    struct tally_hash digest;
+
+    *ret_text = bytes_of("", 0);
+    if (state != CONTENT_PRESENT) return state;
+    const struct tally_manifest_file *file = manifest_find(&contents->manifest, path);
+    state = file == NULL ? CONTENT_NOT_STORED : find_text(contents, file, any_encoding, &text);
+    if (state != CONTENT_PRESENT) return state;
+    hash_sha256(text.data, text.size, &digest);
+    if (text.size != file->size || !hash_equal(&digest, &file->digest)) return CONTENT_DAMAGED;
+    if (!any_encoding && !bytes_utf8(text.data, text.size)) return CONTENT_BINARY;
+    *ret_text = text;
+    return CONTENT_PRESENT;
+}
+
+enum content_state contents_text(struct contents *contents, const char *path,
+                                 struct bytes *ret_text)
+{
+    return read_text(contents, path, false, ret_text);
+}
+
+enum content_state contents_bytes(struct contents *contents, const char *path,
+                                  struct bytes *ret_file)
+{
+    return read_text(contents, path, true, ret_file);
+}
+
+enum content_state contents_tensors(struct contents *contents,
+                                    struct content_tensors *ret_tensors)
+{
+    const enum content_state state = read_list(contents);
+    struct part *part = &contents->tensors;
+
+    *ret_tensors = (struct content_tensors){0};
+    if (state != CONTENT_PRESENT) return state;
+    if (read_once(contents, CONTENTS_TENSORS, part)) {
+        parse_part(part);
+        if (part->state == CONTENT_PRESENT)
+            part->state =
+                parse_tensors(json_object_get(part->json, "files"), &contents->manifest,
+                              contents->artifact, contents->arena, &contents->listed);
+    }
+    if (part->state == CONTENT_PRESENT) *ret_tensors = contents->listed;
+    return part->state;
+}
+
+/* ---- storing ----------------------------------------------------------------------------- */
+
+enum { NAMES_SHOWN = 8, NAME_SHOWN_SIZE = 80, TENSORS_SIZE_MAX = 16 * 1024 * 1024 };
+
+/* The paths that a note lists. */
+struct names {
+    size_t count;
+    char text[NAMES_SHOWN * (NAME_SHOWN_SIZE + 2) + 32];
+};
+
+struct taking {
+    struct workflow_run *run;
+    const struct tally_manifest *manifest;
+    struct bytes list;                      /* of the manifest's files */
+    bool *withheld;                         /* for each file of the manifest */
+    bool *exempt;                           /* likewise: from the check for credentials */
+    const struct tally_manifest_file *card; /* the file that is the model card, or NULL */
+    json_t *texts;                          /* path -> its entry */
+    uint64_t texts_size;
+    const char *last_left_out;
+    struct names stored, kept_out, too_large, absent, not_text, guessed, left_out;
+};
+
+static void add_name(struct names *names, const char *path)
+{
+    const size_t at = strlen(names->text), size = strnlen(path, NAME_SHOWN_SIZE);
+    char shown[NAME_SHOWN_SIZE + 1];
+
+    if (names->count++ >= NAMES_SHOWN) return;
+    (void)snprintf(names->text + at, sizeof names->text - at, "%s%.*s", at == 0 ? "" : ", ",
+                   (int)inert_copy(bytes_of(path, size), false, shown), shown);
+}
+
+static void note_names(const struct taking *taking, const struct names *names,
+                       const char *before, const char *after)
+{
+    char more[32] = "";
+
+    if (names->count > NAMES_SHOWN)
+        (void)snprintf(more, sizeof more, " and %zu more", names->count - NAMES_SHOWN);
+    if (names->count > 0)
+        context_note(taking->run->context, "%s: %s%s%s", before, names->text, more,
+                     OPTION_WORDS(taking->run->context, after));
+}
+
+/* ---- storing: withheld files ------------------------------------------------------------- */
+
+/* Marks the files that match, and perhaps their copies. Returns false if none matches. */
+static bool mark_files(const struct tally_manifest *manifest, char *pattern, bool with_copies,
+                       bool *marks)
+{
+    const size_t size = strlen(pattern);
+    bool found = false;
+
+    if (size > 0 && pattern[size - 1] == '/') pattern[size - 1] = '\0';
+    if (text_begins(pattern, "./")) pattern += 2;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        if (strcmp(pattern, file->path) != 0 &&
+            fnmatch(pattern, file->path, FNM_LEADING_DIR) != 0)
+            continue;
+        found = true;
+        if (marks[i]) continue;
+        marks[i] = true;
+        for (size_t k = 0; with_copies && k < manifest->files_count; k++)
+            if (hash_equal(&manifest->files[k].digest, &file->digest)) marks[k] = true;
+    }
+    return found;
+}
+
+/* A misspelt pattern is an error, because it would disclose or hide the file that it means. */
+static enum tally_err mark_option(const struct taking *taking, const char *option,
+                                  bool with_copies, bool *marks)
+{
+    const struct command_context *context = taking->run->context;
+    const char *at = context_text(context, option);
+    char pattern[MANIFEST_PATH_MAX + 1];
+
+    while (text_part(&at, pattern, sizeof pattern))
+        if (!mark_files(taking->manifest, pattern, with_copies, marks))
+            return context_failf(context, TALLY_E_INVALID,
+                                 "--%s: '%.200s' matches no file of the artifact; give "
+                                 "a path inside its folder, such as prompts/system.txt",
+                                 option, pattern);
+    return TALLY_OK;
+}
+
+static enum tally_err take_patterns(struct taking *taking)
+{
+    const struct command_context *context = taking->run->context;
+    const size_t count = taking->manifest->files_count;
+
+    taking->withheld = arena_zalloc(taking->run->arena, count, sizeof(bool));
+    taking->exempt = arena_zalloc(taking->run->arena, count, sizeof(bool));
+    if (taking->withheld == NULL || taking->exempt == NULL)
+        return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = mark_option(taking, "withhold", true, taking->withheld);
+
+    if (err == TALLY_OK) err = mark_option(taking, CONTENTS_EXEMPT, false, taking->exempt);
+    for (size_t i = 0; i < count; i++)
+        if (taking->withheld[i]) add_name(&taking->kept_out, taking->manifest->files[i].path);
+    return err;
+}
+
+static bool is_exempt(const struct taking *taking, const struct tally_manifest_file *file)
+{
+    return taking->exempt[file - taking->manifest->files] ||
+           context_flag(taking->run->context, LEAK_OPTION);
+}
+
+static bool has_credential(const struct taking *taking, const struct tally_manifest_file *file,
+                           const void *text, uint64_t size, struct leak *ret_leak)
+{
+    return !is_exempt(taking, file) && leak_find(bytes_of(text, (size_t)size), ret_leak);
+}
+
+/* Tells the author, and returns the entry. Earlier releases read it as any withheld file. */
+static json_t *withhold_credential(const struct taking *taking, const char *path,
+                                   const char *place, const char *kind)
+{
+    struct names name = {0};
+
+    add_name(&name, path);
+    context_note(taking->run->context,
+                 "warning: %s is withheld from the review, because %s %s; if it is harmless, "
+                 "name it in --" CONTENTS_EXEMPT,
+                 name.text, place, kind);
+    return json_pack("{s:s, s:s}", "state", content_state_word(CONTENT_WITHHELD), "reason",
+                     content_state_word(CONTENT_CREDENTIAL));
+}
+
+/* ---- storing: texts ---------------------------------------------------------------------- */
+
+/* Reads a file of the manifest. `data` stays NULL if a remote caller has not uploaded it. */
+static enum tally_err load_file(struct workflow_run *run,
+                                const struct tally_manifest_file *file,
+                                struct document *ret_file)
+{
+    const struct command_context *context = run->context;
+    char path[DISK_PATH_MAX + MANIFEST_PATH_MAX + 1];
+
+    *ret_file = (struct document){0};
+    if (context->remote != NULL) {
+        const enum tally_err err = remote_file(run, file->path, ret_file);
+
+        if (ret_file->data == NULL || ret_file->size == file->size) return err;
+        document_free(ret_file);
+        return context_failf(context, TALLY_E_INVALID, "the listed size of %s is wrong",
+                             file->path);
+    }
+    (void)location_path(context->directory, file->path, path, sizeof path);
+    const enum tally_err err = document_load(path, NULL, ret_file, &run->diag);
+    if (err != TALLY_OK) return context_fail(context, err, &run->diag);
+    if (hash_equal(&ret_file->id.hash, &file->digest)) return TALLY_OK;
+    document_free(ret_file);
+    return context_failf(context, TALLY_E_MISMATCH,
+                         "%s changed while the folder was read; run the command again", path);
+}
+
+static enum tally_err take_card(struct taking *taking)
+{
+    struct workflow_run *run = taking->run;
+    const struct tally_manifest_file *file = model_card_find(taking->manifest);
+    struct document card;
+    struct leak leak;
+
+    if (file == NULL || file->size == 0 || run->row->type != EVENT_VERSION_REGISTERED ||
+        taking->withheld[file - taking->manifest->files] ||
+        !workflow_may_commit(run, MODEL_CARD_KIND))
+        return TALLY_OK;
+    if (file->size > MODEL_CARD_SIZE_MAX) {
+        context_note(run->context,
+                     "warning: %s is larger than %d bytes, so approvers will not see it as the "
+                     "model card",
+                     file->path, MODEL_CARD_SIZE_MAX);
+        return TALLY_OK;
+    }
+    enum tally_err err = load_file(run, file, &card);
+    if (err != TALLY_OK || card.data == NULL) return err;
+    if (!has_credential(taking, file, card.data, card.size, &leak)) { /* see take_text() */
+        err = workflow_commit_derived(
+            run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), taking->list, false);
+        taking->card = file;
+        add_name(&taking->stored, file->path);
+    }
+    document_free(&card);
+    return err;
+}
+
+static enum tally_err set_state(struct taking *taking, const char *path,
+                                enum content_state state)
+{
+    return workflow_put(taking->run, taking->texts, path,
+                        json_pack("{s:s}", "state", content_state_word(state)));
+}
+
+/* Names a folder once, so that its many files do not crowd out the others. */
+static void leave_out(struct taking *taking, const struct tally_manifest_file *file)
+{
+    const size_t folder = strcspn(file->path, "/") + 1;
+    char name[NAME_SHOWN_SIZE + 1];
+
+    if (taking->last_left_out != NULL &&
+        strncmp(taking->last_left_out, file->path, folder) == 0)
+        return;
+    taking->last_left_out = file->path;
+    (void)snprintf(name, sizeof name, "%s%.*s", folder > strlen(file->path) ? "" : "files in ",
+                   (int)folder, file->path);
+    add_name(&taking->left_out, name);
+}
+
+/* Earlier releases and evidence packs read a text in another encoding as any binary file. */
+static json_t *entry_of(struct bytes file, const char *encoding, char *space)
+{
+    if (strcmp(encoding, "UTF-8") == 0)
+        return json_pack("{s:s%}", "text", file.data, file.size);
+    base64_encode(file.data, file.size, space);
+    return json_pack("{s:s, s:s%}", "state", content_state_word(CONTENT_BINARY), "base64",
+                     space, BASE64_TEXT_SIZE(file.size));
+}
+
+static enum tally_err take_text(struct taking *taking, const struct tally_manifest_file *file,
+                                enum text_rank rank)
+{
+    struct document text;
+    struct leak leak;
+    char line[64];
+
+    if (taking->withheld[file - taking->manifest->files])
+        return set_state(taking, file->path, CONTENT_WITHHELD);
+    if (rank == TEXT_LEFT_OUT) leave_out(taking, file);
+    if (rank == TEXT_LEFT_OUT || file == taking->card) return TALLY_OK;
+    if (rank == TEXT_BINARY) return set_state(taking, file->path, CONTENT_BINARY);
+    if (file->size > texts_size_max(file->path) ||
+        file->size > TEXTS_TOTAL_MAX - taking->texts_size) {
+        add_name(&taking->too_large, file->path);
+        return set_state(taking, file->path, CONTENT_TOO_LARGE);
+    }
+    enum tally_err err = load_file(taking->run, file, &text);
+    if (err != TALLY_OK) return err;
+    const struct bytes bytes = bytes_of(text.data, (size_t)text.size);
+    char *decoded = malloc(ENCODING_DECODED_SIZE(bytes.size));
+    const char *encoding = decoded == NULL ? NULL : encoding_decode(bytes, decoded);
+
+    if (decoded == NULL) {
+        err = context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
+    } else if (text.data == NULL) {
+        add_name(&taking->absent, file->path);
+    } else if (has_credential(taking, file, text.data, text.size, &leak) ||
+               (encoding != NULL && text_begins(encoding, "UTF-16") &&
+                has_credential(taking, file, decoded, strlen(decoded), &leak))) {
+        (void)snprintf(line, sizeof line, "line %zu appears to contain", leak.line);
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           withhold_credential(taking, file->path, line, leak.kind));
+    } else if (encoding == NULL) {
+        add_name(&taking->not_text, file->path);
+        err = set_state(taking, file->path, CONTENT_BINARY);
+    } else if (texts_holds_credentials(file->path) && !is_exempt(taking, file)) {
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           withhold_credential(taking, file->path, "its name is that of",
+                                               "a file for credentials"));
+    } else {
+        err = workflow_put(taking->run, taking->texts, file->path,
+                           entry_of(bytes, encoding, decoded));
+        if (text_begins(encoding, "Windows")) add_name(&taking->guessed, file->path);
+        taking->texts_size += text.size;
+        add_name(&taking->stored, file->path);
+    }
+    free(decoded);
+    document_free(&text);
+    return err;
+}
+
+char *contents_json(json_t *files)
+{
+    json_t *document = json_pack("{s:i, s:O}", "format", 1, "files", files);
+    char *text = json_dumps(document, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(9));
+
+    json_decref(document);
+    return text;
+}
+
+static enum tally_err commit_document(const struct taking *taking, const char *kind,
+                                      const char *text)
+{
+    if (text == NULL) return context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_commit_derived(taking->run, kind, text_bytes(text), taking->list, true);
+}
+
+static enum tally_err take_texts(struct taking *taking)
+{
+    const struct tally_manifest *manifest = taking->manifest;
+    uint8_t *ranks = arena_alloc(taking->run->arena, manifest->files_count);
+    enum tally_err err = TALLY_OK;
+
+    if (ranks == NULL) return context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
+    for (size_t i = 0; i < manifest->files_count; i++)
+        ranks[i] = (uint8_t)texts_rank(manifest->files[i].path);
+    taking->texts = json_object();
+    for (int rank = TEXT_PROMPT; rank <= TEXT_LEFT_OUT; rank++)
+        for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
+            if (ranks[i] == rank)
+                err = take_text(taking, &manifest->files[i], (enum text_rank)rank);
+    if (err == TALLY_OK && json_object_size(taking->texts) > 0) {
+        char *text = contents_json(taking->texts);
+
+        err = commit_document(taking, CONTENTS_TEXTS, text);
+        free(text);
+    }
+    json_decref(taking->texts);
+    return err;
+}
+
+/* ---- storing: tensors -------------------------------------------------------------------- */
+
+/* Withholds a header's metadata if they have a credential. Returns false without memory. */
+static bool screen_metadata(const struct taking *taking, const struct tally_manifest_file *file,
+                            json_t *header)
+{
+    const json_t *metadata = json_object_get(header, "metadata");
+    char *text = metadata == NULL ? NULL : json_dumps(metadata, JSON_COMPACT);
+    struct leak leak;
+
+    if (text == NULL) return metadata == NULL;
+    const bool found = has_credential(taking, file, text, strlen(text), &leak);
+    free(text);
+    return !found ||
+           (json_object_del(header, "metadata") == 0 &&
+            json_object_update_new(header, withhold_credential(taking, file->path,
+                                                               "its metadata appear to contain",
+                                                               leak.kind)) == 0);
+}
+
+/* Returns path -> header; NULL without memory. */
+static json_t *headers_of(struct taking *taking, struct tensors *tensors)
+{
+    json_t *files = json_object();
+    bool good = files != NULL;
+
+    for (size_t i = 0; good && i < taking->manifest->files_count; i++) {
+        const char *path = taking->manifest->files[i].path;
+        const struct tensor_file *file = tensors_find(tensors, path);
+
+        if (file == NULL || file->header == NULL) continue;
+        if (taking->withheld[i]) {
+            (void)json_object_del(file->header, "metadata");
+            good = json_object_set_new(file->header, "state",
+                                       json_string(content_state_word(CONTENT_WITHHELD))) == 0;
+        }
+        good = good && screen_metadata(taking, &taking->manifest->files[i], file->header);
+        /* The metadata of a safetensors file usually name only its framework. */
+        const json_t *metadata = json_object_get(file->header, "metadata");
+        if (json_object_size(metadata) >
+            (json_object_get(metadata, "format") != NULL ? 1 : 0)) {
+            char name[NAME_SHOWN_SIZE + 1];
+
+            (void)snprintf(name, sizeof name, "the metadata of %.60s", path);
+            add_name(&taking->stored, name);
+        }
+        good = good && json_object_set(files, path, file->header) == 0;
+    }
+    if (good) return files;
+    json_decref(files);
+    return NULL;
+}
+
+static enum tally_err take_tensors(struct taking *taking, struct tensors *tensors)
+{
+    static const char too_large[] = "{\"format\":1,\"state\":\"too_large\"}";
+    const struct names before = taking->stored;
+    json_t *files = headers_of(taking, tensors);
+    char *text = contents_json(files);
+    enum tally_err err = TALLY_OK;
+
+    if (tensors_are_too_many(tensors) || (text != NULL && strlen(text) > TENSORS_SIZE_MAX)) {
+        context_note(taking->run->context, "the list of tensors is too large to be stored, so "
+                                           "a review cannot show which of them change");
+        taking->stored = before;
+        err = commit_document(taking, CONTENTS_TENSORS, too_large);
+    } else if (text == NULL || json_object_size(files) > 0) {
+        err = commit_document(taking, CONTENTS_TENSORS, text);
+    }
+    free(text);
+    json_decref(files);
+    return err;
+}
+
+/* ---- storing: the registration ----------------------------------------------------------- */
+
+enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
+{
+    const struct command_remote *remote = run->context->remote;
+    struct taking taking = {.run = run, .manifest = &run->manifest};
+
+    if (run->manifest.files_count == 0) return TALLY_OK;
+    if (remote != NULL && (remote->store == NULL || !documents_writable(remote->store))) {
+        context_note(run->context, "the server has no document store that it can write, so a "
+                                   "review cannot show which files change");
+        return TALLY_OK;
+    }
+    taking.list = file_list_of(&run->manifest, run->arena);
+    const bool listed = taking.list.data != NULL && taking.list.size <= MODEL_CARD_SIZE_MAX;
+    enum tally_err err = take_patterns(&taking);
+
+    if (err == TALLY_OK) err = take_card(&taking);
+    if (err == TALLY_OK && !listed)
+        context_note(run->context,
+                     "warning: the list of files is larger than %d bytes and is not stored, so "
+                     "a review cannot show which files change",
+                     MODEL_CARD_SIZE_MAX);
+    if (err == TALLY_OK && listed && workflow_may_commit(run, MODEL_CARD_FILES))
+        err = workflow_commit_derived(run, MODEL_CARD_FILES, taking.list, taking.list, true);
+    if (err == TALLY_OK && listed && workflow_may_commit(run, CONTENTS_TEXTS))
+        err = take_texts(&taking);
+    if (err == TALLY_OK && listed && tensors != NULL &&
+        workflow_may_commit(run, CONTENTS_TENSORS))
+        err = take_tensors(&taking, tensors);
+    if (err != TALLY_OK) return err;
+    note_names(&taking, &taking.stored, "text for the document store",
+               "; --withhold keeps a file out");
+    note_names(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
+    note_names(&taking, &taking.too_large, "warning: too large for a review to show their text",
+               "");
+    note_names(&taking, &taking.not_text, "not text, so a review cannot show them", "");
+    note_names(&taking, &taking.guessed, "not UTF-8, so a review reads them as Windows-1252",
+               "; if that is wrong, save them as UTF-8");
+    note_names(&taking, &taking.left_out,
+               "left out as vocabularies, data, hidden files or traces of training", "");
+    note_names(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");
+    return TALLY_OK;
+}

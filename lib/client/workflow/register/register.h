@@ -1,0 +1,38 @@
+/* register - Builds the registration of a version, and the parts of other registrations that
+ * describe a hosted model or a data set. One thread. */
+#ifndef REGISTER_REGISTER_H
+#define REGISTER_REGISTER_H
+
+#include "artifact/adapter.h"
+#include "client/workflow/workflow.h"
+
+/* The implementations of workflow_begin() and workflow_make() for workflow_register. */
+TALLY_NODISCARD enum tally_err register_subject(struct workflow_run *run);
+TALLY_NODISCARD enum tally_err register_make(struct workflow_run *run);
+
+#define REGISTER_HOSTED_ARGUMENT "PROVIDER:ID"
+
+/* Was the option "hosted" given? The directory is then optional. */
+static inline bool register_is_hosted(const struct command_context *context)
+{
+    return context_text(context, "hosted") != NULL;
+}
+
+/* Reads the folder into run->manifest, and sets the event's artifact with this `role` and the
+ * payload's `hosted` and `files_root`. Errors, reported: TALLY_E_INVALID, TALLY_E_LEVEL, those
+ * of folder_read() and contents_take(). */
+TALLY_NODISCARD enum tally_err register_hosted(struct workflow_run *run, const char *role);
+
+/* Connect the registration of a data set with other data sets: add the digests of its files,
+ * the names of those that it overlaps, and its file list. Call it once the event has its
+ * artifact. Below feature level 5 it adds nothing. Errors, reported: TALLY_E_LEVEL,
+ * TALLY_E_NO_MEMORY, and those of the client. */
+TALLY_NODISCARD enum tally_err data_set_take(struct workflow_run *run);
+/* From feature level 7 on, data_set_take() also gives a local event an expected head, so that
+ * the ledger denies it if another registration has overtaken the comparison. This function then
+ * compares again without reading the files, and removes the event's id. Errors: as above. */
+TALLY_NODISCARD enum tally_err data_set_compare_again(struct workflow_run *run);
+/* Remove that expected head, for a caller that cannot try again. It ignores other events. */
+void data_set_accept_races(struct workflow_run *run);
+
+#endif

@@ -1,0 +1,60 @@
+/* remote - Confines a workflow whose options come from another machine, such as a caller of the
+ * gateway.
+ *
+ * Such options must never name a file of this machine. If the command context has a `remote`,
+ * workflow_begin() calls remote_admit() before any code of the row runs. That function accepts
+ * an option only if remote_form() knows what it holds, so a new kind of option is refused until
+ * it is classified here. The only paths that the row then sees are those of verified copies of
+ * documents, which are anonymous files in memory. One thread. */
+#ifndef BUILD_REMOTE_H
+#define BUILD_REMOTE_H
+
+#include "artifact/weights.h"
+#include "client/documents/documents.h"
+#include "client/workflow/workflow.h"
+
+/* A caller's description of a folder. */
+struct remote_artifact {
+    struct tally_manifest manifest; /* only `root` is set if the caller listed no files */
+    struct weight_digests weights;  /* `count` is 0 if the caller gave none */
+    bool pickle;
+};
+
+struct command_remote {
+    const struct documents *store;          /* or NULL */
+    const struct remote_artifact *artifact; /* replaces the directory; or NULL */
+    /* Decides whether a stored document may be used. It returns
+     * TALLY_E_NOT_FOUND for a document that must count as absent. May be NULL. */
+    enum tally_err (*vet)(void *context, const struct document_id *id);
+    void *context;
+};
+
+/* What a remote caller may give as the value of an option. */
+enum remote_form {
+    REMOTE_REFUSED,
+    REMOTE_PLAIN,    /* the same as on the command line, where it is never a path */
+    REMOTE_DIGEST,   /* hashes in hex */
+    REMOTE_KEY,      /* public keys in hex */
+    REMOTE_REPORT,   /* a SHA-256; the document is read if the store has it */
+    REMOTE_DOCUMENT, /* the SHA-256 of a document that the store must have */
+};
+enum remote_form remote_form(const struct workflow *row, const struct workflow_option *option);
+/* Returns false if the row requires an option that is refused. */
+bool remote_offers(const struct workflow *row);
+
+/* Checks the options, and replaces run->context with the confined one, which lives in
+ * run->arena. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
+ * documents_get(). */
+TALLY_NODISCARD enum tally_err remote_admit(struct workflow_run *run);
+/* Returns whether the row and the options make a stop, whatever a report says. */
+bool remote_asks_for_stop(const struct workflow_run *run);
+/* Closes the copies of the documents that the options name. */
+void remote_end(struct workflow_run *run);
+
+/* Reads the listed file with this path from the store. `data` stays NULL if the artifact has no
+ * such file, or if it was not uploaded. Free the result with document_free(). Errors, reported:
+ * TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err remote_file(const struct workflow_run *run, const char *path,
+                                           struct document *ret_document);
+
+#endif
