@@ -76,6 +76,7 @@ void out_line(struct output *output, const char *label, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    if (output->rewrite != NULL) output->rewrite(output->rewrite_context, text, sizeof text);
     (void)inert_copy(text_bytes(text), false, text);
     if (label != NULL) (void)fprintf(output->out, "%-10s ", label);
     (void)fprintf(output->out, "%s\n", text);

@@ -64,6 +64,9 @@ struct output {
     /* Shortens, in place, the parts of a message that may repeat a secret input; or NULL. */
     void (*shorten)(const void *context, char *text);
     const void *shorten_context;
+    /* Rewrites each text of out_line() in its buffer of `size` bytes; or NULL. */
+    void (*rewrite)(void *context, char *text, size_t size);
+    void *rewrite_context;
 
     /* For the functions of lib/client/workflow that only report. It has no options. */
     struct command_context reporter;
