@@ -11,6 +11,7 @@
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
 #include "output/out.h"
+#include "review/people.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */
 
@@ -271,18 +272,7 @@ static void collect_people(json_t *string, json_t *people)
 const char *document_view_name(struct naming_index *index, const struct documents *store,
                                const char *principal, char ret_name[NAMES_SIZE_MAX + 1])
 {
-    const struct naming naming = naming_find(index, principal);
-    struct document document = {0};
-
-    if (naming.state != NAMING_RECORDED) return naming.state == NAMING_NONE ? "none" : "erased";
-    /* The ledger cannot check a name, and `tally append` can commit to any file. */
-    const bool valid =
-        store != NULL && documents_get(store, &naming.document, &document, NULL) == TALLY_OK &&
-        names_fault(principal, bytes_of(document.data, (size_t)document.size)) == NULL;
-
-    if (valid) memcpy(ret_name, document.data, (size_t)document.size + 1);
-    document_free(&document);
-    return valid ? "present" : "unavailable";
+    return people_name_state_word(people_name_read(index, store, principal, ret_name));
 }
 
 struct json_t *document_view_names(struct naming_index *index, const struct documents *store,
