@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/provenance.h"
+#include "ledger/views/incident_scope.h"
 #include "ledger/views/keys.h"
 #include "ledger/views/version_inputs.h"
 
@@ -80,21 +81,20 @@ static enum tally_err link_to_model(struct incidents *incidents, const char *sub
 
 enum tally_err incidents_learn(struct incidents *incidents, const struct replay_item *item)
 {
-    const struct event *event = &item->event;
+    const struct incident_mention mention = incident_mention_of(&item->event);
 
-    if ((event->type == EVENT_VERSION_QUARANTINED || event->type == EVENT_VERSION_REVOKED) &&
-        text_or_null(event->bytes_changed.named) != NULL)
-        return link_to_model(incidents, event->subject, event->bytes_changed.named);
-    if (event->type != EVENT_INCIDENT_OPENED) return TALLY_OK;
-    struct incident *incident = MAP_PUT(incidents->arena, &incidents->all, event->subject);
-    const char *about = arena_strdup(incidents->arena, event->incident.about);
+    if (mention.kind == MENTION_NONE) return TALLY_OK;
+    if (mention.kind == MENTION_FINDING)
+        return link_to_model(incidents, mention.subject, mention.incident);
+    struct incident *incident = MAP_PUT(incidents->arena, &incidents->all, mention.incident);
+    const char *about = arena_strdup(incidents->arena, mention.subject);
 
     if (incident == NULL || about == NULL) return TALLY_E_NO_MEMORY;
     incident->about = about;
     incident->index = item->record.index;
     incident->time_ms = item->record.time_ms;
-    if (text_begins(about, "endpoint/")) return attach(incidents, about, event->subject);
-    return text_begins(about, "model/") ? link_to_model(incidents, about, event->subject)
+    if (text_begins(about, "endpoint/")) return attach(incidents, about, mention.incident);
+    return text_begins(about, "model/") ? link_to_model(incidents, about, mention.incident)
                                         : TALLY_OK;
 }
 
