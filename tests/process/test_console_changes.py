@@ -18,11 +18,11 @@ from pathlib import Path
 
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
+from runner.console_modules import by_modules, modules
 from runner.histories import Histories
 from runner.tile_server import free_address
 from runner.watchers import POLICY, Ledger
 from support import SOURCE, Cluster, check, good, model, run, until
-from test_verifier import by_modules, modules
 
 ADDRESS = free_address()
 URL = f"http://{ADDRESS}/"

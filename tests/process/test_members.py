@@ -13,7 +13,7 @@ import signal
 import subprocess
 import threading
 
-import test_verifier
+from runner import console_modules
 from support import Cluster, check, good, model, run, until
 
 ADMIN = ["--ack=committed"]
@@ -170,7 +170,7 @@ def browser_follows(cluster, url, early, index):
         receipts[-1].write_text(re.sub(r"(?m)^\u2014 \S+/%s .*\n" % name, "", receipts[3].read_text()))
     first, new = pathlib.Path(cluster.env["TALLY_TRUST"]).read_text(), (folder / "new.trust").read_text()
     by_n4 = re.sub(r"(?m)^quorum members", "quorum n4", new)  # which leaves `early` to the former members
-    modules = test_verifier.modules(folder)
+    modules = console_modules.modules(folder)
     for text, accepted in [
         (first, [True, True, False]),
         (first.replace("# tally config", "# config"), [False, True, False]),
@@ -180,9 +180,9 @@ def browser_follows(cluster, url, early, index):
         (by_n4 + "# tally-recovery until 0 1\n", [True, False]),
     ]:
         trust.write_text(text)
-        found = [test_verifier.by_tally(trust, receipt) for receipt in receipts[:len(accepted)]]
+        found = [console_modules.by_tally(trust, receipt) for receipt in receipts[:len(accepted)]]
         check([verdict == "OK" for verdict in found] == accepted, "tally says %s by:\n%s" % (found, text))
-        test_verifier.compare(folder, modules, trust, receipts, 0)
+        console_modules.compare(folder, modules, trust, receipts, 0)
 
 
 def ask_who_was_away(cluster, node):

@@ -8,7 +8,7 @@ import contextlib
 import pathlib
 import shutil
 
-import test_verifier
+from runner import console_modules
 from support import Cluster, base, check, digest, good, model, run, until
 
 MALFORMED, DENIED = 2, 16  # lib/include/tally/err.h
@@ -126,7 +126,7 @@ def audit(cluster, keys):
 def console(cluster):
     folder, trust = pathlib.Path(cluster.dir), pathlib.Path(cluster.env["TALLY_TRUST"])
     receipts = [folder / (name + ".tlog-proof") for name in ("enrolled", "alone", "first", "rotated")]
-    test_verifier.compare(folder, test_verifier.modules(folder), trust, receipts, 8)
+    console_modules.compare(folder, console_modules.modules(folder), trust, receipts, 8)
 
 
 def main():

@@ -13,9 +13,9 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "process"))
+from runner.console_modules import RUNNER, modules
 from runner.verifier_page import SCRIPTS, built
 from support import SOURCE, check, good, run
-from test_verifier import RUNNER, modules
 
 from generator.case import reasons
 

@@ -4,6 +4,7 @@ import json
 import random
 import shutil
 
+from runner.console_modules import by_modules, modules
 from support import SOURCE, check, good
 
 MARKUP = "<img src=planted onerror=window.planted=1>"
@@ -106,7 +107,6 @@ def under_node(story, url, changes):
     if not shutil.which("node"):
         print("skipped the lies about the diff: there is no Node.js")
         return
-    from test_verifier import by_modules, modules
 
     versions = [f"model/scorer/version/{number}" for number in (5, 6)]
     folder = modules(story.folder)
