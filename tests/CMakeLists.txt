@@ -213,7 +213,8 @@ set(long alerts chaos console_changes console_demo console_https damage everythi
   notify officer_week path python readers review review_history routine_operations story stuck watchers)
 set(arguments_routine_operations lost-node recovery) # all steps take minutes
 
-file(GLOB scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)
+# A script's folder is its area (areas.cmake), and is not part of the test's name.
+file(GLOB_RECURSE scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)
 foreach(script ${scripts})
   string(REGEX REPLACE ".*/test_(.*)\\.[a-z]+$" "\\1" stem ${script})
   set(name process/test_${stem})
@@ -242,7 +243,7 @@ if(TALLY_OTHER_BUILDS)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/commands)
   file(CREATE_LINK ${release}/bin/tally ${CMAKE_BINARY_DIR}/commands/tally SYMBOLIC)
 endif()
-tally_test(process/python_sdist 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py sdist)
+tally_test(process/python_sdist 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py sdist)
 
 # What was released keeps working.
 tally_test(released/test_lists 900 COMMAND ${here}/released/test_lists.py)
@@ -260,7 +261,7 @@ tally_test(peers/verifier_page 1800 THOROUGH FIRST RELEASE
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
 tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)
 foreach(peer hub litellm locations mlflow)
-  tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py ${peer})
+  tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()
 foreach(peer examples minio_bucket open_log witnesses)
   tally_test(peers/${peer} 1800 THOROUGH RELEASE COMMAND ${here}/peers/${peer}.py)

@@ -1,5 +1,5 @@
 /* A program that follows a ledger: every record from FROM on, one JSON text a line, as it
- * comes. tests/process/test_library.py runs it against real nodes.
+ * comes. tests/process/client/test_library.py runs it against real nodes.
  *
  * follow_log URLS CA FROM COUNT
  *   with tcp:// CA is "". A service stores the whole cursor instead of the index FROM.

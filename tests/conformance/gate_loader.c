@@ -1,5 +1,5 @@
 /* A program that loads models, and refuses a folder that the ledger does not allow.
- * tests/process/test_library.py runs it against real nodes.
+ * tests/process/client/test_library.py runs it against real nodes.
  *
  * gate_loader URLS CA TRUST ENVIRONMENT DIR
  *   with tcp:// CA is "". The exit status says why it was refused (tally/err.h). */

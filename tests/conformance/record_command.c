@@ -1,5 +1,5 @@
 /* A trainer, a registry or a pipeline that records what a command of `tally` records.
- * tests/process/test_library.py runs it against real nodes.
+ * tests/process/client/test_library.py runs it against real nodes.
  *
  * record_command URLS CA KEY TRUST COMMAND DIR [NAME=VALUE...]
  *   with tcp:// CA is ""; DIR is "" for a command that takes none; a flag is NAME= */

@@ -1,5 +1,5 @@
 /* A service that records events. docs/guides/c.md shows the middle of main();
- * tests/process/test_library.py runs this program against real nodes.
+ * tests/process/client/test_library.py runs this program against real nodes.
  *
  * record_event URLS CA KEY TRUST OUTBOX EVENT...
  *   files but for the URLS; with tcp:// CA is "", and without an outbox OUTBOX is */

@@ -4,4 +4,4 @@ set -euo pipefail
 packages=$(mktemp -d)
 trap 'rm -rf "$packages"' EXIT
 python3 -m pip install --quiet --disable-pip-version-check --target="$packages" standardwebhooks==1.4.2
-PYTHONPATH=$packages "$(dirname "$0")/../process/test_notify.py" --reference
+PYTHONPATH=$packages "$(dirname "$0")/../process/notify/test_notify.py" --reference

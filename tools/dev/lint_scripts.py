@@ -3,7 +3,7 @@
 
 Python gets ruff, and mypy --strict unless it is a test. Shell scripts get shellcheck. Modules of
 the console get ESLint and tsc --checkJs. Without arguments it checks every such file except those
-in linters/older-files.txt and lib/python, which tests/process/test_python.py checks.
+in linters/older-files.txt and lib/python, which tests/process/python/test_python.py checks.
 
 The pinned tools are installed on first use, under ~/.cache/tally. The exit status is 1 if a tool
 has a finding.

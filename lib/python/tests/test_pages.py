@@ -1,7 +1,7 @@
 """Runs the shell and Python examples of the README and the tutorial, in order, on a sandbox.
 
-This test's environment replaces the `pip install` of each page. tests/process/test_demo.sh runs
-the README's `cluster/demo`, which is slow.
+This test's environment replaces the `pip install` of each page. tests/process/docs/test_demo.sh
+runs the README's `cluster/demo`, which is slow.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Trains with a real Trainer and PEFT on distilgpt2: `tests/process/test_python.py trainer`."""
+"""Runs a real Trainer and PEFT on distilgpt2: `tests/process/python/test_python.py trainer`."""
 
 import json
 import os
@@ -13,7 +13,7 @@ import pytest
 import tally_ledger
 
 if not find_spec("peft"):
-    pytest.skip("run `tests/process/test_python.py trainer`", allow_module_level=True)
+    pytest.skip("run `tests/process/python/test_python.py trainer`", allow_module_level=True)
 
 HUB_ID = "distilbert/distilgpt2"
 

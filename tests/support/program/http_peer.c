@@ -1,4 +1,4 @@
-/* http_peer - Exposes lib/http_server to tests/process/test_http.py, and the client to
+/* http_peer - Exposes lib/http_server to tests/process/gateway/test_http.py, and the client to
  * test_http_client.py.
  *
  *     [STOP_MS=N] [IDLE_MS=N] http_peer serve ADDRESS DEADLINE_MS [CERTIFICATE KEY CLIENT_CA]

@@ -1,5 +1,5 @@
 /* Goal: events, events describe and schema say what the tables say, and refuse what they do not
- * know. Method: command lines; tests/process/test_events.py looks at what is printed. */
+ * know. Method: command lines; tests/process/rules/test_events.py looks at what is printed. */
 #include <check.h>
 #include <jansson.h>
 #include <string.h>

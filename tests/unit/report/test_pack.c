@@ -1,6 +1,6 @@
 /* Goal: a pack says what its records say, and is checked offline to the last byte; what would
  * be too much is refused. Method: a version on its way to an endpoint, in a ledger in memory;
- * command lines over its export. The whole way with nodes: process/test_pack.py. */
+ * command lines over its export. The whole way with nodes: process/audit/test_pack.py. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 """The hook in a real LiteLLM proxy, with a real ledger and a mock provider.
 
-`tests/process/test_python.py litellm` runs it in a network namespace that has only loopback. The
-file's name keeps it out of the default test run.
+`tests/process/python/test_python.py litellm` runs it in a network namespace that has only loopback.
+The file's name keeps it out of the default test run.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""A small model on the Hugging Face Hub. `tests/process/test_python.py hub` runs this file."""
+"""A small model on the Hugging Face Hub. `tests/process/python/test_python.py hub` runs it."""
 
 import os
 import re

@@ -1,7 +1,7 @@
 """Locations in a real MinIO and a real Docker registry, filled by the real `oras` command.
 
-`tests/process/test_python.py locations` installs them, and runs this file in a network namespace
-that has only loopback. All credentials are dummies.
+`tests/process/python/test_python.py locations` installs them, and runs this file in a network
+namespace that has only loopback. All credentials are dummies.
 """
 
 import contextlib

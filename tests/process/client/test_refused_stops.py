@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Goal: an event that the leader refuses for a fault takes no stop with it, and blocks no outbox.
+
+Method: a proxy before a real node refuses each batch that contains the word "faulty".
+"""
+
+import base64
+import hashlib
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.http_api import Client, sandbox, serve, token
+from runner.mock_node import CODE, TEXT, Message, forward, responder
+from support import check, good, run
+
+APPEND = 1  # the field of a Request
+TIMEOUT, FAULT = 10, 33
+OPEN = ("tally", "incident", "open", "--key=bob", "--severity=high", "--kind=harm")
+REFUSAL = "event 1 was refused"
+INSTEAD = "nothing was stopped; instead, stop each affected version"
+undecided: list[Message] = []  # responses that precede the next refusal
+
+
+def respond(request: Message) -> Message:
+    if b"faulty" not in request.get(APPEND, b""):
+        return forward(os.environ["TALLY_CLUSTER"], request)
+    return undecided.pop() if undecided else {CODE: FAULT, TEXT: REFUSAL.encode()}
+
+
+def is_open(name: str) -> bool:
+    return "incident.opened" in good("tally", "log", "--fresh", f"--subject=incident/{name}").out
+
+
+def a_retry_is_unknown_before_it_is_refused(url: str) -> None:
+    undecided.append({CODE: TIMEOUT})
+    for status in TIMEOUT, FAULT:
+        result = run(*OPEN, "--incident=faulty", "--out=r", f"--cluster={url}")
+        check(result.status == status and REFUSAL in result.err and Path("r.pending").exists(), result.text)
+        check((INSTEAD in result.err) == (status == FAULT), result.text)
+
+
+def an_outbox_goes_on(url: str) -> None:
+    draft = good(*OPEN, "--incident=any", "--draft").json()
+    events = "".join(json.dumps(draft | {"subject": f"incident/{name}"}) + "\n" for name in ("a", "faulty", "b"))
+    words = ["recorder", url, "", "bob", os.environ["TALLY_TRUST"], "outbox", "3", "-", "event", "post"]
+    said = subprocess.run(words, input=events, capture_output=True, text=True, check=True).stdout
+    check(is_open("a") and is_open("b") and INSTEAD in said, said)
+    left = [good("tally", "outbox", "--json", name).json()["events"] for name in ("outbox", "outbox.refused")]
+    check(left == [0, 1], left)
+
+
+def post_batch(client: Client, actor: str, names: tuple[str, str]) -> str:
+    """Sign two stops together, and return the detail of their refusal."""
+    seed = Path(actor).read_text().split("seed ")[1][:64]
+    Path("key.der").write_bytes(bytes.fromhex("302e020100300506032b657004220420" + seed))  # PKCS #8
+    public = base64.b64decode(good("openssl", "pkey", "-in", "key.der", "-pubout").out.split("\n")[1])[-32:].hex()
+    signers = {"actor": actor, "signers": [{"public_key": public}]}
+    events = [client.ask("/v1/drafts/incident-open", signers | incident(name)).json()["event"] for name in names]
+    leaves = b"".join(hashlib.sha256(b"\0" + base64.b64decode(event)).digest() for event in events)
+    ledger = bytes.fromhex(good("tally", "cluster", "status", "--json").json()["ledger_id"])
+    root = hashlib.sha256(b"\1" + leaves).digest()
+    Path("message").write_bytes(b"tally/sign/v1\n" + ledger + b"\1" + (2).to_bytes(8, "big") + root)
+    good("openssl", "pkeyutl", "-sign", "-rawin", "-inkey", "key.der", "-in", "message", "-out", "signature")
+    signature = {"public_key": public, "signature": Path("signature").read_bytes().hex()}
+    return str(client.ask("/v1/batches", {"events": events, "signatures": [signature]}, status=500).json()["detail"])
+
+
+def incident(name: str) -> dict[str, object]:
+    return {"options": {"incident": name, "severity": "high", "kind": "harm"}}
+
+
+def a_sidecar_resends_what_it_can_sign(url: str) -> None:
+    bearer = token("ci", "full")
+    with serve(f"--cluster={url}", "--tokens=tokens", "--key=bob", "--state=state") as address:
+        client = Client(address, bearer)
+        request = incident("faulty") | {"event_id": f"{time.time_ns() // 10**6:012x}70008{0:015x}"}
+        problem = client.ask("/v1/commands/incident-open", request, status=500).json()
+        check(problem["code"] == FAULT and f"{REFUSAL}; {INSTEAD}" in problem["detail"], problem)
+        detail = post_batch(client, "bob", ("faulty", "own"))
+        check(INSTEAD in detail and is_open("own"), detail)
+        detail = post_batch(client, "carol", ("faulty", "foreign"))
+        check("each stop alone" in detail and not is_open("foreign"), detail)
+
+
+def main() -> None:
+    with sandbox(), responder(respond) as url:
+        del os.environ["TALLY_CA"]
+        a_retry_is_unknown_before_it_is_refused(url)
+        an_outbox_goes_on(url)
+        a_sidecar_resends_what_it_can_sign(url)
+
+
+main()

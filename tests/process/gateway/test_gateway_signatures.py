@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""Tests which partly signed events `tally serve` keeps, for how long, and whom it notifies."""
+
+import base64
+import contextlib
+import hashlib
+import json
+import os
+import secrets
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.http_api import Client, sandbox
+from runner.serving_story import record, serve_version
+from support import check, good, run, until
+
+ROUTE = "/v1/signature-requests"
+ADDRESS = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
+FOLDER = Path("state/signature-requests")
+PER_ACTOR, DAY_MS = 16, 86_400_000
+
+
+@contextlib.contextmanager
+def server():
+    """Each target appends the signature requests for one person to a file."""
+    targets = [
+        {"name": name, "command": ["/bin/sh", "-c", 'cat >> "$0"', str(Path(name + ".told").resolve())]}
+        | {"types": ["signature"], "waiting_for": [name]}
+        for name in ("alice", "carol")
+    ]
+    config = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": os.environ["TALLY_TRUST"], "state": "state"}
+    config |= {"listen": ADDRESS, "access": {"anonymous": "full"}, "notify": {"targets": targets}}
+    Path("server.yaml").write_text(json.dumps(config), encoding="utf-8")
+    with subprocess.Popen(["tally", "serve", "--config=server.yaml"], stdout=subprocess.PIPE) as process:
+        try:
+            check(process.stdout.readline(), "the server did not start")
+            yield Client(ADDRESS)
+        finally:
+            process.terminate()
+
+
+def told(name):
+    path = Path(name + ".told")
+    lines = path.read_text(encoding="utf-8").splitlines(keepends=True) if path.exists() else []
+    return [json.loads(line) for line in lines if line.endswith("\n")]
+
+
+def start(name, line):
+    """Run a command that names a key that it does not have, and return its .pending file."""
+    result = run("tally", *line.split(), f"--out={name}")
+    check(Path(name + ".pending").exists(), result.text)
+    return Path(name + ".pending").read_bytes()
+
+
+def note(name, signers="--key=bob --with=carol.pub", **fields):
+    event = {"subject": "model/scorer", "annotation_added": {"kind": "note", "digest": secrets.token_hex(32)}, **fields}
+    Path("note.json").write_text(json.dumps(event), encoding="utf-8")
+    return start(name, f"append note.json {signers}")
+
+
+def post(client, file, status=200, says="", **more):
+    response = client.ask(ROUTE, {"pending": base64.b64encode(file).decode(), **more}, status)
+    check(says.encode() in response.body, response)
+    return response.json()
+
+
+def listed(client):
+    return client.ask(ROUTE).json()["items"]
+
+
+def only_the_actor_can_ask(client, file):
+    post(client, b"nothing", 400, "not a .pending file")
+    post(client, file.replace(b"scorer/version/1", b"scorer/version/2"), 400, "does not verify")
+    post(client, file[: file.rindex(b"\x12\x66")], 400)  # without its signature
+    post(client, note("other", actor="principal/carol"), 400, "actor has not signed")
+    good("tally", "keygen", "--name=stranger", "--out=stranger")
+    post(client, note("outside", "--key=stranger --with=carol.pub", actor="principal/carol"), 400, "has not signed")
+    post(client, note("nobody", "--key=bob --with=stranger.pub"), 400, "waits for no enrolled key")
+    line = "revoke --key=bob --with=alice.pub --version=scorer/1 --cause=age --record-denial"  # Alice is no approver
+    denied = post(client, start("denied", line), 422)
+    check([rule["name"] for rule in denied["failed_rules"]] == ["undone_by_two"], denied)
+    for days in -15, 1:
+        post(client, note(f"at{days}", claimed_time_ms=int(time.time() * 1000) + days * DAY_MS), 400, "claimed time")
+    post(client, file, 400, "does not commit to", comment={"salt": "00" * 32, "content": "bm8="})
+    post(client, file, 413, "at most", comment={"salt": "00" * 32, "content": "AAAA" * 11000})
+    check(listed(client) == [], "a refused event is listed")
+
+
+def a_repetition_cannot_remove_anything(client):
+    first = note("three", "--key=bob --with=alice.pub,carol.pub")
+    check(len(post(client, first)["waiting_for"]) == 2, "two signatures are missing")
+    good("tally", "sign", "--key=carol", "three.pending")
+    second = post(client, Path("three.pending").read_bytes())
+    check(second["waiting_for"] == ["principal/alice"], second)
+    check(post(client, first) == second, "the older file replaced the newer one")
+    return second
+
+
+def a_stop_goes_on_without_a_credential(client):
+    salt, text = secrets.token_bytes(32), b"hf_" + secrets.token_hex(17).encode()
+    line = "revoke --key=bob --with=carol.pub --version=scorer/1 --cause=safety --draft"
+    event = good("tally", *line.split()).json()
+    digest = hashlib.sha256(b"tally/commitment/v1\0" + salt + text).hexdigest()
+    Path("stop.json").write_text(json.dumps(event | {"commitments": [{"kind": "comment", "hash": digest}]}))
+    file = start("stop", "append stop.json --key=bob")
+    entry = post(client, file, comment={"salt": salt.hex(), "content": base64.b64encode(text).decode()})
+    check("comment" not in entry and entry in listed(client), entry)
+
+
+def only_a_named_report_is_stored(client, stop):
+    text = b"The minutes."
+    digest, report = hashlib.sha256(text).hexdigest(), {"content": base64.b64encode(text).decode()}
+    store = Path("state/documents")
+    post(client, note("unnamed"), 400, "does not commit to", report=report)
+    post(client, stop, report=report)  # a stop goes on without a report that cannot be stored
+    file = note("named", "--key=alice --with=bob.pub", annotation_added={"kind": "note", "digest": digest})
+    post(client, file, 400, "does not commit to", comment=report)
+    check(not list(store.rglob(f"*{digest[2:]}")), "a refused report is stored")
+    post(client, file, report=report)
+    check(list(store.rglob(f"*{digest[2:]}")), "the report is not stored")
+
+
+def the_number_is_limited(client):
+    for number in range(PER_ACTOR):
+        post(client, note(f"many{number}"))
+    extra = note("extra")
+    post(client, extra, 503, "which is the limit")
+    post(client, note("by-carol", "--key=carol --with=bob.pub"))
+    path = FOLDER / (listed(client)[1]["event_hash"] + ".json")
+    path.write_text(json.dumps(json.loads(path.read_bytes()) | {"expires_ms": 1}), encoding="utf-8")
+    post(client, extra)
+    check(not path.exists(), "an expired event is kept")
+
+
+def main():
+    with sandbox():
+        serve_version(1, "north")
+        file = start("revoke", "revoke --key=bob --with=carol.pub --version=scorer/1 --cause=safety")
+        with server() as client:
+            only_the_actor_can_ask(client, file)
+            entry = post(client, file)
+            check((entry["signed_by"], entry["waiting_for"]) == (["principal/bob"], ["principal/carol"]), entry)
+            check(base64.b64decode(entry["pending"]) == file, "the file has changed")
+            [message] = until(lambda: told("carol"), "the second signer is notified")
+            check(message["data"] == {name: value for name, value in entry.items() if name != "pending"}, message)
+            check("`version.revoked` about `model/scorer/version/1`" in message["text"], message)
+        (FOLDER / "damaged.json").write_text("{", encoding="utf-8")
+        with server() as client:
+            check(listed(client) == [entry], "the event did not survive a restart")
+            three = a_repetition_cannot_remove_anything(client)
+            until(lambda: told("alice"), "the third signer is notified")
+            check([one["data"]["event_hash"] for one in told("alice")] == [three["event_hash"]], told("alice"))
+            record("quarantine --key=bob --version=scorer/1 --cause=safety")
+            check(listed(client) == [three], "an event that can no longer be recorded is listed")
+            good("tally", "sign", "--key=alice", "three.pending")
+            post(client, Path("three.pending").read_bytes(), 400, "all of its signatures")
+            record("append three.pending")
+            check(listed(client) == [], "a recorded event is listed")
+            post(client, base64.b64decode(three["pending"]), 409, "already recorded")
+            a_stop_goes_on_without_a_credential(client)
+            only_a_named_report_is_stored(client, Path("stop.pending").read_bytes())
+            record("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
+            the_number_is_limited(client)
+        check([one["id"] for one in told("carol")].count(message["id"]) == 1, "the restart repeated the message")
+
+
+main()

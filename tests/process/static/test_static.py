@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Goal: the static `tally` does all that a gate needs in an otherwise empty root.
+
+Method: it runs under chroot against a node and a tile server. The root then gains the files that name resolution needs,
+and configuration that would make glibc and OpenSSL load modules. An argument names another static program to test.
+"""
+
+import contextlib
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.release import approve, ledger
+from runner.status_world import Cosigner
+from runner.tile_server import free_address, tile_server
+from support import BIN, check, good, run, until
+
+SKIPPED, REVOKED = 77, 21
+PROGRAM = Path(sys.argv[1] if len(sys.argv) > 1 else f"{BIN}/tally-static").absolute()
+AS_ROOT = [] if os.geteuid() == 0 else ["unshare", "--map-root-user"]
+CHROOT = shutil.which("chroot", path=os.defpath + ":/usr/sbin:/sbin") or "chroot"
+ASK = ["--environment=live", "--timeout=100"]
+MODULES = {
+    "etc/nsswitch.conf": "hosts: absent [UNAVAIL=return] files dns\n",
+    "usr/lib/ssl/openssl.cnf": "config_diagnostics = 1\nopenssl_conf = init\n[init]\nproviders = providers\n"
+    "[providers]\nabsent = absent\n[absent]\nactivate = 1\n",
+}
+
+
+def inside(url: str, *words: str, trust: str = "ledger.trust") -> list[str]:
+    """Return the command that runs `tally` in the root, with no other environment."""
+    variables = [f"TALLY_CLUSTER={url}", f"TALLY_TRUST=/{trust}", "TALLY_LOG_CA=/log.crt"]
+    return [*AS_ROOT, "env", "--ignore-environment", *variables, CHROOT, "root", "/tally", *words]
+
+
+def put(path: str, text: str) -> None:
+    """Write a file in the root."""
+    Path("root", path).parent.mkdir(parents=True, exist_ok=True)
+    Path("root", path).write_text(text, encoding="ascii")
+
+
+@contextlib.contextmanager
+def started(command: list[str], answers: int) -> Iterator["subprocess.Popen[bytes]"]:
+    """Run a command until the block ends. Yield once it has printed this many answers."""
+    log = Path(f"{answers}.log")
+    with log.open("w") as out, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out) as process:
+        try:
+            until(lambda: log.read_text().count('"approved"') >= answers or process.poll() is not None, "it starts")
+            check(process.poll() is None, log.read_text())
+            yield process
+        finally:
+            process.kill()
+
+
+def in_an_empty_root(url: str) -> None:
+    """A revocation that is signed in the root ends a watch and a server there. The server is another watch."""
+    check(good(*inside(url, "check", "--json", *ASK, "kept")).json()["verified"], "the yes is not verified")
+    server = ["/tally", "check", "--watch", "--json", *ASK, "kept"]
+    with (
+        started(inside(url, "check", "--watch", "--json", *ASK, "revoked"), 1) as watcher,
+        started(inside(url, "exec", "--json", *ASK, "revoked", "--", *server), 2) as supervisor,
+    ):
+        for name in ("approver", "peer"):
+            shutil.copy(f"keys/{name}", "root")
+        revoke = ["revoke", "--version=assistant/revoked", "--cause=safety", "--key=approver", "--with=peer"]
+        good(*inside(url, *revoke, "--out=receipt"))
+        for process in (watcher, supervisor):
+            check(process.wait(timeout=100) == REVOKED, f"{process.args}: exit {process.returncode}")
+
+
+def answer_queries(server: socket.socket, addresses: dict[str, str]) -> None:
+    """Be a DNS server that has the A records of these names, until the socket is shut down."""
+    with contextlib.suppress(OSError):
+        while (received := server.recvfrom(512))[0]:
+            query, sender = received
+            end = query.index(b"\0", 12)
+            name = query[13 : 13 + query[12]].decode()
+            found = name in addresses and query[end + 1 : end + 3] == b"\0\1"
+            record = struct.pack(">HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(addresses[name]) if found else b""
+            server.sendto(query[:2] + struct.pack(">5H", 0x8180, 1, found, 0, 0) + query[12 : end + 5] + record, sender)
+
+
+def with_names(url: str) -> None:
+    """A witnessed yes needs the node and the tile server, and both are reached by name."""
+    node, address = url.removeprefix("tls+tcp://").split(":")[0], free_address()
+    addresses = {"node": node, "log": address.split(":")[0]}
+    certificate = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=log -keyout log.key"
+    good("openssl", *certificate.split(), "-addext", "subjectAltName=DNS:log.test", "-out", "root/log.crt")
+    witness = Cosigner(Path.cwd())
+    witness.up = True
+    trust = witness.require("ledger.trust", Path("root/witnessed.trust"), "https://log.test:7900")
+    command = inside(url.replace(node, "node.test"), "check", "--json", *ASK, "kept", trust=trust.name)
+    for path, text in MODULES.items():
+        put(path, text)
+    put("etc/resolv.conf", f"nameserver {addresses['log']}\n")
+    with tile_server("log", f"--trust={trust}", "--tls-cert=root/log.crt", "--tls-key=log.key", address=address):
+        put("etc/hosts", "".join(f"{host} {name}.test\n" for name, host in addresses.items()))
+        check(good(*command).json()["verified"], "the yes is not verified")
+        if AS_ROOT:
+            print("DNS is not tested, because only root can listen on port 53")
+            return
+        Path("root/etc/hosts").unlink()
+        with socket.socket(type=socket.SOCK_DGRAM) as server:
+            server.bind((addresses["log"], 53))
+            threading.Thread(target=answer_queries, args=(server, addresses), daemon=True).start()
+            check(good(*command).json()["verified"], "the yes is not verified")
+
+
+def main() -> None:
+    """Skip the test in a sanitized build, and where chroot is not permitted."""
+    if (len(sys.argv) == 1 and not PROGRAM.exists()) or run(*AS_ROOT, CHROOT, "/", "true").status != 0:
+        print(f"skipped: this needs {PROGRAM}, and root or user namespaces")
+        sys.exit(SKIPPED)
+    with ledger(nodes=1) as cluster:
+        for version in ("kept", "revoked"):
+            approve(version)
+            shutil.copytree(version, f"root/{version}")
+        shutil.copy(PROGRAM, "root/tally")
+        shutil.copy("ledger.trust", "root")
+        in_an_empty_root(cluster.urls[0])
+        with_names(cluster.urls[0])
+
+
+main()
