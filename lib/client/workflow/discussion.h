@@ -2,8 +2,8 @@
  *
  * An approval.commented event is an answer if it refers to another one, and otherwise a
  * question. Pure and thread-safe. */
-#ifndef BUILD_DISCUSSION_H
-#define BUILD_DISCUSSION_H
+#ifndef WORKFLOW_DISCUSSION_H
+#define WORKFLOW_DISCUSSION_H
 
 #include "client/read/history.h"
 

@@ -2,8 +2,8 @@
  * with their copies. A copy is a document that no allowed event names, and that is or contains
  * an erased document, or a file that an erased document contains or lists. A salted copy is
  * kept if it may belong to the unrecorded registration of another artifact. One thread. */
-#ifndef BUILD_ERASE_H
-#define BUILD_ERASE_H
+#ifndef WORKFLOW_ERASE_H
+#define WORKFLOW_ERASE_H
 
 #include "client/documents/inventory.h"
 #include "client/workflow/workflow.h"

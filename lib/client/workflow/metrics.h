@@ -1,8 +1,8 @@
 /* metrics - Parses measured values in the form in which evaluation tools print them.
  *
  * A number is recorded with exactly the digits that were written. One thread. */
-#ifndef BUILD_METRICS_H
-#define BUILD_METRICS_H
+#ifndef WORKFLOW_METRICS_H
+#define WORKFLOW_METRICS_H
 
 #include "client/workflow/workflow.h"
 

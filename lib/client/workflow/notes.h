@@ -1,8 +1,8 @@
 /* notes - Adds free text to an event as salted documents: reasons, comments and names.
  *
  * Such text could be guessed from a plain hash. One thread. */
-#ifndef BUILD_NOTES_H
-#define BUILD_NOTES_H
+#ifndef WORKFLOW_NOTES_H
+#define WORKFLOW_NOTES_H
 
 #include "client/workflow/workflow.h"
 

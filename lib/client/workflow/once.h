@@ -3,8 +3,8 @@
  *
  * The comparison uses an unverified response. It only omits an event, and the ledger decides
  * about every event that differs. One thread. */
-#ifndef BUILD_ONCE_H
-#define BUILD_ONCE_H
+#ifndef WORKFLOW_ONCE_H
+#define WORKFLOW_ONCE_H
 
 #include "client/workflow/workflow.h"
 

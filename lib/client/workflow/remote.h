@@ -6,8 +6,8 @@
  * an option only if remote_form() knows what it holds, so a new kind of option is refused until
  * it is classified here. The only paths that the row then sees are those of verified copies of
  * documents, which are anonymous files in memory. One thread. */
-#ifndef BUILD_REMOTE_H
-#define BUILD_REMOTE_H
+#ifndef WORKFLOW_REMOTE_H
+#define WORKFLOW_REMOTE_H
 
 #include "artifact/weights.h"
 #include "client/documents/documents.h"

@@ -3,8 +3,8 @@
  *
  * Options have priority over the file. Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE,
  * TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and those of files and of the client. One thread. */
-#ifndef BUILD_RESULT_FILE_H
-#define BUILD_RESULT_FILE_H
+#ifndef WORKFLOW_RESULT_FILE_H
+#define WORKFLOW_RESULT_FILE_H
 
 #include "client/workflow/workflow.h"
 

@@ -3,8 +3,8 @@
  *
  * Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE, TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and
  * those of results_read_selected(). One thread. */
-#ifndef BUILD_RESULT_VALUES_H
-#define BUILD_RESULT_VALUES_H
+#ifndef WORKFLOW_RESULT_VALUES_H
+#define WORKFLOW_RESULT_VALUES_H
 
 #include "artifact/results/results.h"
 #include "base/limits.h"

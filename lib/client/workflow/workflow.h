@@ -11,8 +11,8 @@
  * salts, and looks up what there is to stop now.
  *
  * Read the table in rows.c first, then workflow_make(). One thread. */
-#ifndef BUILD_WORKFLOW_H
-#define BUILD_WORKFLOW_H
+#ifndef WORKFLOW_WORKFLOW_H
+#define WORKFLOW_WORKFLOW_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,8 +2,8 @@
  *
  * Building an event only stages its documents in memory, so a draft or a refused event leaves
  * nothing in the store. The caller stores them just before the event is signed. One thread. */
-#ifndef BUILD_WORKFLOW_DOCUMENTS_H
-#define BUILD_WORKFLOW_DOCUMENTS_H
+#ifndef WORKFLOW_WORKFLOW_DOCUMENTS_H
+#define WORKFLOW_WORKFLOW_DOCUMENTS_H
 
 #include "client/documents/documents_client.h"
 #include "client/workflow/workflow.h"
