@@ -112,7 +112,23 @@ MAY["tests"] = set(MAY)
 # The files that belong to another layer than their folder.
 PART_OF = {"lib/client/older/eligibility": "lib/client", "lib/client/older/validity": "lib/client/read"}
 
-# The node's core is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
+# The ledger's core knows nothing of models. Whatever MAY allows, it includes only itself and the headers of CORE_USES.
+CORE = below("lib", "base program crypto store wire http_server") | below("lib/formats", "merkle state_tree note")
+CORE |= below("node", "fastpath raft store net core")
+CORE_USES = {
+    *below("tally", "err.h verify.h event.h client.h"),  # errors, hashes, signers and the terms of an append
+    *below("formats/record", "batch.h block.h"),
+    *below("formats/event", "ledger_config.h level.h"),  # the members and the feature level
+    *below("formats/receipt", "config_proof.h trust_file.h"),
+    *below("config", "config.h node_config.h"),
+    "client/rpc/proto.h",  # this and the next are helpers for protocol buffers
+    "formats/event/canon.h",
+    "ledger/ledger.h",  # the results of applying a block
+}
+# Those headers make the types of events and the kinds of subjects visible, but the core must not tell them apart.
+EVENT_MEANING = re.compile(r"\b(?:EVENT|SUBJECT)_[A-Z_]+|\bevent_type\w*")
+
+# Raft is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
 PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h", "inttypes.h"}}
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
@@ -180,6 +196,22 @@ def command_line_fault(name, line):
     return found and f"{found[0]}: only command/ reads options; take a struct output and a plain structure instead"
 
 
+def core_fault(root: pathlib.Path, folder: str, line: str) -> str | None:
+    """How this line of a file in this layer brings knowledge of models into the ledger's core, or None."""
+    if folder not in CORE:
+        return None
+    if meaning := EVENT_MEANING.search(line):
+        return f"{meaning[0]}: the ledger's core must treat all events alike; decide this in lib/ledger or lib/governance"
+    include = INCLUDE.match(line)
+    if not include or include[2] in CORE_USES:
+        return None
+    for top in (*INCLUDE_ROOTS, "lib/include"):
+        header = pathlib.PurePath(top, include[2])
+        if (root / header).exists() and folder_of(header) not in CORE:
+            return f"{include[2]}: the ledger's core may include only itself and the headers of CORE_USES"
+    return None
+
+
 def main():
     root = pathlib.Path(__file__).resolve().parent.parent.parent
     faults = count = 0
@@ -203,7 +235,7 @@ def main():
                 if why:
                     print(f"{relative}:{number}: {found[2]}: {why}")
                     faults += 1
-                why = command_line_fault(relative.as_posix(), line)
+                why = command_line_fault(relative.as_posix(), line) or core_fault(root, folder, line)
                 if why:
                     print(f"{relative}:{number}: {why}")
                     faults += 1

@@ -112,6 +112,15 @@ def check_guarantees() -> None:
                 fault(path, 0, f"guarantee {number} names the test {test}, which does not exist")
 
 
+def check_architecture() -> None:
+    """Where the architecture page says "`name()` in FILE.c", that file defines the function."""
+    path = pathlib.PurePosixPath("docs/internals/architecture.md")
+    for function, source in re.findall(r"`(\w+)\(\)`\s+in\s+([\w/]+\.c)\b", text_of(path)):
+        code = (ROOT / source).read_text() if (ROOT / source).is_file() else ""
+        if not re.search(rf"^\w.*\b{function}\(", code, re.M):
+            fault(path, 0, f"{source} does not define {function}(); update the page")
+
+
 def anchors(text):
     """The anchors that a page's headings give."""
     headings = re.findall(r"^#+ +(.*)$", text, re.M)
@@ -157,6 +166,7 @@ def main():
             check_prose(path, text)
     check_errors()
     check_guarantees()
+    check_architecture()
     print("\n".join(faults), end="\n" if faults else "")
     return 1 if faults else 0
 
