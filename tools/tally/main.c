@@ -1,4 +1,5 @@
-/* main - The entry point of the tally program. */
+/* main - The entry point of the tally program. command/commands.c says where each command is
+ * defined. */
 #include <jansson.h>
 #include <malloc.h>
 #include <stdlib.h>

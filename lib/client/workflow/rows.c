@@ -1,4 +1,6 @@
-/* The table of the commands that record one event; workflow.h explains a row.
+/* The table of the commands that record one event, such as `tally approve`. workflow.h explains
+ * a row, and tools/tally/command/workflow_command.c turns it into a command.
+ * docs/internals/architecture.md follows one approval from its row to its receipt.
  *
  * The rows are in the order of the manual, under the groups of `tally help`. A row names only
  * what its event type does not imply: every payload field that is not `found` becomes an

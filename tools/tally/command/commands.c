@@ -1,6 +1,14 @@
-/* commands - The list of all commands. X(name) stands for the variable command_name, which a
- * cmd_*.c file defines. A new command also needs a place in the sections of cli/cli_help.c,
- * which give the order in the help. */
+/* commands - The list of all commands, which are of two kinds.
+ *
+ * Most commands that record one event, such as `tally approve`, `tally promote` and
+ * `tally revoke`, are not named here and have no cmd_*.c file. Each is a row of the table in
+ * lib/client/workflow/rows.c, which workflow_command.c turns into a command.
+ *
+ * The others are listed below. X(name) stands for the variable command_name, which a cmd_*.c
+ * file defines.
+ *
+ * A new command of either kind also needs a place in the sections of cli/cli_help.c, which
+ * give the order in the help. */
 #include "cli/cli.h"
 #include "command/workflow_command.h"
 
