@@ -16,7 +16,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/storage/entries.h"
-#include "report/impact.h"
+#include "report/impact/impact.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
 

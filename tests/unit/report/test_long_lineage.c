@@ -7,7 +7,7 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "output/out.h"
-#include "report/impact.h"
+#include "report/impact/impact.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"

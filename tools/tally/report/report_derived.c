@@ -4,7 +4,7 @@
 #include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "output/out.h"
-#include "report/impact.h"
+#include "report/impact/impact.h"
 #include "report/report.h"
 
 struct derived {

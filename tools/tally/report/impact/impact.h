@@ -7,8 +7,8 @@
  *
  * Time grows with the number of registrations, and memory holds the name of every version.
  * Errors are those of the replay's entries, with a text in `diag`. One thread. */
-#ifndef REPORT_IMPACT_H
-#define REPORT_IMPACT_H
+#ifndef IMPACT_IMPACT_H
+#define IMPACT_IMPACT_H
 
 #include "base/map.h"
 #include "ledger/views/version_inputs.h"

@@ -5,7 +5,7 @@
  * The registrations and contents are copied first, since two scans cost far less than several
  * lookups for each version, unless they exceed the memory budget. A path is rebuilt only for
  * the users that are shown. */
-#include "report/impact.h"
+#include "report/impact/impact.h"
 
 #include <jansson.h>
 #include <stdlib.h>
