@@ -27,11 +27,11 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "http_server/message.h"
+#include "program/allocated.h"
 
 /* ---- the listener ---------------------------------------------------------------------- */
 

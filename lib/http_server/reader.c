@@ -14,10 +14,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/allocated.h"
 #include "base/arena.h"
 #include "base/count.h"
 #include "base/text/text.h"
+#include "program/allocated.h"
 #include "wire/http/url.h"
 
 /* ---- the URL and the headers ----------------------------------------------------------- */

@@ -23,7 +23,6 @@
 #include <tally/err.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -33,6 +32,7 @@
 #include "http_server/bearer.h"
 #include "http_server/connections.h"
 #include "http_server/tls.h"
+#include "program/allocated.h"
 #include "wire/http/url.h"
 
 /* ---- the site --------------------------------------------------------------------------- */

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/arena.h"
+#include "program/allocated.h"
 #include "store/store_internal.h"
 
 /* A heap's key is this prefix and the heap's number (u64). Its value is an array of

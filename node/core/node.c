@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -23,6 +22,7 @@
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
+#include "program/allocated.h"
 
 /* ---- the list of actions --------------------------------------------------------------- */
 

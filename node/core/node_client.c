@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
+#include "program/allocated.h"
 
 /* ---- causes of failures ---------------------------------------------------------------- */
 

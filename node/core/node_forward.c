@@ -5,10 +5,10 @@
  * response only when it has applied that block, so the client can read its own write from the
  * same node. Once an append is forwarded, the only possible answers are the leader's response
  * and E_TIMEOUT (outcome unknown). */
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 enum {
     PATIENCE_ELECTIONS = 4, /* how long a follower waits before it lets a client move on */

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
+#include "program/allocated.h"
 
 /* ---- the backlog ----------------------------------------------------------------------- */
 

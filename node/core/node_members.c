@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
+#include "program/allocated.h"
 
 const struct ledger_member *node_member(const struct node *node, uint32_t id)
 {

@@ -6,11 +6,11 @@
  * acknowledgement, so the newest one is repeated. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 /* ---- checkpoints ----------------------------------------------------------------------- */
 

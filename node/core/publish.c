@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/fail.h"
@@ -26,6 +25,7 @@
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
 #include "ledger/ledger.h"
+#include "program/allocated.h"
 
 /* ---- the members and their policy ------------------------------------------------------ */
 

@@ -10,11 +10,11 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/buffer.h"
 #include "base/limits.h"
 #include "net/readers.h"
+#include "program/allocated.h"
 #include "wire/listener.h"
 
 /* ---- the table of connections ---------------------------------------------------------- */

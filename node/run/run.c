@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/build_id.h"
 #include "base/count.h"
@@ -31,6 +30,7 @@
 #include "crypto/secret.h"
 #include "formats/event/level.h"
 #include "ledger/read/search_cache.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"

@@ -6,12 +6,12 @@
  * the inbox after it releases the role, so that no event is left unhandled. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "net/peer_codec.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"

@@ -18,12 +18,12 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 #include "store/journal.h"
 
 enum {

@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "formats/event/event.h"
+#include "program/allocated.h"
 
 enum { CLIENTS_MAX = 1024, WARM_UP_US = 1000000 };
 

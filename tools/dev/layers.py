@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Who may include whom. Prints each include that breaks a rule as file:line; exit status 1 if there is one.
 
-The rules are those of docs/internals/architecture.md. Every folder may include itself, lib/base and lib/include."""
+The rules are those of docs/internals/architecture.md. Every folder may include itself, lib/base and lib/include.
+Every folder outside libtally may include lib/program; the compiler refuses it in the others."""
 import pathlib
 import re
 import sys
@@ -35,6 +36,7 @@ SERVER = HTTP | below("tools/tally/server", "runtime delivery signatures")
 # folder, a folder above it, or its path without the suffix.
 MAY = {
     "lib/base": set(),
+    "lib/program": set(),
     "lib/crypto": set(),
     "lib/formats/merkle": CRYPTO,
     "lib/formats/state_tree": CRYPTO,
@@ -183,7 +185,7 @@ def fault(path, root, folder, kind, name):
     if "/" not in name:
         return None if (path.parent / name).exists() else f'no "{name}" beside this file'
     homes = [folder_of(pathlib.PurePath(top, name)) for top in INCLUDE_ROOTS if (root / top / name).exists()]
-    if not homes or homes[0] in {folder, "lib/base"} | MAY[folder]:  # no home: it is generated
+    if not homes or homes[0] in {folder, "lib/base", "lib/program"} | MAY[folder]:  # no home: it is generated
         return None
     return f"{folder} may not include {homes[0]}"
 

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
@@ -21,6 +20,7 @@
 #include "formats/record/record.h"
 #include "formats/record/recovered_genesis.h"
 #include "ledger/read/scrub.h"
+#include "program/allocated.h"
 #include "run/data/recovered.h"
 #include "run/jobs/jobs.h"
 #include "run/run_internal.h"

@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "program/allocated.h"
 #include "run/data/recovered.h"
 #include "run/run_internal.h"
 

@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "client/perform.h"
 #include "client/reach.h"
@@ -18,6 +17,7 @@
 #include "formats/record/block.h"
 #include "formats/record/genesis.h"
 #include "formats/record/recovered_genesis.h"
+#include "program/allocated.h"
 #include "run/peers/config_proofs.h"
 #include "run/run_internal.h"
 

@@ -2,11 +2,11 @@
  * while the other members can still repair it. */
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "formats/record/block.h"
 #include "ledger/read/scrub.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 
 enum {

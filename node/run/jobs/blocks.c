@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 #include "run/jobs/jobs.h"
 
 /* ---- writing --------------------------------------------------------------------------- */

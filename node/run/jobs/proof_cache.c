@@ -3,8 +3,8 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 
 enum {
     ITEMS_MAX = 4096,

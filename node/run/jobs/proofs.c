@@ -7,7 +7,6 @@
  * starts. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
@@ -15,6 +14,7 @@
 #include "ledger/apply/drill.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
+#include "program/allocated.h"
 #include "run/jobs/jobs.h"
 
 /* ---- the stored checkpoint ------------------------------------------------------------- */

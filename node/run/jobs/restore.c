@@ -8,10 +8,10 @@
  * docs/internals/storage.md. */
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 #include "run/jobs/jobs.h"
 
 /* Limits of one read of the log. */

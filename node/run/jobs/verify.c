@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/trap.h"
 #include "formats/record/batch.h"
 #include "formats/record/body.h"
 #include "ledger/apply/batch_cache.h"
+#include "program/allocated.h"
 #include "run/jobs/jobs.h"
 
 /* ---- a received block ------------------------------------------------------------------ */

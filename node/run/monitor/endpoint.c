@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "http_server/server.h"
 #include "ledger/read/read.h"
 #include "ledger/state_tree/state_tree.h"
+#include "program/allocated.h"
 #include "run/memory.h"
 #include "run/run_internal.h"
 #include "store/budget.h"

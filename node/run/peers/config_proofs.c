@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -20,6 +19,7 @@
 #include "formats/receipt/trust_chain.h"
 #include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 
 enum tally_err run_client_open(const struct node_keys *keys, const char *url,

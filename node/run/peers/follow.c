@@ -12,7 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
@@ -20,6 +19,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
+#include "program/allocated.h"
 #include "run/data/recovered.h"
 #include "run/peers/config_proofs.h"
 #include "run/run_internal.h"

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 

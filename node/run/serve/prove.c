@@ -7,11 +7,11 @@
  * and the client its signatures. A client may therefore accept an earlier one. Invariant: a
  * proof contains exactly the entries that the node read from its current state after the read
  * round, so its answer is the current one, whichever checkpoint it is for. */
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 
 /* ---- receipts ---- */

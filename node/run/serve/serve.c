@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -21,6 +20,7 @@
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 #include "ledger/read/search.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"

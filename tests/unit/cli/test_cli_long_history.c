@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
 #include "diff/records.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
+#include "program/allocated.h"
 #include "support/check_main.h"
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"

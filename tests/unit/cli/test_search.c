@@ -3,13 +3,13 @@
  * Method: random searches of a ledger in memory whose lists have several spans. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/search.h"
 #include "formats/event/level.h"
 #include "ledger/read/search.h"
 #include "log/cluster.h"
+#include "program/allocated.h"
 #include "support/check_main.h"
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"

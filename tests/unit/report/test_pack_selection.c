@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "evidence/pack/pack.h"
 #include "evidence/write/pack_work.h"
 #include "log/mirror/mirror_internal.h"
+#include "program/allocated.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "client/read/history.h"
 #include "formats/receipt/trust_file.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 void publication_default(const struct ledger_config *config, uint32_t stolen_keys,
                          char ret_policy[LEDGER_PUBLICATION_SIZE])

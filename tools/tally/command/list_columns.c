@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "artifact/manifest.h"
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -19,6 +18,7 @@
 #include "formats/event/level.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 struct comparison {
     struct cluster cluster;

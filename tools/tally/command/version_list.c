@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "artifact/results/csv.h"
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/map.h"
 #include "base/os/clock.h"
@@ -34,6 +33,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "governance/rule_table/rules.h"
+#include "program/allocated.h"
 #include "review/concerns.h"
 #include "review/review.h"
 #include "status/denial.h"

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "artifact/file_names.h"
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"
@@ -22,6 +21,7 @@
 #include "diff/diff_work.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 struct comparison {
     struct version_pair pair;

@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "diff/diff_work.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum {
     NEIGHBOURS = 32,     /* on each side, among the texts that have no equal */

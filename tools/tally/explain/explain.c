@@ -10,7 +10,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -26,6 +25,7 @@
 #include "ledger/replay/replay.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "submit/pending.h"
 
 /* ---- roles --------------------------------------------------------------------------- */

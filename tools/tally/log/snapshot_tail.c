@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "formats/record/record.h"
 #include "formats/record/recovered_genesis.h"
 #include "log/tiles.h"
+#include "program/allocated.h"
 
 enum { FILE_MIB_MAX = 256, FILE_SIZE_MAX = FILE_MIB_MAX * 1024 * 1024 };
 

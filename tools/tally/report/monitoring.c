@@ -3,10 +3,10 @@
  * time so far. */
 #include "report/monitoring.h"
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
+#include "program/allocated.h"
 
 /* ---- the rule ---- */
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/allocated.h"
+#include "program/allocated.h"
 
 bool needs_type_listed(const enum event_type *types, enum event_type type)
 {

@@ -10,7 +10,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -24,6 +23,7 @@
 #include "governance/rules/subjects.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "review/document_view.h"
 
 /* ---- documents ------------------------------------------------------------------------- */

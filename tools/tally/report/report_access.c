@@ -1,13 +1,13 @@
 /* The report `access`: who had which keys, roles and delegations, and when. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
 #include "ledger/views/delegations.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
@@ -29,6 +28,7 @@
 #include "ledger/views/judged_results.h"
 #include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 #include "report/report.h"
 

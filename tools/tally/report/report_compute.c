@@ -1,10 +1,10 @@
 /* The report `compute`: the compute that fine-tuning used, for each model and its base. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/map.h"
 #include "base/text/out_values.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 #include "report/report.h"
 
 enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */

@@ -1,9 +1,9 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/impact/impact.h"
 #include "report/report.h"
 

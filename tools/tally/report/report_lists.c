@@ -1,8 +1,8 @@
 /* Lists of events in an interval: changes, denied, exports, times. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 #include "report/report.h"
 

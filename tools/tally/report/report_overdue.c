@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/limits.h"
 #include "base/text/duration.h"
 #include "base/text/out_values.h"
@@ -22,6 +21,7 @@
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
+#include "program/allocated.h"
 #include "report/monitoring.h"
 #include "report/needs.h"
 #include "report/report.h"

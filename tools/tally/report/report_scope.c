@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "ledger/views/place.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 #include "report/report.h"
 

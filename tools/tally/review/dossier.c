@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/out_values.h"
@@ -32,6 +31,7 @@
 #include "governance/state/subject.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "review/dossier_work.h"
 #include "review/retractions.h"
 

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "artifact/texts.h"
-#include "base/allocated.h"
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -22,6 +21,7 @@
 #include "formats/event/event_values.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
 

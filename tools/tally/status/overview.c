@@ -7,7 +7,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "client/read/delegations.h"
 #include "client/read/history.h"
@@ -18,6 +17,7 @@
 #include "log/cluster.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "status/serving_list.h"
 
 /* ---- what serves, with its mismatches (mismatch.h) ---- */

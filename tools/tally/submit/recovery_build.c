@@ -1,6 +1,5 @@
 #include "submit/recovery_build.h"
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "cluster/publication.h"
@@ -11,6 +10,7 @@
 #include "formats/record/genesis.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 /* ---- reading the snapshot -------------------------------------------------------------- */
 

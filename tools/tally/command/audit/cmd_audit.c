@@ -2,13 +2,13 @@
  * node. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
 #include "log/mirror/mirror.h"
 #include "log/recoveries.h"
+#include "program/allocated.h"
 
 extern const struct cli_command command_audit, command_snapshot_status;
 

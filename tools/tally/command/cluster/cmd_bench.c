@@ -12,7 +12,6 @@
 #include <tally/client.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -24,6 +23,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/event.h"
 #include "formats/record/batch.h"
+#include "program/allocated.h"
 
 struct bench_load {
     struct cli *cli;

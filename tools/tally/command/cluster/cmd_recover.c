@@ -7,7 +7,6 @@
  * when all have signed. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -21,6 +20,7 @@
 #include "log/audit/audit.h"
 #include "log/export/fork.h"
 #include "log/snapshot_manifest.h"
+#include "program/allocated.h"
 #include "submit/recovery_build.h"
 
 /* ---- what the recovery does not carry over --------------------------------------------- */

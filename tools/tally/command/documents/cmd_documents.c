@@ -9,7 +9,6 @@
 #include "artifact/file_list.h"
 #include "artifact/location.h"
 #include "artifact/texts.h"
-#include "base/allocated.h"
 #include "base/os/file.h"
 #include "client/workflow/erase.h"
 #include "client/workflow/register/contents.h"
@@ -19,6 +18,7 @@
 #include "crypto/hash.h"
 #include "formats/note/trust.h"
 #include "log/audit/reconcile.h"
+#include "program/allocated.h"
 #include "server/serve/config.h"
 
 extern const struct cli_command command_documents_check, command_documents_add,

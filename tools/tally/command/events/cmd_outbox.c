@@ -1,7 +1,6 @@
 #include <jansson.h>
 #include <tally/service.h>
 
-#include "base/allocated.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -9,6 +8,7 @@
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/batch.h"
+#include "program/allocated.h"
 
 /* Accumulates the events that were listed or sent. */
 struct shown {

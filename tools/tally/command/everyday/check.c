@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "artifact/location.h"
-#include "base/allocated.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
@@ -19,6 +18,7 @@
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
+#include "program/allocated.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
 

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <tally/status.h>
 
-#include "base/allocated.h"
 #include "base/pool.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
@@ -18,6 +17,7 @@
 #include "governance/rule_table/rules.h"
 #include "log/confirm.h"
 #include "log/recoveries.h"
+#include "program/allocated.h"
 #include "review/dossier.h"
 #include "status/answer.h"
 #include "status/denial.h"

@@ -12,7 +12,6 @@
 #include <tally/receipt.h>
 
 #include "artifact/file_list.h"
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -34,6 +33,7 @@
 #include "formats/record/record.h"
 #include "governance/rule_table/rules.h"
 #include "log/export/fork.h"
+#include "program/allocated.h"
 #include "status/answer.h"
 
 /* ---- the question of a status proof ------------------------------------------------------ */

@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/os/file.h"
 #include "base/text/duration.h"
 #include "command/options.h"
@@ -11,6 +10,7 @@
 #include "explain/policy_load.h"
 #include "explain/policy_why.h"
 #include "governance/policy/policy_monitor.h"
+#include "program/allocated.h"
 #include "status/effects.h"
 
 /* ---- compile ------------------------------------------------------------------------- */

@@ -14,7 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -22,6 +21,7 @@
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "formats/event/event_types.h"
+#include "program/allocated.h"
 
 /* ---- what the ledger records ----------------------------------------------------------- */
 

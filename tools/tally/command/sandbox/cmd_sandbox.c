@@ -20,7 +20,6 @@
 #include <tally/err.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -28,6 +27,7 @@
 #include "command/sandbox/sandbox.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 /* ---- samples --------------------------------------------------------------------------- */
 

@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -14,6 +13,7 @@
 #include "formats/receipt/trust_chain.h"
 #include "log/audit/audit.h"
 #include "log/audit/new_trust.h"
+#include "program/allocated.h"
 #include "wire/http/url.h"
 
 /* The members and root keys as of the most recently replayed record. */

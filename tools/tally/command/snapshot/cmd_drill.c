@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -16,6 +15,7 @@
 #include "formats/receipt/trust_file.h"
 #include "log/audit/reconcile.h"
 #include "log/snapshot_manifest.h"
+#include "program/allocated.h"
 #include "submit/recovery_build.h"
 
 enum { TIMEOUT_S = 3600, SIGNAL_RECORDS = 1024 };

@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "artifact/leftovers.h"
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/map.h"
 #include "base/os/file.h"
@@ -27,6 +26,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8 };
 

@@ -3,13 +3,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/map.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
+#include "program/allocated.h"
 
 enum { DATA_CLASS_PERSONAL = 4 };
 

@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 
 static enum tally_err add_use(struct pack_in_use *uses, struct pack_use_record item)
 {

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "evidence/pack/pack.h"
@@ -20,6 +19,7 @@
 #include "governance/proof/status_members.h"
 #include "governance/state/subject.h"
 #include "ledger/views/serving.h"
+#include "program/allocated.h"
 
 #define SUFFIX ".tlog-proof"
 

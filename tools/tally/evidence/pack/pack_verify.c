@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/out_values.h"
@@ -18,6 +17,7 @@
 #include "formats/note/trust_history.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -20,6 +19,7 @@
 #include "formats/event/event_inputs.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 {

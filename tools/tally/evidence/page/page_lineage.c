@@ -2,7 +2,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/map.h"
 #include "base/text/out_values.h"
@@ -10,6 +9,7 @@
 #include "evidence/page/page.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum {
     COLUMNS = PAGE_COLUMNS,

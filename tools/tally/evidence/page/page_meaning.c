@@ -2,13 +2,13 @@
  * overrides, renewals, withdrawn approvals and deployments that were added to others. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "compare/compare.h"
 #include "crypto/hash.h"
 #include "evidence/page/page.h"
 #include "formats/event/delegation.h"
 #include "formats/event/level.h"
 #include "formats/event/outcome.h"
+#include "program/allocated.h"
 
 enum meaning {
     ADDED,

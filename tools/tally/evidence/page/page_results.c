@@ -8,7 +8,6 @@
  * prove them. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
@@ -21,6 +20,7 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 
 /* The limits that one clause or one recipe sets for a kind of evaluation. */
 struct gate {

@@ -6,7 +6,6 @@
  * deploys. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
@@ -14,6 +13,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 #include "report/serving.h"
 
 /* ---- what was live when the interval began ----------------------------------------------- */

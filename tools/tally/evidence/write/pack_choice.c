@@ -7,13 +7,13 @@
  * pack. The page states these rules (page_omissions.c), so a change needs a new edition. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "evidence/write/pack_work.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 
 /* The bits of work->marks. Those from CITED to OPERATION are classes of optional records. */

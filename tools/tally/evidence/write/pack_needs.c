@@ -2,9 +2,9 @@
  * supporting records later, through the prover. */
 #include <string.h>
 
-#include "base/allocated.h"
 #include "evidence/write/pack_work.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 
 /* Selects the last change requests before the version's registration, and one registration

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/out_values.h"
@@ -10,6 +9,7 @@
 #include "formats/event/event_inputs.h"
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
+#include "program/allocated.h"
 #include "report/report.h"
 
 enum { PAGES = 16 };

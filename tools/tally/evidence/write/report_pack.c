@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -20,6 +19,7 @@
 #include "governance/rules/subjects.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 #include "report/needs.h"
 
 static enum tally_err work_open(struct report *report)

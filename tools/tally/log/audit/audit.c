@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -22,6 +21,7 @@
 #include "ledger/replay/saved.h"
 #include "log/tiles.h"
 #include "output/output.h"
+#include "program/allocated.h"
 
 /* ---- resuming from a saved replay ------------------------------------------------------ */
 

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/pool.h"
 #include "crypto/hash.h"
 #include "output/output.h"
+#include "program/allocated.h"
 
 /* Up to this many new records, each file is synced by itself. Syncing the whole file system
  * would also wait for the writes of every other program. */

@@ -18,7 +18,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -27,6 +26,7 @@
 #include "base/os/state_folder.h"
 #include "base/text/text.h"
 #include "log/export/exporter.h"
+#include "program/allocated.h"
 
 /* ---- paths of tiles -------------------------------------------------------------------- */
 

@@ -3,13 +3,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "log/cluster.h"
 #include "log/mirror/mirror_internal.h"
+#include "program/allocated.h"
 
 enum {
     QUORUM_WAIT_MS = 50, /* the newest checkpoint may still be collecting cosignatures */

@@ -17,7 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -28,6 +27,7 @@
 #include "formats/note/note.h"
 #include "ledger/replay/saved.h"
 #include "log/mirror/mirror_internal.h"
+#include "program/allocated.h"
 
 /* ---- verifying --------------------------------------------------------------------------- */
 

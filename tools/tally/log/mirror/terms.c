@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_inputs.h"
+#include "program/allocated.h"
 
 enum {
     ROW_MATCHES = 64,

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -28,6 +27,7 @@
 #include "formats/record/record.h"
 #include "log/confirm.h"
 #include "log/recoveries.h"
+#include "program/allocated.h"
 #include "wire/wire.h"
 
 /* ---- pages from nodes ------------------------------------------------------------------ */

@@ -10,7 +10,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/serving.h"
@@ -19,6 +18,7 @@
 #include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 #include "store/budget.h"

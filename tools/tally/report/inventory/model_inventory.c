@@ -8,7 +8,6 @@
  * Whatever depends on the moment lowers survey->changes_ms, until which the selection holds. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -18,6 +17,7 @@
 #include "governance/state/subject.h"
 #include "ledger/views/keys.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/inventory/survey.h"
 
 enum { TIER_HIGH = 3 }; /* of RiskTier */

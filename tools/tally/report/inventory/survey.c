@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "review/document_view.h"
 
 /* ---- survey ---------------------------------------------------------------------------- */

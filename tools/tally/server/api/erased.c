@@ -2,11 +2,11 @@
 
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "client/read/history.h"
 #include "client/workflow/erase.h"
 #include "crypto/hash.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/api_mirror.h"
 #include "server/api/call.h"
 #include "server/api/routes.h"

@@ -1,9 +1,9 @@
 /* The route that lists what uses an input, with the schema of report/impact/impact.h. */
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/impact/impact.h"
 #include "server/api/list_cursor.h"
 #include "server/api/reads.h"

@@ -2,12 +2,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "formats/event/event_leaks.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/erased.h"
 #include "server/api/guard.h"
 #include "server/api/member_words.h"

@@ -14,7 +14,6 @@
 #include <tally/receipt.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/text/out_values.h"
 #include "client/recorder/recorder.h"
@@ -23,6 +22,7 @@
 #include "formats/record/batch.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"

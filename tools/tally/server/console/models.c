@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
@@ -23,6 +22,7 @@
 #include "log/cluster.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/report.h"
 #include "review/dossier.h"
 #include "server/api/api_mirror.h"

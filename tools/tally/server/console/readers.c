@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -20,6 +19,7 @@
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/pubkey.h"
+#include "program/allocated.h"
 #include "wire/http/url.h"
 
 /* ---- signing and verifying a link ------------------------------------------------------ */

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/map.h"
@@ -24,6 +23,7 @@
 #include "ledger/answers/check.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/report.h"
 
 enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };

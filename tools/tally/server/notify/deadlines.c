@@ -5,12 +5,12 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/buffer.h"
 #include "base/count.h"
 #include "base/text/duration.h"
 #include "base/text/out_values.h"
 #include "ledger/views/deadlines.h"
+#include "program/allocated.h"
 #include "server/runtime/plain.h"
 
 static const uint64_t kept_ms = UINT64_C(1000) * 60 * 60 * 24 * DEADLINES_KEPT_DAYS;

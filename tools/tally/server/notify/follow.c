@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -21,6 +20,7 @@
 #include "ledger/views/keys.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/notify/deadlines.h"
 #include "server/notify/message.h"
 #include "server/notify/mismatches.h"

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
@@ -22,6 +21,7 @@
 #include "ledger/views/judged_results.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/runtime/plain.h"
 
 /* ---- questions and answers about a request ---- */

@@ -10,11 +10,11 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/views/place.h"
+#include "program/allocated.h"
 #include "server/runtime/plain.h"
 
 /* The comparison of one endpoint after a batch. */

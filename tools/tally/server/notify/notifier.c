@@ -13,12 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/notify/follow.h"
 #include "server/notify/message.h"
 #include "server/runtime/metrics.h"

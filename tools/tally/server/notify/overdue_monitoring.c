@@ -6,12 +6,12 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "ledger/views/place.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/monitoring.h"
 #include "server/runtime/plain.h"
 

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/state_folder.h"
 #include "base/text/address.h"
@@ -14,6 +13,7 @@
 #include "base/text/text.h"
 #include "bucket/bucket.h"
 #include "config/config.h"
+#include "program/allocated.h"
 #include "server/console/readers.h"
 #include "server/tiles/cosigning_policy.h"
 #include "server/tiles/read.h"

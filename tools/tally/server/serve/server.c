@@ -23,7 +23,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -38,6 +37,7 @@
 #include "log/cluster.h"
 #include "log/mirror/follow.h"
 #include "log/recoveries.h"
+#include "program/allocated.h"
 #include "server/api/api_mirror.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"

@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/state_folder.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 enum { FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX };
 

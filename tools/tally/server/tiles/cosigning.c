@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -23,6 +22,7 @@
 #include "formats/note/add_checkpoint.h"
 #include "formats/note/trust.h"
 #include "log/export_dir.h"
+#include "program/allocated.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/plain.h"
 #include "server/tiles/read.h"

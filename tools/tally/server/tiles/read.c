@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/allocated.h"
 #include "base/assert.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
+#include "program/allocated.h"
 
 #define CACHED ", max-age=604800, immutable"
 

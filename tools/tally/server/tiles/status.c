@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -26,6 +25,7 @@
 #include "log/audit/audit.h"
 #include "log/cluster.h"
 #include "log/mirror/mirror.h"
+#include "program/allocated.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 #include "server/tiles/read.h"

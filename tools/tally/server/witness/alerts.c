@@ -13,7 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -24,6 +23,7 @@
 #include "governance/state/people.h"
 #include "log/export_dir.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "report/report.h"
 #include "server/delivery/courier.h"
 #include "server/runtime/metrics.h"

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/allocated.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -20,6 +19,7 @@
 #include "log/export_dir.h"
 #include "log/mirror/folder.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/tiles/read.h"
 #include "server/witness/witness_internal.h"
 

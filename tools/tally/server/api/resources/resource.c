@@ -11,13 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/allocated.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_json.h"
 #include "ledger/answers/check.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/api_mirror.h"
 #include "status/answer.h"
 

@@ -1,6 +1,6 @@
 /* allocated - ALLOCATED as an expression, for code that cannot report failure. */
-#ifndef BASE_ALLOCATED_H
-#define BASE_ALLOCATED_H
+#ifndef PROGRAM_ALLOCATED_H
+#define PROGRAM_ALLOCATED_H
 
 #include "base/alloc.h"
 #include "base/arena.h"
