@@ -19,6 +19,7 @@ endfunction()
 tally_sources(sources base crypto formats artifact wire client governance/policy governance/state governance/authority
   governance/eligibility governance/proof governance/rule_table)
 add_library(tally_objects OBJECT ${sources})
+target_compile_definitions(tally_objects PRIVATE TALLY_IN_LIBRARY) # the headers of program/ refuse it
 target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(tally_objects SYSTEM PUBLIC ${generated})
 target_include_directories(tally_objects SYSTEM PRIVATE ${CURL_HEADERS})
@@ -28,7 +29,7 @@ add_dependencies(tally_objects tally_proto)
 
 # For node, tools and tests: the same objects, and the others.
 if(NOT TALLY_LIBRARY_ONLY)
-  tally_sources(sources config governance/rules)
+  tally_sources(sources program config governance/rules)
   add_library(tally_internal STATIC ${sources}
     $<TARGET_OBJECTS:tally_objects>
     $<TARGET_OBJECTS:tally_proto>)
@@ -59,6 +60,10 @@ add_library(tally_shared SHARED ${library_objects})
 target_link_libraries(tally_shared PRIVATE PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON
   PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
 target_link_options(tally_shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/libtally.map)
+# A call that leaves libtally's folders, such as one to alloc_stop(), fails the link. Instrumented code calls into its program.
+if(NOT TALLY_SANITIZE AND NOT TALLY_FUZZ)
+  target_link_options(tally_shared PRIVATE -Wl,--no-undefined)
+endif()
 set_target_properties(tally_shared PROPERTIES OUTPUT_NAME tally VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/libtally.map)

@@ -1,49 +1,21 @@
 #include "base/alloc.h"
 
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <tally/err.h>
-#include <unistd.h>
 
 #include "base/count.h"
 
-static bool is_node;
-static void (*reporter)(const char *line);
+static void (*failure_handler)(void);
 
-_Noreturn void alloc_stop(void)
+void alloc_on_failure(void (*handler)(void))
 {
-    const char *const line =
-        is_node ? "tallyd: out of memory: an allocation failed; give the node more memory or "
-                  "lower 'memory_mib' in its configuration, and start it again\n"
-                : "tally: out of memory: an allocation failed; run the command again with "
-                  "more memory\n";
-
-    if (reporter != NULL)
-        reporter(line);
-    else
-        (void)fputs(line, stderr);
-    _exit(TALLY_E_NO_MEMORY);
-}
-
-void *alloc_or_stop(size_t size)
-{
-    void *memory = malloc(size);
-
-    ALLOCATED(memory != NULL);
-    return memory;
-}
-
-void alloc_stop_for_node(void (*report)(const char *line))
-{
-    is_node = true;
-    reporter = report;
+    failure_handler = handler;
 }
 
 void alloc_failed(void)
 {
-    if (is_node) alloc_stop();
+    if (failure_handler != NULL) failure_handler();
 }
 
 bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t item_size)

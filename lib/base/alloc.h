@@ -1,31 +1,19 @@
-/* base/alloc - The policy for failed allocations.
+/* base/alloc - Growing arrays, and the handler for failed allocations.
  *
- * Code that can undo its work returns TALLY_E_NO_MEMORY. Code that cannot, such as a step of a
- * node's state machine, uses ALLOCATED(), which ends the process with a message and the exit
- * code TALLY_E_NO_MEMORY. libtally runs in other people's processes and must not use it.
+ * After a failed allocation, libtally returns TALLY_E_NO_MEMORY. Only the programs can exit
+ * instead (program/allocated.h).
  *
- * Call alloc_stop_for_node() before the first thread starts. The others are
- * thread-safe. */
+ * Call alloc_on_failure() before the first thread starts. The others are thread-safe. */
 #ifndef BASE_ALLOC_H
 #define BASE_ALLOC_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ALLOCATED(condition) ((condition) ? (void)0 : alloc_stop())
-
-/* Report that memory ran out, and exit without running any cleanup. */
-_Noreturn void alloc_stop(void);
-
-/* Like malloc(), but stops instead of returning NULL. The programs give it to Jansson, because
- * a document that silently lacks a member could be printed or signed. */
-void *alloc_or_stop(size_t size);
-/* From this call on, stop when an arena or a buffer cannot allocate. A node must
- * never mistake its own lack of memory for invalid input, because other members would then
- * derive different records. `report` prints the message and must not allocate; NULL selects
- * standard error. */
-void alloc_stop_for_node(void (*report)(const char *line));
-/* Arenas and buffers call this after a failure. It returns unless this process is a node. */
+/* Set the function that alloc_failed() calls. Only a node has one: libtally neither calls nor
+ * exports this function. */
+void alloc_on_failure(void (*handler)(void));
+/* Buffers and arenas call this when malloc() has failed. A size limit never leads here. */
 void alloc_failed(void);
 
 /* Make space for `count` items in an array from malloc(), which may be NULL with a capacity of

@@ -105,13 +105,17 @@ void arena_close(struct arena *arena)
     free(arena);
 }
 
-void arena_reset(struct arena *arena, size_t size_max)
+void arena_reset(struct arena *arena)
 {
     /* Reuse would make stale pointers valid again, whereas freed memory stays poisoned. */
     if (POISONS) free_chunks(&arena->first);
     arena->current = NULL;
     arena->used = 0;
-    arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
+}
+
+void arena_remove_limit(struct arena *arena)
+{
+    arena->size_max = SIZE_MAX;
 }
 
 /* Return an empty chunk with `size` bytes, which follows the current one. If no kept chunk is
@@ -199,14 +203,21 @@ char *arena_printf(struct arena *arena, const char *format, ...)
     va_list arguments;
 
     va_start(arguments, format);
-    const int size = vsnprintf(NULL, 0, format, arguments);
+    char *text = arena_vprintf(arena, format, arguments);
     va_end(arguments);
+    return text;
+}
+
+char *arena_vprintf(struct arena *arena, const char *format, va_list arguments)
+{
+    va_list measured;
+
+    va_copy(measured, arguments);
+    const int size = vsnprintf(NULL, 0, format, measured);
+    va_end(measured);
     char *text = size < 0 ? NULL : arena_alloc(arena, (size_t)size + 1);
 
-    if (text == NULL) return NULL;
-    va_start(arguments, format);
-    (void)vsnprintf(text, (size_t)size + 1, format, arguments);
-    va_end(arguments);
+    if (text != NULL) (void)vsnprintf(text, (size_t)size + 1, format, arguments);
     return text;
 }
 

@@ -6,6 +6,7 @@
 #ifndef BASE_ARENA_H
 #define BASE_ARENA_H
 
+#include <stdarg.h>
 #include <stddef.h>
 #include <tally/err.h>
 
@@ -18,8 +19,10 @@ struct arena;
 TALLY_NODISCARD enum tally_err arena_open(size_t size_max, struct arena **ret_arena);
 /* Free the arena and all its allocations. NULL is accepted. */
 void arena_close(struct arena *arena);
-/* Discard all allocations, keep the memory for reuse, and set a new limit. */
-void arena_reset(struct arena *arena, size_t size_max);
+/* Discard all allocations, and keep the limit and the memory for reuse. */
+void arena_reset(struct arena *arena);
+/* Remove the limit. No function adds one to an open arena, which program/region.h relies on. */
+void arena_remove_limit(struct arena *arena);
 
 /* Allocate `size` bytes (0 is allowed), aligned for any type and not zeroed. Returns NULL at
  * the limit or if out of memory. */
@@ -33,6 +36,8 @@ struct bytes arena_copy(struct arena *arena, struct bytes bytes);
 char *arena_strdup(struct arena *arena, const char *text);
 char *arena_printf(struct arena *arena, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+char *arena_vprintf(struct arena *arena, const char *format, va_list arguments)
+    __attribute__((format(printf, 2, 0)));
 /* A zeroed list of `count` items that arena_grow() can extend; NULL without memory. */
 void *arena_list(struct arena *arena, uint32_t count, size_t size);
 /* Make space for one more item in a list of `count` items. The list is empty or comes from

@@ -180,7 +180,7 @@ static void add_to_files(struct result *result, const struct tally_bytes *files,
         struct tally_bytes *proof = (struct tally_bytes *)&files[i];
         struct bytes file = bytes_of(proof->data, proof->size);
 
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         if (receipt_add_chain(file, links, chain->proofs_count, scratch, &file) != TALLY_OK)
             continue;
         file = arena_copy(result->arena, file);

@@ -324,7 +324,7 @@ enum tally_err receipt_renew_wait(struct bytes trust, const char *url, struct by
          pause_ms = min_u64(2 * pause_ms, POLL_MS_MAX)) {
         const uint64_t request_ms = min_u64(max_u64(wait_ms, REQUEST_MS_MIN), REQUEST_MS_MAX);
 
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         err = receipt_renewer_fetch(renewer, url, (uint32_t)request_ms, diag);
         if (err == TALLY_OK) err = receipt_renew(renewer, receipt, scratch, &file, diag);
         const uint64_t now_ms = clock_monotonic_ms();

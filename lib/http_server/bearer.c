@@ -7,10 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
+#include "program/allocated.h"
 #include "wire/http/url.h"
 
 enum { SECRET_SIZE = HTTP_SECRET_MAX + 1 };

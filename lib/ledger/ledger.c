@@ -225,8 +225,8 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
         return fail(diag, TALLY_E_INVALID, "block %" PRIu64 " does not follow block %" PRIu64,
                     apply.header.index, ledger->applied.block);
     (void)ledger_govern(ledger, diag);
-    arena_reset(ledger->block, 0);
-    arena_reset(ledger->scratch, 0);
+    arena_reset(ledger->block);
+    arena_reset(ledger->scratch);
     block_hash(&apply.header, &apply.hash);
     apply.body = block_body(block);
     /* The records of a snapshot have their own times. */
@@ -265,7 +265,7 @@ static enum tally_err renew_record_progress(struct ledger *ledger)
 
 enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
 {
-    arena_reset(ledger->results, 0);
+    arena_reset(ledger->results);
     return ledger_write(ledger, diag);
 }
 

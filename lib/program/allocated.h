@@ -1,24 +1,45 @@
-/* allocated - ALLOCATED as an expression, for code that cannot report failure. */
+/* program/allocated - The exit after a failed allocation, for code that cannot undo its work.
+ *
+ * The process ends with a message and the exit code TALLY_E_NO_MEMORY. libtally runs in other
+ * people's processes, so it can neither include nor link this folder.
+ *
+ * These checks are for memory from malloc(), also through another library. An arena can refuse
+ * an allocation because of its size limit, which input can reach, so its results must not come
+ * here. Return the error, or use a region (region.h).
+ *
+ * Call alloc_stop_for_node() before the first thread starts. The others are thread-safe. */
 #ifndef PROGRAM_ALLOCATED_H
 #define PROGRAM_ALLOCATED_H
+
+#ifdef TALLY_IN_LIBRARY
+#error "libtally must not exit after a failed allocation; return TALLY_E_NO_MEMORY"
+#endif
 
 #include "base/alloc.h"
 #include "base/arena.h"
 
-/* Return `pointer`, or exit the process if it is NULL. */
+/* Report that memory ran out, and exit without running any cleanup. */
+_Noreturn void alloc_stop(void);
+
+/* Exit unless the condition holds. */
+#define ALLOCATED(condition) ((condition) ? (void)0 : alloc_stop())
+
+/* Return `pointer`, or exit if it is NULL. */
 static inline void *allocated(void *pointer)
 {
     ALLOCATED(pointer != NULL);
     return pointer;
 }
 
-/* Return a new arena without a limit, or exit the process. */
-static inline struct arena *arena_or_stop(void)
-{
-    struct arena *arena = NULL;
+/* Like malloc(), but exit instead of returning NULL. The programs give it to Jansson, because
+ * a document that silently lacks a member could be printed or signed. */
+void *alloc_or_stop(size_t size);
+/* Return a new arena without a limit, or exit. Its allocations can fail like any arena's. */
+struct arena *arena_or_stop(void);
 
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
-    return arena;
-}
+/* From this call on, exit whenever alloc_failed() is called. A node must never mistake its own
+ * lack of memory for invalid input, because other members would then derive different records.
+ * `report` prints the message and must not allocate; NULL selects standard error. */
+void alloc_stop_for_node(void (*report)(const char *line));
 
 #endif

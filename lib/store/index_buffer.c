@@ -242,7 +242,7 @@ enum tally_err index_buffer_put(struct index_buffer *index_buffer, struct store 
                                 const struct store_put *puts, size_t count,
                                 struct tally_diag *diag)
 {
-    arena_reset(index_buffer->arena, 0);
+    arena_reset(index_buffer->arena);
     const struct bytes heap = make_heap(index_buffer, puts, count);
     const size_t keys = heap.size / sizeof(struct entry);
 

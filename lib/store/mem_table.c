@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "program/allocated.h"
 
 /* Where an item is, or would go. */
 struct position {

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "config/node_config.h"
+#include "program/allocated.h"
 #include "run/run.h"
 #include "store/budget.h"
 

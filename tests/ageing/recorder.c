@@ -209,7 +209,7 @@ static void apply(struct bytes block)
 
 void recorder_checkpoint(void)
 {
-    arena_reset(run.fixture.arena, 0);
+    arena_reset(run.fixture.arena);
     if (run.result.boundary && run.result.time_ms == now_ms()) return;
     apply(fixture_block_events(&run.fixture, &run.chain, true, NULL, 0));
     must(ledger_flush(run.ledger, &last_diag));
@@ -243,7 +243,7 @@ uint64_t now_ms(void)
 void recorder_end_day(void)
 {
     recorder_checkpoint();
-    arena_reset(strings, 0);
+    arena_reset(strings);
     day++;
     ASSERT(now_ms() < start_ms + day * DAY_MS);
     run.chain.time_ms = start_ms + day * DAY_MS;
@@ -352,7 +352,7 @@ enum { TRIAL_EVERY_DAYS = 11 }; /* a prime, so that it meets every periodic task
 static struct recorded record_draft(const struct draft *draft)
 {
     ASSERT(draft->type != NULL);
-    arena_reset(run.fixture.arena, 0);
+    arena_reset(run.fixture.arena);
     run.chain.time_ms += EVENT_MS;
     const struct bytes batch = batch_of(draft);
 

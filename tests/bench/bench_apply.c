@@ -250,7 +250,7 @@ static bool run(struct bench *bench, struct store *store, uint64_t events,
     memset(bench->counts, 0, sizeof bench->counts);
     prepare(bench, ledger);
     for (bench->events = 0; bench->events < events;) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         allowed = run_block(bench, ledger, ret_event_size);
         if (bench->counts[APPLY] % FLUSH != 0) continue;
         const double begin = now_us();

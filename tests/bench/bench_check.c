@@ -130,7 +130,7 @@ static enum tally_err append(struct tally_client *client, struct arena *arena,
     const struct tally_append_result *result = NULL;
 
     if (load != FORGED || batch->data == NULL) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         if (load == NOTE) {
             const char *version = arena_printf(arena, "model/scorer%zu/version/1", next_root());
 

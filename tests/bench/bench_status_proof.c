@@ -198,7 +198,7 @@ static void make_ledger(struct ledger_run *run, uint64_t records)
     ASSERT(arena_open(0, &arena) == TALLY_OK);
     run->fixture.arena = arena;
     for (uint64_t i = 0; i < records / OF_VERSION; i += VERSIONS) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         add_versions(run, i, inputs, &digest);
     }
     run->fixture.arena = kept;
@@ -341,7 +341,7 @@ static void serve_versions(struct ledger_run *run, uint64_t versions)
         struct bytes events[VERSIONS];
         const struct entries stored = entries_stored(run->store, fixture->arena, NULL);
 
-        arena_reset(fixture->arena, 0);
+        arena_reset(fixture->arena);
         ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
         for (uint64_t number = first; number < first + VERSIONS; number++) {
             const struct tally_hash root = fixture_hash(1000 + number);

@@ -157,7 +157,7 @@ static void open_ledger(struct driver *driver, char *request)
     struct ledger_run *run = &driver->run;
 
     close_ledger(driver);
-    arena_reset(run->fixture.arena, 0);
+    arena_reset(run->fixture.arena);
     run->result.boundary = false;
     seal_genesis(driver, request);
     fixture_chain_begin(&run->fixture, &run->chain);
@@ -520,7 +520,7 @@ int main(void)
     driver_must(&driver, arena_open(0, &driver.scratch));
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = '\0';
-        arena_reset(driver.scratch, 0);
+        arena_reset(driver.scratch);
         if (strcmp(line, "flush") == 0)
             ASSERT(fflush(stdout) == 0);
         else

@@ -5,7 +5,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/map.h"
 #include "base/text/text.h"
@@ -14,6 +13,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 enum { CACHED_MAX = 8192, JSON_SIZE = 16384, LIST_SIZE = 1024 };
 
@@ -242,7 +242,7 @@ static const struct event *encode(struct events *events, const struct particular
     json_t *draft = NULL;
 
     ALLOCATED(event != NULL);
-    arena_reset(events->scratch, 0);
+    arena_reset(events->scratch);
     write_json(&writer, json);
     if (draft_parse(text_bytes(json), &draft, &diag) != TALLY_OK ||
         draft_encode(draft, &fill, events->arena, &encoded, &diag) != TALLY_OK ||
@@ -264,7 +264,7 @@ const struct event *events_get(struct events *events, const struct particulars *
     }
     if (undo_map_writes(events->cached) == CACHED_MAX) {
         undo_map_keep(events->cached, 0);
-        arena_reset(events->arena, 0);
+        arena_reset(events->arena);
     }
     event = encode(events, particulars);
     undo_map_put(events->cached, key, bytes_of(&event, sizeof event));

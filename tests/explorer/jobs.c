@@ -3,9 +3,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "explorer/report.h"
+#include "program/allocated.h"
 
 enum { NONE = -1, PROGRESS_HISTORIES = 500000 };
 

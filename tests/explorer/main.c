@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "explorer/jobs.h"
@@ -15,6 +14,7 @@
 #include "explorer/report.h"
 #include "explorer/trouble.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 static const char usage[] =
     "tests/explorer/run [OPTION...]\n"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/text/text.h"
 #include "explorer/trouble.h"
+#include "program/allocated.h"
 
 static bool read_name(const struct vocabulary *vocabulary, const char *word, int *number)
 {

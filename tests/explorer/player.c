@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "explorer/notation.h"
 #include "explorer/real_ledger.h"
@@ -12,6 +11,7 @@
 #include "formats/event/level.h"
 #include "governance/rules/ingress.h"
 #include "governance/rules/subjects.h"
+#include "program/allocated.h"
 
 enum {
     STEP_MS = 1000,
@@ -86,7 +86,7 @@ static const struct event *decide_move(struct player *player, struct step *step,
 
     if (step->kind == STEP_UPGRADE && step->level == LEVEL_NEWEST) return NULL;
     if (!references_find(player, step, move)) return NULL;
-    arena_reset(player->govern.entries.arena, 0);
+    arena_reset(player->govern.entries.arena);
     player->govern.index = move->index;
     player->govern.time_ms = step->time_ms;
     read_state(player, step, move);
@@ -177,7 +177,7 @@ struct tally_answer player_answer(struct player *player, int number)
     const struct eligibility_question question = player_question(player, number);
     struct eligibility eligibility;
 
-    arena_reset(player->govern.entries.arena, 0);
+    arena_reset(player->govern.entries.arena);
     must(eligibility_answer(&player->govern.entries, &question, &eligibility), &player->diag);
     return eligibility.answer;
 }

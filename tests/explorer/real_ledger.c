@@ -1,11 +1,11 @@
 #include "explorer/real_ledger.h"
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "crypto/hash.h"
 #include "explorer/trouble.h"
 #include "formats/record/genesis.h"
+#include "program/allocated.h"
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
 

@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "explorer/trouble.h"
+#include "program/allocated.h"
 
 enum { KEY_SIZE = sizeof(struct entry_key) };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "program/allocated.h"
 
 enum { BUCKET_BITS = 13 };
 

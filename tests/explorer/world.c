@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "explorer/notation.h"
 #include "explorer/policies.h"
 #include "explorer/trouble.h"
 #include "formats/event/level.h"
+#include "program/allocated.h"
 
 /* ---- the file ---- */
 

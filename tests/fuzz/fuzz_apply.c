@@ -398,7 +398,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
         must(arena_open(0, &arena));
     }
-    arena_reset(arena, 0);
+    arena_reset(arena);
     m.fixture = genesis[size % (LEVEL_NEWEST - 1)];
     m.fixture.arena = arena;
     replica_open(&m, &m.a);

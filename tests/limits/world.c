@@ -328,7 +328,7 @@ struct attempt world_try(json_t *template, unsigned step)
 {
     struct attempt invalid = {.outcome = OUTCOME_INVALID};
 
-    arena_reset(world.run.fixture.arena, 0);
+    arena_reset(world.run.fixture.arena);
     const struct entries entries =
         entries_stored(world.run.store, world.run.fixture.arena, &invalid.why);
     json_t *draft = expand(template, step, 0);

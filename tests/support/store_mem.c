@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
+#include "program/allocated.h"
 #include "store/mem_table.h"
 #include "store/store_internal.h"
 

@@ -4,9 +4,9 @@
 #include <malloc.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "cli/cli.h"
 #include "crypto/keys/key_source.h"
+#include "program/allocated.h"
 
 int main(int argc, char **argv)
 {

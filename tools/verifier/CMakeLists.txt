@@ -63,6 +63,7 @@ set(patterns
   lib/base/os/{clock,disk,file,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,lines,moment,out_values}.c
   lib/base/text/{redact,text}.c
+  lib/program/{allocated,region}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
   lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c

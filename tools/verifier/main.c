@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "formats/note/trust.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 extern const struct cli_command command_verify;
 
@@ -63,7 +63,7 @@ static enum tally_err verify(struct cli *cli, char **words)
 int main(int argc, char **argv)
 {
     struct output output = {.out = stdout, .err = stderr, .command = command_verify.name};
-    struct cli cli = {.output = &output, .command = &command_verify};
+    struct cli cli = {.output = &output, .command = &command_verify, .region = region_open()};
 
     json_set_alloc_funcs(alloc_or_stop, free);
     if (arena_open(command_verify.arena_size_max, &cli.arena) != TALLY_OK)

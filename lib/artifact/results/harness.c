@@ -205,7 +205,7 @@ static bool read_lines(FILE *file, struct arena *arena, struct lines *lines)
 
     for (ssize_t size; good && (size = getline(&text, &capacity, file)) > 0;) {
         if (text[strspn(text, " \r\n")] == '\0') continue;
-        arena_reset(reader.arena, RESULTS_MEMORY_MAX);
+        arena_reset(reader.arena);
         reader.scanned = 0;
         lines->items = arena_grow(arena, lines->items, lines->count, sizeof *lines->items);
         good = lines->items != NULL && parse_line(&reader, bytes_of(text, (size_t)size), lines,

@@ -595,7 +595,7 @@ struct reader tool_begin_record(struct reader *reader, struct arena **scratch)
     struct reader record = *reader;
 
     if (*scratch != NULL) {
-        arena_reset(*scratch, RESULTS_MEMORY_MAX);
+        arena_reset(*scratch);
         record.arena = *scratch;
     }
     return record;

@@ -42,7 +42,7 @@ enum tally_err inventory_add(struct inventory *inventory, uint64_t index,
     if ((inventory->arena == NULL && arena_open(0, &inventory->arena) != TALLY_OK) ||
         (inventory->scratch == NULL && arena_open(0, &inventory->scratch) != TALLY_OK))
         return TALLY_E_NO_MEMORY;
-    arena_reset(inventory->scratch, 0);
+    arena_reset(inventory->scratch);
     bool good = event_documents(event, inventory->scratch, &named) == TALLY_OK;
 
     for (uint32_t i = 0; good && i < named.count; i++)

@@ -111,7 +111,7 @@ static enum tally_err take_rejection(void *context, const struct history_event *
                                          .accept = is_in_environment,
                                          .context = &asked.event};
 
-    arena_reset(catalog->arena, 0);
+    arena_reset(catalog->arena);
     enum tally_err err = history_event(catalog->cluster, history_answered(event),
                                        catalog->arena, &asked, catalog->diag);
 

@@ -48,7 +48,7 @@ static enum tally_err take_record(struct reading *reading, uint32_t type,
     struct history *history = reading->history;
     struct history_event event;
 
-    if (reading->visit != NULL) arena_reset(reading->arena, 0);
+    if (reading->visit != NULL) arena_reset(reading->arena);
     const enum tally_err err = history_decode(leaf, reading->arena, &event, diag);
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     /* Callers read the payload of the type that they asked for, whatever the node sends. */

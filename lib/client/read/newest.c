@@ -122,7 +122,7 @@ static enum tally_err read_ranges(struct range *range, const struct newest_query
 
     for (uint64_t length = range->to; err == TALLY_OK && range->to > query->from && !stop;) {
         range->from = range->to - min_u64(length, range->to - query->from);
-        arena_reset(range->arena, 0);
+        arena_reset(range->arena);
         range->count = 0;
         range->overflows = false;
         for (uint32_t i = 0; i < query->filters_count && err == TALLY_OK; i++)
@@ -151,7 +151,7 @@ static enum tally_err read_ranges(struct range *range, const struct newest_query
 static enum tally_err read_pages(struct range *range, const struct newest_query *query,
                                  uint32_t limit, uint64_t *ends)
 {
-    arena_reset(range->arena, 0);
+    arena_reset(range->arena);
     range->count = 0;
     range->from = query->from;
     for (uint32_t i = 0; i < query->filters_count; i++) {

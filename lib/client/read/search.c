@@ -59,7 +59,7 @@ static enum tally_err take_record(void *context, struct bytes record, bool *ret_
     struct history_event item;
     bool wanted = false;
 
-    arena_reset(reading->scratch, 0);
+    arena_reset(reading->scratch);
     enum tally_err err = history_decode(&leaf, reading->scratch, &item, NULL);
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* it was denied */

@@ -245,7 +245,7 @@ static bool is_repeated(void *context, const struct history_event *item)
 {
     struct comparison *comparison = context;
 
-    arena_reset(comparison->scratch, 0);
+    arena_reset(comparison->scratch);
     json_t *earlier = event_json_tree(item->event.bytes, comparison->scratch);
     const bool same = earlier != NULL && is_same(item->event.type, earlier, comparison->wanted);
 

@@ -117,7 +117,7 @@ static bool is_use(void *context, const struct history_event *item)
         history_is_retracted(&uses->retractions, &event->hash) ||
         (uses->digest != NULL && !hash_equal(uses->digest, &event->judged.suite_digest)))
         return false;
-    arena_reset(uses->scratch, 0);
+    arena_reset(uses->scratch);
     json_t *payload = event_json_payload(event, uses->scratch);
     const bool same = out_same(payload, own, "category");
 

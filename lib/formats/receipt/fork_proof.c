@@ -599,7 +599,7 @@ static bool shares_change(const struct fork_history *other, const struct config_
     struct config_proof proof;
 
     for (uint32_t i = 0; i < other->links_count; i++) {
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         if (config_proof_read(other->links[i], scratch, &proof, NULL) == TALLY_OK &&
             proof.index == change->index && proof.time_ms == change->time_ms &&
             bytes_equal(proof.encoded, change->encoded))

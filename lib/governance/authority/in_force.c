@@ -131,7 +131,7 @@ enum tally_err in_force_find(const struct entries *entries, const struct governa
     if (err != TALLY_OK || version == in_force->version) return err;
     in_force->version = 0;
     in_force->others = NULL;
-    arena_reset(in_force->arena, 0);
+    arena_reset(in_force->arena);
     return version == 0 ? TALLY_OK : in_force_load(entries, version, in_force);
 }
 

@@ -34,7 +34,7 @@ static enum tally_err index_each_key(struct ledger *ledger, struct bytes prefix,
     if (err == TALLY_OK) err = arena_open(0, &of_keys);
     if (err == TALLY_OK) err = entries.keys(entries.context, prefix, of_keys, &keys, diag);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         err = add(&entries, keys.items[i]);
     }
     arena_close(of_keys);

@@ -133,7 +133,7 @@ static enum tally_err void_batch(struct apply *apply, const struct body_part *pa
         struct ledger_event_result *result = next_result(apply);
         enum tally_err err;
 
-        arena_reset(apply->ledger->scratch, 0);
+        arena_reset(apply->ledger->scratch);
         event_hash(event, &result->event_hash);
         result->outcome = LEDGER_VOID;
         result->index = apply->ledger->applied.size;
@@ -200,7 +200,7 @@ enum tally_err apply_decide(struct apply *apply, const struct batch *batch, uint
     struct ledger *ledger = apply->ledger;
     const struct event *event = &batch->events[position];
 
-    arena_reset(ledger->scratch, 0);
+    arena_reset(ledger->scratch);
     enum tally_err err = govern_gather(ledger_govern(ledger, apply->diag), batch, event, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, event, ret_verdict);
@@ -306,7 +306,7 @@ static enum tally_err apply_batch(struct apply *apply, const struct body_part *p
     enum ingress_ids ids = INGRESS_CONFLICT;
 
     if (part->fault != BATCH_FAULT_NONE) return void_batch(apply, part, (uint8_t)part->fault);
-    arena_reset(apply->ledger->scratch, 0);
+    arena_reset(apply->ledger->scratch);
     apply->ledger->applying = &batch->events[0];
     enum tally_err err = ingress_authentic(entries, batch);
     if (err == TALLY_E_MALFORMED) return void_batch(apply, part, BATCH_FAULT_MALFORMED);
@@ -341,7 +341,7 @@ enum tally_err apply_events(struct apply *apply)
     enum tally_err err = decode_body(apply, &body);
 
     if (err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE) {
-        arena_reset(apply->ledger->scratch, 0);
+        arena_reset(apply->ledger->scratch);
         return ledger_add_void(apply, VOID_BLOCK_MALFORMED, apply->body);
     }
     if (err != TALLY_OK) return err;

@@ -124,7 +124,7 @@ enum tally_err apply_genesis(struct apply *apply)
     struct event event;
 
     if (facts == NULL) return TALLY_E_NO_MEMORY;
-    arena_reset(ledger->scratch, 0);
+    arena_reset(ledger->scratch);
     (void)ledger_govern(ledger, apply->diag);
     enum tally_err err = record_decode(apply->body, ledger->block, &record, apply->diag);
     if (err == TALLY_OK) err = record_event(&record, ledger->block, &event, apply->diag);

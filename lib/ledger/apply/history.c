@@ -138,7 +138,7 @@ static enum tally_err import_record(struct apply *apply, struct bytes leaf, uint
     enum tally_err err = record_decode(leaf, ledger->block, &record, apply->diag);
 
     if (err != TALLY_OK) return err;
-    arena_reset(ledger->scratch, 0);
+    arena_reset(ledger->scratch);
     if (record.time_ms > ledger->applied.time_ms) ledger->applied.time_ms = record.time_ms;
     const bool in_order = record.index == index && record.time_ms == ledger->applied.time_ms;
     if (record.kind == RECORD_EVENT) {

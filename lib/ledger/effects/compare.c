@@ -286,7 +286,7 @@ static enum tally_err compare_place(struct comparison *comparison, const struct 
                               entries_stored(pairs->store, comparison->arena, pairs->diag)};
     const struct place *before = &sides.before.place, *after = &sides.after.place;
 
-    arena_reset(comparison->arena, 0);
+    arena_reset(comparison->arena);
     enum tally_err err = read_side(&sides, key, false, &sides.before);
 
     sides.after = sides.before;
@@ -387,7 +387,7 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
         pairs.arena = comparison->later.arena;
         comparison->later = pairs;
         comparison->list = (struct effect_list){.copier.arena = arena};
-        arena_reset(comparison->overlay_arena, 0);
+        arena_reset(comparison->overlay_arena);
         err = overlay_build(store, &batch, time_ms, comparison->overlay_arena,
                             &comparison->overlay, diag);
         if (err == TALLY_OK) err = compare_all(comparison, diag);

@@ -340,7 +340,7 @@ static enum tally_err compute(struct answer_pairs *pairs,
         pairs->time_ms == pairs->overlay->time_ms ? pairs->answer_reads : NULL;
     const uint32_t flushes = cache == NULL ? 0 : answer_reads_begin(cache);
 
-    arena_reset(pairs->arena, 0);
+    arena_reset(pairs->arena);
     struct reading *reading = arena_zalloc(pairs->arena, 1, sizeof *reading);
 
     if (reading == NULL) return TALLY_E_NO_MEMORY;

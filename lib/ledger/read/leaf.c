@@ -238,7 +238,7 @@ enum tally_err ledger_read_event(struct store *store, uint64_t index, struct are
     struct record record;
     struct ledger_leaf leaf;
 
-    arena_reset(scratch, 0);
+    arena_reset(scratch);
     enum tally_err err = ledger_read_leaf(store, index, scratch, &leaf, diag);
     if (err == TALLY_OK) err = record_decode(leaf.record, scratch, &record, diag);
     return err == TALLY_OK ? record_event(&record, scratch, ret_event, diag) : err;

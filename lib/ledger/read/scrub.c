@@ -25,7 +25,7 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
     if (err == TALLY_OK && index >= scrub->records) err = TALLY_E_NOT_FOUND;
     if (err != TALLY_OK) return err;
     if (arena_used(arena) > ARENA_KEPT) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         scrub->leaf = (struct ledger_leaf){0};
     }
     err = ledger_read_next_leaf(store, index, arena, &scrub->leaf, diag);

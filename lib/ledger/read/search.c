@@ -57,7 +57,7 @@ static enum tally_err add_record(struct search *search, uint64_t index,
     struct event event;
 
     if (arena_used(search->scratch) > SCRATCH_SIZE) {
-        arena_reset(search->scratch, 0);
+        arena_reset(search->scratch);
         search->leaf = (struct ledger_leaf){.block = 0};
     }
     enum tally_err err =
@@ -83,7 +83,7 @@ static enum tally_err match_terms(struct search *search, struct span_id id,
 
     search->spans++;
     if (indexed >= count) return TALLY_OK;
-    arena_reset(search->postings, 0);
+    arena_reset(search->postings);
     for (uint32_t position = indexed; position < count; position++) {
         const uint32_t before = added.count;
         struct list_entry entry;

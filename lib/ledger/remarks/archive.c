@@ -58,7 +58,7 @@ static bool visit_stage(void *context, struct bytes key, struct bytes value)
     survey->expired = options->expired != NULL && options->expired(options->context);
     if (survey->expired) return false;
     if (!stage.approved) return true;
-    arena_reset(arena, 0);
+    arena_reset(arena);
     survey->err = examine(survey, (const char *)arena_copy(arena, version).data,
                           arena_copy(arena, environment));
     return survey->err == TALLY_OK;

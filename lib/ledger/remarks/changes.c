@@ -298,7 +298,7 @@ static bool visit_stage(void *context, struct bytes key, struct bytes value)
         search->expired = options->expired != NULL && options->expired(options->context);
         if (search->expired) return false;
     }
-    arena_reset(search->arena, 0);
+    arena_reset(search->arena);
     search->version = (const char *)arena_copy(search->arena, version).data;
     search->environment = (const char *)arena_copy(search->arena, environment).data;
     search->err = search->version == NULL || search->environment == NULL

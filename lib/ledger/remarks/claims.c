@@ -152,7 +152,7 @@ enum tally_err claim_search_compare(struct claim_search *search, const char *ver
     if (seen == NULL) return TALLY_E_NO_MEMORY;
     if (*seen || strcmp(version, remarks->event->subject) == 0) return TALLY_OK;
     *seen = true;
-    arena_reset(search->arena, 0);
+    arena_reset(search->arena);
     stored.arena = search->arena;
     enum tally_err err = subject_state_of(&stored, version, &state);
 

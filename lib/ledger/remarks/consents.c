@@ -154,7 +154,7 @@ static bool visit_entry(void *context, struct bytes key, struct bytes value)
     (void)value;
     search->key = key;
     search->earlier_remarks = remarks->count;
-    arena_reset(search->arena, 0);
+    arena_reset(search->arena);
     search->incomplete = remarks->count >= CONSENTS_LISTED ||
                          (options->expired != NULL && options->expired(options->context)) ||
                          consistent_read(remarks->store, search->arena, compare_entry, search,

@@ -699,7 +699,7 @@ static enum tally_err find_remarks(struct remarks *remarks, const struct batch *
 
     remarks->count = 0;
     remarks->changes_approved = false;
-    arena_reset(before->arena, 0);
+    arena_reset(before->arena);
     struct overlay_view *view = arena_zalloc(before->arena, 1, sizeof *view);
     enum tally_err err = view == NULL ? TALLY_E_NO_MEMORY : remarks_of_names(remarks);
 

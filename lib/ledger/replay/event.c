@@ -113,7 +113,7 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
         struct batch one = *batch;
 
         replay->fault = replay->pending[i]->record.index;
-        arena_reset(replay->ledger->scratch, 0);
+        arena_reset(replay->ledger->scratch);
         one.events = &batch->events[i];
         one.events_count = 1;
         if ((one.events->actor[0] == '\0') != (batch->events[0].actor[0] == '\0'))
@@ -242,7 +242,7 @@ static enum tally_err judge_cut(struct ledger_replay *replay, const struct batch
     const struct event *event = &batch->events[position];
     enum tally_err err;
 
-    arena_reset(replay->ledger->scratch, 0);
+    arena_reset(replay->ledger->scratch);
     err = govern_gather(ledger_govern(replay->ledger, diag), batch, event, &replay->facts);
     if (err == TALLY_OK)
         err = check_cut(item, &replay->facts, &replay->ledger->govern.policy, diag);

@@ -174,7 +174,7 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
     if (err == TALLY_OK)
         err = replay->kind == REPLAY_TEMPORARY ? state_flush(replay->ledger->state, diag)
                                                : ledger_write_now(replay->ledger, diag);
-    arena_reset(replay->ledger->results, 0);
+    arena_reset(replay->ledger->results);
     replay->flushed = replay->ledger->applied.size;
     return err;
 }
@@ -274,7 +274,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     struct record record = item->record;
     enum tally_err err = TALLY_OK;
 
-    arena_reset(replay->ledger->scratch, 0);
+    arena_reset(replay->ledger->scratch);
     (void)ledger_govern(replay->ledger, diag);
     switch (record.kind) {
     case RECORD_STATE:
@@ -340,7 +340,7 @@ enum tally_err replay_push(struct ledger_replay *replay, const struct replay_ite
 {
     ASSERT(item->record.index == replay_size(replay) + replay->pending_count);
     replay->fault = item->record.index;
-    if (replay->pending_count == 0) arena_reset(replay->arena, 0);
+    if (replay->pending_count == 0) arena_reset(replay->arena);
     const enum tally_err err = push_next(replay, item, diag);
     replay->last = item->record.kind;
     return err;

@@ -22,7 +22,7 @@ static enum tally_err report_decision(struct ledger_replay *replay, const struct
     struct decide_verdict verdict = {.allowed = false};
     enum tally_err err;
 
-    arena_reset(replay->ledger->scratch, 0);
+    arena_reset(replay->ledger->scratch);
     err = govern_gather(ledger_govern(replay->ledger, diag), batch, event, &replay->facts);
     if (err != TALLY_OK) return err;
     if (recorded == NULL) {
@@ -137,7 +137,7 @@ enum tally_err replay_compromised(struct ledger_replay *replay, uint64_t index,
 
 const struct entries *replay_entries(struct ledger_replay *replay, struct tally_diag *diag)
 {
-    arena_reset(replay->ledger->scratch, 0);
+    arena_reset(replay->ledger->scratch);
     return &ledger_govern(replay->ledger, diag)->entries;
 }
 

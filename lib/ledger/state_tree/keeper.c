@@ -13,6 +13,7 @@
 #include "base/os/disk.h"
 #include "base/os/scratch.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 #include "store/budget.h"
 
 /* Each failed save doubles the wait for the next. Beyond this limit, the notes are too many to

@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "ledger/state_tree/state_tree_internal.h"
+#include "program/allocated.h"
 
 /* ---- nodes ----------------------------------------------------------------------------- */
 

@@ -21,6 +21,7 @@
 #include "governance/state/shown.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/read/read.h"
+#include "program/allocated.h"
 #include "store/budget.h"
 
 /* ---- filling the tree from the store --------------------------------------------------- */

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/work.h"
 #include "governance/state/subject.h"
+#include "program/allocated.h"
 
 static const enum store_family families[] = {
     [ENTRY_STATE] = STORE_STATE, [ENTRY_META] = STORE_META, [ENTRY_RECORD] = STORE_RECORDS};

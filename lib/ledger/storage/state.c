@@ -141,7 +141,7 @@ static void subject_cache_clear(struct subject_cache *subject_cache)
     for (const struct entry *entry = subject_cache->newest; entry != NULL; entry = entry->older)
         subject_cache->buckets[entry->hash % BUCKETS] = NULL;
     subject_cache->changed = subject_cache->told = subject_cache->newest = NULL;
-    arena_reset(subject_cache->arena, 0);
+    arena_reset(subject_cache->arena);
     subject_cache->count = 0;
 }
 
@@ -614,7 +614,7 @@ static void clear_puts(struct ledger_state *state)
 {
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);
-    arena_reset(state->arena, 0);
+    arena_reset(state->arena);
 }
 
 void state_discard(struct ledger_state *state)

@@ -13,7 +13,7 @@ bool records_next(struct records *records, enum tally_err *err)
                                 &records->from, records->diag);
     }
     if (*err != TALLY_OK || records->count == 0) return false;
-    arena_reset(scratch, 0);
+    arena_reset(scratch);
     records->index = records->indexes[records->at++];
     *err = ledger_read_leaf(records->store, records->index, scratch, &leaf, records->diag);
     if (*err == TALLY_OK) *err = record_decode(leaf.record, scratch, &record, records->diag);

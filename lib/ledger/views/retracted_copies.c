@@ -115,7 +115,7 @@ enum tally_err retracted_copies_put(struct store *store, const struct entries *e
         struct stated_class stated;
         struct event event;
 
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         err =
             ledger_read_event(store, claimed->retracted_index, scratch, &event, entries->diag);
         if (err == TALLY_OK) err = add_signers(entries, &event, &signers);

@@ -209,7 +209,7 @@ static enum tally_err add_served(struct listing *listing, const struct place *pl
 {
     struct eligibility_question question = {.root = served->manifest_root};
 
-    arena_reset(listing->item.arena, 0);
+    arena_reset(listing->item.arena);
     const enum tally_err err =
         check_model_of(&listing->item, &place->served, served, &question.model);
 
@@ -301,7 +301,7 @@ static enum tally_err add_endpoint_from(struct listing *listing, const char *nam
 {
     struct place place;
 
-    arena_reset(listing->target.arena, 0);
+    arena_reset(listing->target.arena);
     enum tally_err err = place_of_endpoint(&listing->target, name, &place);
 
     if (err != TALLY_OK) return err;
@@ -360,7 +360,7 @@ static enum tally_err add_alias(struct listing *listing, const char *text)
 
     (void)snprintf(listing->position, sizeof listing->position, "%s", text);
     key_of_text('j', text, strlen(text), &key);
-    arena_reset(listing->target.arena, 0);
+    arena_reset(listing->target.arena);
     const enum tally_err err = place_read(&listing->target, &key, &place);
 
     if (err != TALLY_OK || place.served.count == 0 ||
@@ -395,7 +395,7 @@ static enum tally_err add_approval(struct listing *listing, const char *text)
     (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_APPROVALS "%s",
                    text);
     (void)snprintf(version, sizeof version, "%.*s", (int)size, text);
-    arena_reset(listing->item.arena, 0);
+    arena_reset(listing->item.arena);
     enum tally_err err = stage_get(&listing->item, version, text_bytes(environment), &stage);
 
     if (err != TALLY_OK || stage.index == 0 || !wants_environment(listing, environment))
@@ -411,7 +411,7 @@ static enum tally_err add_version(struct listing *listing, const char *version)
 {
     (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_VERSIONS "%s",
                    version);
-    arena_reset(listing->item.arena, 0);
+    arena_reset(listing->item.arena);
     return add_registered(
         listing,
         (struct tally_serving){.environment = listing->query->environment, .version = version});
@@ -560,7 +560,7 @@ static enum tally_err put_rows(const struct tally_serving_result *page,
 
         if (!live && item->answer->check.answer == TALLY_OK) continue;
         if (count == 0 || strcmp(rows[count - 1].endpoint, item->subject) != 0) {
-            arena_reset(scratch->arena, 0);
+            arena_reset(scratch->arena);
             err = endpoint_get(scratch, item->subject, &endpoint); /* a model has no items */
         }
         struct tally_live_endpoint *row = &rows[count++];

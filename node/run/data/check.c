@@ -228,7 +228,7 @@ static enum tally_err check_blocks(struct check *check)
 
         for (size_t i = 0; i < count && err == TALLY_OK; i++) {
             err = check_block(check, &blocks[i], &previous, &term);
-            arena_reset(check->arena, 0);
+            arena_reset(check->arena);
             check->checked->bytes += blocks[i].data.size;
         }
         free(blocks);

@@ -139,7 +139,7 @@ static enum tally_err verify_all(struct store *store, const char *data,
         err = job_recovery_next(store, &index, arena, ret_newest, &proof, diag);
         if (err == TALLY_OK && data != NULL)
             err = run_follow_keep(data, ret_newest->config.version, proof, diag);
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     arena_close(arena);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;

@@ -137,7 +137,7 @@ static bool load_chain(struct run *run)
 
     if (chain->loaded) return true;
     if (chain->arena == NULL && arena_open(0, &chain->arena) != TALLY_OK) return false;
-    arena_reset(chain->arena, 0);
+    arena_reset(chain->arena);
     const uint64_t own = run_follow_version(run);
     struct bytes *links = arena_zalloc(chain->arena, PROOF_EXTRA_CHAIN_MAX, sizeof *links);
     struct trust_position *positions =

@@ -174,7 +174,7 @@ static void follow_kept(struct follower *follower)
         const struct bytes proof =
             run_follow_proof(follower->run, follower->known->cluster.version + 1, arena);
         more = proof.data != NULL && follow(follower, proof);
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     arena_close(arena);
 }

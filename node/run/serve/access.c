@@ -22,6 +22,7 @@
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
 #include "ledger/views/records.h"
+#include "program/allocated.h"
 #include "run/run_internal.h"
 #include "wire/timer.h"
 #include "wire/tls/session.h"
@@ -189,7 +190,7 @@ static enum tally_err take_rules(struct access *access, struct tally_diag *diag)
     struct reading_state reading;
 
     pthread_mutex_lock(&access->taking);
-    arena_reset(access->arena, 0);
+    arena_reset(access->arena);
     const struct entries entries = entries_stored(run->store, access->arena, diag);
     const enum tally_err err = reading_get(&entries, &reading);
 

@@ -210,7 +210,7 @@ static bool is_yes(void *context, void *request, uint64_t *ret_changes_ms)
 {
     struct holder *holder = context;
 
-    arena_reset(holder->arena, 0);
+    arena_reset(holder->arena);
     return evaluates_to_yes(holder->run, request, holder->arena, ret_changes_ms);
 }
 

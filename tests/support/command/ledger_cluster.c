@@ -383,7 +383,7 @@ void ledger_cluster_open_level(uint32_t feature_level)
 
 void ledger_cluster_free_results(void)
 {
-    arena_reset(arena, ARENA_SIZE_MAX);
+    arena_reset(arena);
 }
 
 void ledger_cluster_close(void)

@@ -14,12 +14,12 @@
 #include <string.h>
 #include <tally/client.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
 #include "formats/event/draft.h"
 #include "formats/record/batch.h"
+#include "program/allocated.h"
 
 enum { FIXED_ARGUMENTS = 7, SAMPLES_MAX = 16, NUMBERS = 256, DIGITS = 12 };
 
@@ -119,7 +119,7 @@ static void append(struct tally_client *client, struct sample *sample, uint64_t 
     struct batch_signer signer;
     enum tally_err err;
 
-    arena_reset(arena, 0);
+    arena_reset(arena);
     for (uint32_t i = 0; i < count; i++) events[i] = make_copy(sample, first + i, arena);
     must(batch_sign_by(events, count, &ledger_id, sample->meaning, &sample->key->signer,
                        &signer, NULL));

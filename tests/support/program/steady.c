@@ -62,7 +62,7 @@ static void *append(void *context)
     while (err == TALLY_OK) {
         const struct tally_append_result *result = NULL;
 
-        arena_reset(arena, 0);
+        arena_reset(arena);
         const struct bytes batch = make_batch(steady, arena);
         const uint64_t sent_ms = clock_monotonic_ms();
         err = tally_client_append(client, batch.data, batch.size, TALLY_ACK_COMMITTED, &result,

@@ -257,10 +257,12 @@ START_TEST(an_arena_stops_at_its_cap)
     ck_assert_ptr_null(arena_zalloc(arena, SIZE_MAX / 2, 4));
     ck_assert_uint_le(arena_used(arena), 1024);
     ck_assert_ptr_nonnull(arena_alloc(arena, 8));
-    arena_reset(arena, 100);
+    arena_reset(arena);
     ck_assert_uint_eq(arena_used(arena), 0);
-    ck_assert_ptr_null(arena_alloc(arena, 101));
-    ck_assert_ptr_nonnull(arena_alloc(arena, 90));
+    ck_assert_ptr_null(arena_alloc(arena, 1025));
+    ck_assert_ptr_nonnull(arena_alloc(arena, 1000));
+    arena_remove_limit(arena);
+    ck_assert_ptr_nonnull(arena_alloc(arena, 1000));
     arena_close(arena);
     arena_close(NULL);
 }
@@ -307,7 +309,7 @@ START_TEST(the_sanitizer_sees_inside_an_arena)
     ck_assert_ptr_null(__asan_region_is_poisoned(list, 6 * size));
     ck_assert(__asan_address_is_poisoned(list + 6 * size));
 
-    arena_reset(arena, 0);
+    arena_reset(arena);
     ck_assert_ptr_nonnull(arena_alloc(arena, size));
     ck_assert(__asan_address_is_poisoned(first));
     arena_close(arena);
@@ -336,7 +338,7 @@ START_TEST(an_arena_gives_pieces_of_their_own)
             ck_assert_uint_eq(pieces[i][0], i % 256);
             ck_assert_uint_eq(pieces[i][i % 251], i % 256);
         }
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     const struct bytes copy = arena_copy(arena, bytes_of("name", 4));
     ck_assert_str_eq((const char *)copy.data, "name");
@@ -365,7 +367,7 @@ START_TEST(an_arena_keeps_no_outgrown_chunks)
         ck_assert_ptr_nonnull(arena_alloc(arena, 1));
         ck_assert_ptr_nonnull(arena_alloc(arena, SIZE + 100 * i));
         ck_assert_ptr_nonnull(arena_alloc(arena, 1));
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     ck_assert_uint_lt(heap_in_use(), before + 10 * (size_t)SIZE);
     arena_close(arena);

@@ -181,12 +181,12 @@ START_TEST(pages_have_each_item_once)
 
     cli_serving_open(LEVEL_ELIGIBILITY);
     fill_state();
-    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    ck_assert_int_eq(arena_open(LIMIT_RESPONSE_SIZE, &arena), TALLY_OK);
     query.after = after;
     do {
         struct tally_serving_result page;
 
-        arena_reset(arena, LIMIT_RESPONSE_SIZE);
+        arena_reset(arena);
         ck_assert_int_eq(ledger_serving(run->store, arena, &query, 0, &page, NULL), TALLY_OK);
         for (size_t i = 0; i < page.items_count; i++) {
             const struct tally_serving *item = &page.items[i];

@@ -120,7 +120,7 @@ START_TEST(a_search_agrees_with_a_scan)
         struct history all;
 
         grow(140);
-        arena_reset(arena, 0);
+        arena_reset(arena);
         ck_assert_int_eq(history_read(cluster_of(NULL), NULL, 0, arena, &all, NULL), TALLY_OK);
         for (int i = 0; i < 60; i++) check_random_search(&all, arena);
     }

@@ -31,7 +31,7 @@ static void end(void)
 
 static bool accepted(const ProtobufCMessageDescriptor *descriptor, struct bytes bytes)
 {
-    arena_reset(arena, 0);
+    arena_reset(arena);
     return canon_reference_agrees(descriptor, bytes, arena);
 }
 

@@ -65,7 +65,7 @@ static int put(uint32_t id, const char *event)
                                   .event = bytes_of(event, strlen(event))};
 
     memcpy(entry.id, &id, sizeof id);
-    arena_reset(arena, 0);
+    arena_reset(arena);
     return sidecar_state_put(state, &entry, arena, NULL) == TALLY_OK &&
                    entry.fingerprint.bytes[0] == entry.event.data[0]
                ? entry.event.data[0]

@@ -6,8 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "crypto/hash.h"
+#include "program/allocated.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_history.h"
 #include "support/ledger/legacy_run.h"

@@ -54,7 +54,7 @@ START_TEST(random_round_trips)
         ck_assert_int_eq(decision.allowed, decision_again.allowed);
         ck_assert_uint_eq(decision.failed_count, decision_again.failed_count);
         ck_assert_mem_eq(decision.failed, decision_again.failed, decision.failed_count * 2);
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
 }
 END_TEST

@@ -127,7 +127,7 @@ START_TEST(the_search_agrees_with_the_decisions)
                       n);
         ck_assert(!found || policy_renewable_by_anyone(&policy));
         renewable += found;
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     ck_assert(renewable > POLICIES / 10 && renewable < POLICIES * 9 / 10);
 }

@@ -158,7 +158,7 @@ static enum tally_err verify_file(void)
     struct bytes text;
 
     if (arena == NULL) ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
-    arena_reset(arena, 0);
+    arena_reset(arena);
     ck_assert_int_eq(fork_file_format(&file, arena, &text), TALLY_OK);
     return fork_proof_verify(trust, text, arena, &verdict, &diag);
 }

@@ -31,7 +31,7 @@ static enum tally_err list(struct tally_client *client, const struct tally_log_q
 
     (void)client, (void)diag;
     ck_assert(query->limit >= 1 && query->limit <= LIMIT_MAX && query->from < query->to);
-    arena_reset(node.arena, 0);
+    arena_reset(node.arena);
     node.queries++;
     result =
         (struct tally_log_result){.records = records, .next = query->to, .size = node.size};

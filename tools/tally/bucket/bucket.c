@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
@@ -19,6 +18,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "program/allocated.h"
 #include "wire/http/client.h"
 #include "wire/http/url.h"
 

@@ -450,6 +450,7 @@ static enum tally_err run_parsed(struct cli *cli)
     if (sign_init() != TALLY_OK) return cli_fail(cli, TALLY_E_IO, NULL);
     if (arena_open(cli->command->arena_size_max, &cli->arena) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    cli->region = region_open();
     cli->context.documents = &client;
     cli->kept = json_array();
     const enum tally_err err = cli->command->run(cli);
@@ -461,6 +462,7 @@ static enum tally_err run_parsed(struct cli *cli)
     if (cli->cluster.client != NULL) cli->cluster.calls->close(cli->cluster.client);
     keyfile_user_wipe(&cli->key);
     json_decref(cli->kept);
+    region_close(cli->region);
     arena_close(cli->arena);
     return err;
 }

@@ -27,6 +27,7 @@
 #include "crypto/keys/keyfile.h"
 #include "formats/event/event.h"
 #include "output/out.h"
+#include "program/region.h"
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */
@@ -105,7 +106,8 @@ struct cli_command {
 struct cli {
     struct output *output;
     const struct cli_command *command;
-    struct arena *arena; /* for the command's own thread; freed when the command returns */
+    struct arena *arena;   /* for the command's own thread; freed when the command returns */
+    struct region *region; /* likewise, but without the limit */
     /* In the order of command->options. The value of an absent option is NULL. */
     struct tally_option options[CLI_OPTIONS_MAX];
     const char *arguments[CLI_ARGUMENTS_MAX];

@@ -428,7 +428,7 @@ static enum tally_err examine(struct list *list, struct row *row)
     const bool votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
     struct tally_diag diag = {""};
 
-    arena_reset(list->scratch, 0);
+    arena_reset(list->scratch);
     row->facts = cli_keep(list->cli, json_pack("{s:s, s:s}", "version", row->subject,
                                                "environment", row->environment));
     enum tally_err err =
@@ -612,7 +612,7 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
     if (err != TALLY_OK) return cluster_fail(own.output, err, &diag);
     struct bytes proof = bytes_of(proved->proof.data, proved->proof.size);
 
-    arena_reset(list->scratch, 0);
+    arena_reset(list->scratch);
     options_name_receipt(&own, row->subject, row->event.type, UINT32_MAX);
     if (submit->has_trust)
         err = submit_check(own.output, submit->client, submit->trust, index, &row->event.hash,
@@ -635,7 +635,7 @@ static void take_outcome(struct list *list, struct row *row,
 {
     out_put(row->facts, "index", out_json_number(outcome->index));
     row->state = RECORDED;
-    arena_reset(list->scratch, 0);
+    arena_reset(list->scratch);
     if (!outcome->allowed)
         deny(list, row, outcome);
     else if (row->event.type == EVENT_APPROVAL_GRANTED)

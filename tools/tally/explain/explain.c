@@ -286,7 +286,7 @@ static enum tally_err pass_state(struct mirror_reader *reader, const struct audi
     enum tally_err err = mirror_find(reader, &query, arena, &found, diag);
 
     for (size_t i = 0; i < found.count && err == TALLY_OK; i++) {
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         err = mirror_record(reader, found.items[i].index, scratch, &item, diag);
         if (err == TALLY_OK) err = sink->record(sink->context, &item);
     }

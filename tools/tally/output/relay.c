@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
+#include "program/allocated.h"
 
 enum { BUFFER_SIZE = 16384, DRAIN_MS = 1000, DRAINS_MAX = 10 };
 

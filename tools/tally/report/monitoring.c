@@ -64,7 +64,7 @@ static enum tally_err read_report(struct search *search, uint64_t index)
 {
     struct replay_item item;
 
-    arena_reset(search->record, 0);
+    arena_reset(search->record);
     const enum tally_err err =
         mirror_record(search->reader, index, search->record, &item, search->entries->diag);
 

@@ -111,7 +111,7 @@ void needs_walk(struct needs *needs, uint64_t from, uint64_t to, needs_visit *vi
         if ((needs->bits[i / 8] >> i % 8 & 1) == 0) continue;
         if (needs_ok(needs, mirror_record(needs->reader, i, arena, &item, needs->diag)))
             visit(context, &item);
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     arena_close(arena);
 }

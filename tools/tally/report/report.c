@@ -56,7 +56,7 @@ static void report_documents_list(const struct report_documents *documents,
     struct event_documents named;
 
     if (!documents->exists || !report_allowed(item)) return;
-    arena_reset(documents->scratch, 0);
+    arena_reset(documents->scratch);
     if (event_documents(&item->event, documents->scratch, &named) != TALLY_OK) return;
     for (uint32_t i = 0; i < named.count; i++)
         out_append(row, "documents",
@@ -224,7 +224,7 @@ static enum tally_err visit_kept(void *context, uint64_t index, struct bytes lea
     const struct visitor *visitor = context;
     struct replay_item item;
 
-    arena_reset(visitor->scratch, 0);
+    arena_reset(visitor->scratch);
     const enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, NULL);
 
     return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;

@@ -142,7 +142,7 @@ static enum tally_err breakglass_end(struct report *report)
     enum tally_err err = arena_open(0, &group->arena);
 
     for (bool more = true; more && err == TALLY_OK; more = group->count == GROUP_SIZE) {
-        arena_reset(group->arena, 0);
+        arena_reset(group->arena);
         group->count = 0;
         group->all = (struct history){.count = 0};
         err = report_each_kept(report, load_group);

@@ -527,7 +527,7 @@ static void follow_each(struct search *search, const text_set *queue,
 {
     MAP_EACH (queue, each) {
         if (!needs_ok(search->needs, report_continues(search->report))) return;
-        arena_reset(search->arena, 0);
+        arena_reset(search->arena);
         follow(search, map_key(each));
     }
 }

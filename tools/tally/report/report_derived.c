@@ -81,7 +81,7 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     text_set named = {0};
     enum tally_err err = TALLY_OK;
 
-    arena_reset(derived->of_row, 0);
+    arena_reset(derived->of_row);
     for (uint32_t i = 0; i < event->refs_count; i++) {
         const char *subject = NULL;
 

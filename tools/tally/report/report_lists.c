@@ -44,7 +44,7 @@ static void denied_needs(struct report *report, struct needs *needs)
         for (size_t k = 0; k < matches.count; k++)
             if (!matches.items[k].allowed)
                 needs_record(needs, matches.items[k].index, NULL, NULL);
-        arena_reset(arena, 0);
+        arena_reset(arena);
     }
     arena_close(arena);
 }

@@ -445,7 +445,7 @@ static enum tally_err visit_new(struct walk *walk)
         const struct event *registered = NULL;
         struct history history;
 
-        arena_reset(walk->records.arena, 0);
+        arena_reset(walk->records.arena);
         walk->from = out_text_in(input, "subject");
         err = records_of_subject(walk->records, walk->from, &history, &registered);
         if (err != TALLY_OK) break;

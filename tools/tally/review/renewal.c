@@ -65,7 +65,7 @@ static enum tally_err add_entry(struct search *search, const struct history_even
     char line[TEXT_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    arena_reset(search->scratch, 0);
+    arena_reset(search->scratch);
     const enum tally_err err =
         event_values(item->event.bytes, search->scratch, values, COUNT(values), &count);
 

@@ -104,8 +104,6 @@ static void add_metrics(const struct tally_approval_metrics *metrics, json_t *ro
 
 /* ---- requests ---------------------------------------------------------------------------- */
 
-enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
-
 struct inbox {
     const struct review_query *query;
     struct tally_client *client;
@@ -344,7 +342,7 @@ static enum tally_err add_discussion(struct inbox *inbox, json_t *row)
         inbox->level == 0 ? cluster_level(cluster, &inbox->level, inbox->diag) : TALLY_OK;
 
     if (err != TALLY_OK || inbox->level < LEVEL_EVIDENCE) return err;
-    arena_reset(inbox->arena, 0);
+    arena_reset(inbox->arena);
     err = history_read(cluster, version, EVENT_APPROVAL_COMMENTED, inbox->arena, &history,
                        inbox->diag);
     if (err != TALLY_OK || history.count == 0 || !out_hash_in(row, "request", &request))
@@ -708,7 +706,7 @@ static enum tally_err add_documents(struct inbox *inbox, json_t *review)
     struct naming_index index = {.load = load_subject, .context = inbox};
 
     JSON_EACH (json_object_get(review, "requests"), request) {
-        arena_reset(inbox->arena, 0);
+        arena_reset(inbox->arena);
         const enum tally_err err = review_documents_add(inbox, request);
         if (err != TALLY_OK) return err;
     }
@@ -729,7 +727,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
                           .stuck = json_array(),
                           .others = json_array()};
     struct documents store;
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &inbox.arena);
+    enum tally_err err = arena_open(0, &inbox.arena);
 
     if (err == TALLY_OK) err = list_all(&inbox);
     if (err == TALLY_OK && query->with_documents && query->store == NULL)
@@ -740,7 +738,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
         query->without_facts || (query->brief && query->version == NULL && count > 1);
 
     for (size_t i = 0; err == TALLY_OK && !brief && i < count; i++) {
-        arena_reset(inbox.arena, 0);
+        arena_reset(inbox.arena);
         err = add_facts(&inbox, json_array_get(inbox.requests, i));
     }
     json_t *review =

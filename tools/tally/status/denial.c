@@ -14,8 +14,6 @@
 #include "log/cluster.h"
 #include "output/out.h"
 
-enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
-
 /* The failed rules are in ascending order, and those of a policy have the highest ids. */
 static bool policy_denies(const struct tally_outcome *outcome)
 {
@@ -166,7 +164,7 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
 
     if (policy_denies(&outcome) && names->asked != decision->policy_version) {
         names->asked = decision->policy_version;
-        arena_reset(names->arena, POLICIES_SIZE_MAX);
+        arena_reset(names->arena);
         names->policy = policy_of(names->client, names->arena, &outcome);
     }
     return put_decision(&names->policy, NULL, &outcome, to, size);

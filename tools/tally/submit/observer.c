@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <tally/replica.h>
 
-#include "base/alloc.h"
 #include "base/buffer.h"
 #include "base/os/clock.h"
 #include "formats/event/event_types.h"
+#include "program/allocated.h"
 
 enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000, CLOSE_MS = 5000 };
 

@@ -87,7 +87,7 @@ static enum tally_err take_segment(void *context, const struct history_event *it
 {
     struct segment_search *search = context;
 
-    arena_reset(search->scratch, 0);
+    arena_reset(search->scratch);
     json_t *payload = event_json_payload(&item->event, search->scratch);
 
     if (payload == NULL) return TALLY_E_NO_MEMORY;

@@ -59,7 +59,7 @@ static bool keeps_target(void *context, const struct history_event *item)
     struct event_documents named;
 
     if (strcmp(item->event.subject, targets->run->subject) != 0) return false;
-    arena_reset(targets->scratch, 0);
+    arena_reset(targets->scratch);
     if (event_documents(&item->event, targets->scratch, &named) != TALLY_OK)
         return true; /* find_target() tries again */
     const enum rank rank = rank_of(targets->run, &named, targets->with_plain);

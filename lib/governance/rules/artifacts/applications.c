@@ -193,7 +193,7 @@ static enum tally_err check_siblings(struct inquiry *inquiry, const char *versio
             err = check_sibling(&apart, siblings->items[i], &text);
         if (text != NULL) *ret_text = inquiry_text(inquiry, "%s", text);
         inquiry->out_of_memory |= apart.out_of_memory;
-        arena_reset(scratch.arena, 0);
+        arena_reset(scratch.arena);
     }
     arena_close(scratch.arena);
     return err;

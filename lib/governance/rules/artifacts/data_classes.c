@@ -157,7 +157,7 @@ enum tally_err data_classes_rebuild(const struct entries *entries,
 
         if (each->kind != SUBJECT_DATASET || !each->counts) continue;
         err = add_data_set(&scratch, each->path, &emptied);
-        arena_reset(scratch.arena, 0);
+        arena_reset(scratch.arena);
     }
     arena_close(scratch.arena);
     return err;

@@ -367,7 +367,7 @@ enum tally_err obstacles_of_findings(const struct inquiry *now, const struct ent
             .arena = after->arena};
 
         err = compare(&comparison);
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
     }
     arena_close(scratch);
     return err;

@@ -342,7 +342,7 @@ static enum tally_err find_licensors(const struct entries *entries,
             if ((oldest[k].path == NULL || other.since < oldest[k].since) &&
                 hash_index_has(&licensed, &keys.items[k]))
                 oldest[k] = (struct licensor){each->path, other.since};
-        arena_reset(scratch.arena, 0);
+        arena_reset(scratch.arena);
     }
     arena_close(scratch.arena);
     return err;

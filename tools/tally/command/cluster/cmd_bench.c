@@ -121,7 +121,7 @@ static void request(struct worker *worker, uint64_t number)
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
 
-    arena_reset(worker->arena, 0);
+    arena_reset(worker->arena);
     struct bytes batch = {0};
     enum tally_err err = make_batch(load, count, worker->arena, &batch, &diag);
     const uint64_t begin_us = clock_monotonic_us();

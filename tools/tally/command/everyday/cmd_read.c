@@ -41,11 +41,13 @@ enum { TEXT_SIZE = 2048 };
 static enum tally_err with_reader(struct cli *cli, bool fresh,
                                   enum tally_err (*read)(struct record_reader *reader))
 {
-    struct record_reader reader = {
-        .cli = cli, .names.arena = arena_or_stop(), .arena = arena_or_stop()};
+    struct record_reader reader = {.cli = cli};
     enum tally_err err = options_connect(cli, fresh);
 
-    arena_reset(reader.arena, RECORD_READER_ARENA_SIZE);
+    if (err == TALLY_OK &&
+        (arena_open(RECORD_READER_ARENA_SIZE, &reader.arena) != TALLY_OK ||
+         arena_open(RECORD_READER_ARENA_SIZE, &reader.names.arena) != TALLY_OK))
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     reader.names.client = reader.client = cli->cluster.client;
     if (err == TALLY_OK) err = read(&reader);
     pool_close(reader.pool);
@@ -276,7 +278,7 @@ static enum tally_err print_page(struct record_reader *reader,
     for (size_t i = 0; i < count; i++) {
         const struct bytes record = bytes_of(result->records[i].data, result->records[i].size);
 
-        arena_reset(reader->arena, RECORD_READER_ARENA_SIZE);
+        arena_reset(reader->arena);
         const enum tally_err err = print_record(reader, record, false);
         if (err != TALLY_OK) return err;
     }
@@ -418,7 +420,7 @@ static enum tally_err print_complete(struct record_reader *reader)
         const struct tally_log_result *result = NULL;
         struct tally_diag diag = {""};
 
-        arena_reset(reader->arena, RECORD_READER_ARENA_SIZE);
+        arena_reset(reader->arena);
         err = tally_client_log(reader->client, &query, &result, &diag);
         if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
         err = print_story_page(reader, result, subject, all.records, &told);

@@ -295,7 +295,7 @@ static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struc
 static enum tally_err read_file(const struct pack *pack, uint64_t number,
                                 struct bytes *ret_file, struct tally_diag *diag)
 {
-    arena_reset(pack->scratch, 0);
+    arena_reset(pack->scratch);
     return disk_read(PACK_FILE(pack->directory, PACK_PATH(number)), LIMIT_PROOF_FILE_SIZE,
                      pack->scratch, ret_file, diag);
 }

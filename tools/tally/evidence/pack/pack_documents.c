@@ -88,7 +88,7 @@ enum tally_err pack_list_documents(struct pack *pack)
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = pack->count; i-- > 0 && err == TALLY_OK;) {
-        arena_reset(pack->scratch, 0);
+        arena_reset(pack->scratch);
         err = list_record(&listing, i, pack->records[i].item);
     }
     struct pack_document *items = arena_zalloc(pack->arena, listing.count + 1, sizeof *items);

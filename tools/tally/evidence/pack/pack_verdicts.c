@@ -242,7 +242,7 @@ static enum tally_err read_verdict(const struct pack *pack, struct pack_subject 
     struct tlogproof proof;
     struct bytes file;
 
-    arena_reset(pack->scratch, 0);
+    arena_reset(pack->scratch);
     enum tally_err err = disk_read(path, TLOGPROOF_SIZE_MAX, pack->scratch, &file, &diag);
     if (err == TALLY_OK) err = tlogproof_parse(file.data, file.size, &proof, &diag);
     /* A proof under another checkpoint could be a yes from before a revocation. */

@@ -249,7 +249,7 @@ static void put_record(struct page *page, const struct page_event *event)
 {
     const struct replay_item *item = event->item;
 
-    arena_reset(page->scratch, 0);
+    arena_reset(page->scratch);
     page_put(page,
              "<li id=r%llu%s><a class=number href=\"" PACK_RECEIPTS
              "/%llu.tlog-proof\">%llu</a><time>%s</time>\n<div><p>",

@@ -438,7 +438,7 @@ void page_origins(struct page *page, const struct event *from, const struct even
     struct inputs old_inputs, new_inputs;
     struct training old = {0}, new = {0};
 
-    arena_reset(page->scratch, 0);
+    arena_reset(page->scratch);
     find_inputs(page, from, &old_inputs);
     find_inputs(page, to, &new_inputs);
     read_training(page, from, &old);

@@ -77,7 +77,7 @@ static void put_ended(struct page *page, const struct event *event)
 
 static void put_decision(struct page *page, const struct page_event *event)
 {
-    arena_reset(page->scratch, 0);
+    arena_reset(page->scratch);
     page_put(page, "<li><time>%s</time>\n<p>", PAGE_TIME(event->time_ms));
     page_sentence(page, event->item);
     page_mark(page, event->index);

@@ -283,7 +283,7 @@ static enum tally_err prove_answer(struct pack_work *work, const struct pack_ask
 
     /* The ended findings of hundreds of versions would make an environment's pack huge. */
     question.with_history = report->subject != NULL;
-    arena_reset(work->other, 0);
+    arena_reset(work->other);
     enum tally_err err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL,
                                              work->other, &extra, &work->diag);
 

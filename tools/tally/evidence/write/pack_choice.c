@@ -64,7 +64,7 @@ bool pack_work_ok(struct pack_work *work, enum tally_err err)
 bool pack_work_read(struct pack_work *work, uint64_t index, struct arena *arena,
                     struct replay_item *ret_item)
 {
-    arena_reset(arena, 0);
+    arena_reset(arena);
     return work->err == TALLY_OK && pack_work_ok(work, report_continues(work->report)) &&
            pack_work_ok(work, prover_record(work->prover, index, arena, ret_item, &work->diag));
 }

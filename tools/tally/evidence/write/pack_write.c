@@ -46,7 +46,7 @@ static enum tally_err write_receipt(struct pack_work *work, const char *out, uin
     struct bytes file;
     enum tally_err err;
 
-    arena_reset(work->item, 0);
+    arena_reset(work->item);
     err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
     return err == TALLY_OK ? write_file(out, PACK_PATH(index), file, &work->diag) : err;
 }

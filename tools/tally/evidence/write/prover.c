@@ -236,7 +236,7 @@ enum tally_err prover_find_subject(struct prover *prover, const char *subject, b
                                        .to = prover->size};
     size_t count = 0;
 
-    arena_reset(prover->found, 0);
+    arena_reset(prover->found);
     *ret_matches = (struct mirror_matches){.count = 0};
     const enum tally_err err =
         prover->report->reader == NULL
@@ -292,7 +292,7 @@ static enum tally_err read_batch(struct prover *prover, uint64_t first, uint32_t
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct replay_item item;
 
-        arena_reset(arena, 0);
+        arena_reset(arena);
         err = prover_record(prover, first + i, arena, &item, diag);
         if (err == TALLY_OK) prover->batch[i] = item.event.hash;
     }

@@ -212,7 +212,7 @@ static void decode(void *argument)
     const uint32_t intact = source_page_hash(page, hashes);
 
     if (part->arena == NULL) part->arena = arena_or_stop();
-    arena_reset(part->arena, 0);
+    arena_reset(part->arena);
     part->items = allocated(arena_alloc(part->arena, page->count * sizeof *part->items));
     part->err = TALLY_OK;
     for (part->decoded = 0; part->decoded < page->count; part->decoded++) {
@@ -557,7 +557,7 @@ static enum tally_err begin_window(struct audit *audit, struct audit_window *win
 
     if (err != TALLY_OK) return err;
     audit_window_clear(window);
-    arena_reset(window->arena, 0);
+    arena_reset(window->arena);
     audit_window_load(window, audit->options->source, first);
     for (uint32_t i = 0; i < window->parts_count; i++)
         pool_submit(audit->pool, &window->decode, decode, &window->parts[i]);

@@ -236,7 +236,7 @@ static bool is_verified(struct mirror *mirror, struct arena *arena)
 {
     struct export_checkpoint latest;
 
-    arena_reset(arena, 0);
+    arena_reset(arena);
     if (tile_folder_note(mirror->folder, TILE_LATEST, arena, &latest) != TALLY_OK) return true;
     (void)pthread_mutex_lock(&mirror->lock);
     const bool same =

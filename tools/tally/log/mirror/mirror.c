@@ -194,7 +194,7 @@ enum tally_err mirror_verify(struct mirror *mirror, struct audit_result *ret_res
 {
     *ret_result = (struct audit_result){0};
     (void)pthread_mutex_lock(&mirror->verifying);
-    arena_reset(mirror->source.arena, 0);
+    arena_reset(mirror->source.arena);
     enum tally_err err = tile_folder_note(mirror->folder, TILE_LATEST, mirror->source.arena,
                                           &mirror->source.checkpoint);
 
@@ -732,7 +732,7 @@ enum tally_err mirror_record(struct mirror_reader *reader, uint64_t index, struc
 static enum tally_err peek(struct mirror_reader *reader, uint64_t index,
                            struct replay_item *ret_item, struct tally_diag *diag)
 {
-    arena_reset(reader->scratch, 0);
+    arena_reset(reader->scratch);
     return mirror_record(reader, index, reader->scratch, ret_item, diag);
 }
 
@@ -795,7 +795,7 @@ enum tally_err mirror_replay_to(struct mirror_reader *reader, struct ledger_repl
     ASSERT(size <= mirror_reader_size(reader) && !replay_waits(replay));
     for (uint64_t index = replay_size(replay);
          err == TALLY_OK && (index < size || replay_waits(replay)); index++) {
-        if (!replay_waits(replay)) arena_reset(batch, 0);
+        if (!replay_waits(replay)) arena_reset(batch);
         struct replay_item *item = allocated(arena_alloc(batch, sizeof *item));
 
         err = mirror_record(reader, index, batch, item, diag);

@@ -85,7 +85,7 @@ enum tally_err terms_add(struct terms *terms, const struct replay_item *item,
     if (terms->scratch == NULL) terms->scratch = arena_or_stop();
     const uint8_t type[2] = {(uint8_t)(event->type >> 8), (uint8_t)event->type};
 
-    arena_reset(terms->scratch, 0);
+    arena_reset(terms->scratch);
     terms->item = item;
     add(terms, MIRROR_SUBJECT, event->subject, strlen(event->subject));
     add(terms, MIRROR_TYPE, type, sizeof type);
@@ -162,7 +162,7 @@ enum tally_err terms_write(struct terms *terms, struct store *store, struct tall
     for (size_t at = 0; at < terms->count && err == TALLY_OK;)
         err = write_row(terms, &at, store, diag);
     terms->count = 0;
-    arena_reset(terms->arena, 0);
+    arena_reset(terms->arena);
     return err;
 }
 

@@ -285,7 +285,7 @@ static bool has_run_code(const void *ran_code, const char *version)
 enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                  struct provenance *ret_provenance)
 {
-    arena_reset(impact->entries.arena, 0);
+    arena_reset(impact->entries.arena);
     return version_provenance(&impact->entries, subject, ret_provenance);
 }
 

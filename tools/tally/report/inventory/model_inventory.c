@@ -393,7 +393,7 @@ static void add_models(struct survey *survey, const struct state_keys *paths, bo
         const uint64_t position = refused ? i : (uint64_t)paths->count + i;
         bool *selected = &page->selection.selected[position];
 
-        arena_reset(survey->of_model, 0);
+        arena_reset(survey->of_model);
         if (survey->selecting)
             *selected = (!refused || model.serving_count > 0) &&
                         matches_name(survey->filter, &model) && read_model(survey, &model) &&

@@ -46,7 +46,7 @@ const char *survey_copy(struct arena *arena, struct bytes text)
 
 const struct entries *survey_entries(struct survey *survey)
 {
-    arena_reset(survey->entries.arena, 0);
+    arena_reset(survey->entries.arena);
     return &survey->entries;
 }
 

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -25,6 +24,7 @@
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "log/cluster.h"
+#include "program/allocated.h"
 
 /* ---- log watch ------------------------------------------------------------------------- */
 
@@ -97,7 +97,7 @@ static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
     struct watched_file *file = &api->trust_file.watched;
 
     if (file->path == NULL || !watched_file_changed(file)) return TALLY_OK;
-    arena_reset(api->trust_arena, 0);
+    arena_reset(api->trust_arena);
     const enum tally_err err =
         disk_read_trust(file->path, LIMIT_TRUST_FILE_SIZE, api->trust_arena, &api->trust, diag);
     if (err == TALLY_OK)

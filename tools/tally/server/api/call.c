@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -19,6 +18,7 @@
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "log/mirror/mirror.h"
+#include "program/allocated.h"
 #include "server/api/guard.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -175,6 +175,7 @@ void call_begin(struct call *call, struct api *api, const struct caller *caller,
     *call = (struct call){.api = api,
                           .caller = *caller,
                           .request = request,
+                          .region = region_open(),
                           .parameters = json_object(),
                           .kept = json_array(),
                           .output = {.out = api->output->err,
@@ -208,6 +209,7 @@ struct http_response call_end(struct call *call, enum tally_err err)
     json_decref(call->kept);
     json_decref(call->parameters);
     json_decref(call->body);
+    region_close(call->region);
     arena_close(call->arena);
     return call->response;
 }

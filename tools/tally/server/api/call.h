@@ -10,6 +10,7 @@
 
 #include "formats/event/event_types.h"
 #include "http_server/message.h"
+#include "program/region.h"
 #include "server/api/api.h"
 #include "server/api/schema.h"
 #include "server/api/tokens.h"
@@ -27,7 +28,8 @@ struct call {
     bool has_moment;           /* the parameter `at` or `on` names a time, */
     uint64_t moment_ms;        /* which is this one, in milliseconds since 1970 */
     const struct http_request *request;
-    struct arena *arena; /* lives as long as the call */
+    struct arena *arena;   /* lives as long as the call, and has a size limit */
+    struct region *region; /* likewise, but without the limit */
     struct tally_diag diag;
     unsigned error_status; /* replaces the usual status of the error in `diag`; or 0 */
     /* For code that is shared with commands. Its reporter keeps the first error in `diag`, and

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
@@ -18,6 +17,7 @@
 #include "formats/event/delegation.h"
 #include "governance/authority/compromise.h"
 #include "governance/authority/person.h"
+#include "program/allocated.h"
 #include "server/api/api_mirror.h"
 #include "server/api/erased.h"
 #include "server/api/uploads.h"
@@ -164,7 +164,7 @@ static bool is_named_in_scope(struct guard *guard, const struct document_id *id)
     struct arena *scratch = NULL;
     bool has_first = false, admitted = false;
 
-    arena_reset(guard->arena, 0);
+    arena_reset(guard->arena);
     if (has_reader(guard) && is_ok(guard, arena_open(0, &scratch)))
         (void)is_ok(guard,
                     mirror_find(guard->reader, &query, guard->arena, &found, &guard->diag));
@@ -175,7 +175,7 @@ static bool is_named_in_scope(struct guard *guard, const struct document_id *id)
     for (size_t i = 0; i < found.count && !admitted && guard->err == TALLY_OK; i++) {
         struct arena *arena = has_first ? scratch : guard->arena;
 
-        arena_reset(scratch, 0);
+        arena_reset(scratch);
         if (!is_ok(guard, mirror_record(guard->reader, found.items[i].index, arena, &item,
                                         &guard->diag)) ||
             !names(guard, &item.event, arena, &id->hash))

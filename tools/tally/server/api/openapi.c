@@ -6,11 +6,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/routes.h"
 #include "server/api/write_request.h"
 

@@ -20,7 +20,7 @@
 
 /* ---- pages ----------------------------------------------------------------------------- */
 
-enum { PAGE_SIZE_MAX = 2 * 1024 * 1024, ARENA_SIZE_MAX = 32 * 1024 * 1024 };
+enum { PAGE_SIZE_MAX = 2 * 1024 * 1024 };
 
 /* Parses the `cursor` of a page. Returns false if it is invalid. */
 static bool page_cursor_parse(const char *text, struct tally_log_cursor *ret_cursor)
@@ -54,7 +54,7 @@ static enum tally_err print_page(struct call *call, const struct tally_log_resul
         struct record record;
         struct bytes json;
 
-        arena_reset(arena, ARENA_SIZE_MAX);
+        arena_reset(arena);
         const enum tally_err err =
             size < PAGE_SIZE_MAX
                 ? record_json_encode(bytes, false, rule_name, arena, &json, &call->diag)

@@ -8,7 +8,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
@@ -21,6 +20,7 @@
 #include "crypto/secret.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
+#include "program/allocated.h"
 
 #define SCOPE_WORD "scope="
 enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 256 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };

@@ -6,7 +6,6 @@
 #include <tally/effects.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "base/text/leak.h"
@@ -17,6 +16,7 @@
 #include "formats/event/event_leaks.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "program/allocated.h"
 #include "server/api/call.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <tally/receipt.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text/out_values.h"
 #include "client/recorder/recorder.h"

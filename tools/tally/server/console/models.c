@@ -402,7 +402,7 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
     struct record record;
     struct event event;
 
-    arena_reset(call->arena, 0);
+    arena_reset(call->arena);
     enum tally_err err = record_decode(bytes, call->arena, &record, &call->diag);
     if (err == TALLY_OK && record.kind == RECORD_EVENT) {
         err = record_event(&record, call->arena, &event, &call->diag);
@@ -515,7 +515,7 @@ static enum tally_err read_scope(struct listing *listing, bool *ret_partial)
                                   .incidents = call_keep(call, json_object()),
                                   .mistakes = call_keep(call, json_object()),
                                   .undecided = call_keep(call, json_object())};
-    arena_reset(call->arena, 0); /* the history of a model has no limit */
+    arena_remove_limit(call->arena); /* the history of a model has no limit */
     enum tally_err err = read_mistakes(scope);
 
     if (err == TALLY_OK) err = read_roots(scope);
@@ -570,7 +570,7 @@ enum tally_err models_records(struct call *call)
 
 static enum tally_err begin_version(struct call *call, const char **ret_version)
 {
-    arena_reset(call->arena, 0); /* the history of a version has no limit */
+    arena_remove_limit(call->arena); /* the history of a version has no limit */
     *ret_version = call_text(call, "version");
     if (*ret_version != NULL && event_subject_kind(*ret_version, NULL) == SUBJECT_VERSION)
         return TALLY_OK;

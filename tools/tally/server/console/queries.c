@@ -29,7 +29,6 @@
 
 enum {
     LOG_RECORDS_MAX = 500,
-    RECORD_ARENA_SIZE = 32 * 1024 * 1024,
     NODES_WAIT_MS = 2000,
     PROVE_WAIT_MS = 4000,
 };
@@ -163,7 +162,7 @@ static enum tally_err answer_log(struct call *call)
             const struct bytes record = bytes_of(page->records[i].data, page->records[i].size);
             struct bytes json = {0};
 
-            arena_reset(call->arena, RECORD_ARENA_SIZE);
+            arena_reset(call->arena);
             err = record_json_encode(record, false, rule_name, call->arena, &json, &call->diag);
             if (err == TALLY_OK)
                 (void)fprintf(out, "%.*s\n", (int)json.size, json.data);

@@ -16,7 +16,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
@@ -25,6 +24,7 @@
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
 #include "base/text/out_values.h"
+#include "program/allocated.h"
 #include "server/runtime/metrics.h"
 
 /* ---- opening a queue ---- */

@@ -186,7 +186,7 @@ enum tally_err deadlines_scan(struct deadlines *deadlines, struct notify_log *lo
     for (size_t i = 0; i < deadlines->count; i++) {
         bool over = false;
 
-        arena_reset(arena, 0);
+        arena_reset(arena);
         if (err == TALLY_OK) err = scan_record(&scan, &deadlines->records[i], arena, &over);
         if (over)
             buffer_release(deadlines->records[i].leaf);

@@ -103,7 +103,7 @@ static void warn_of_unknown_names(struct output *output, const struct notify_set
             char subject[LIMIT_SUBJECT_SIZE + 1];
 
             (void)snprintf(subject, sizeof subject, "%s%s", bare ? "principal/" : "", name);
-            arena_reset(arena, 0);
+            arena_reset(arena);
             if (is_known(reader, subject, arena)) continue;
             output_note(output,
                         "warning: the target %s lists %s in '%s', but the ledger has no such "
@@ -287,7 +287,7 @@ static enum tally_err resume_each(struct follow *follow, enum event_type type, u
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && matches.count == PAGE && query.from < size) {
-        arena_reset(arena, 0);
+        arena_reset(arena);
         err = mirror_find(reader, &query, arena, &matches, diag);
         for (size_t i = 0; err == TALLY_OK && i < matches.count; i++) {
             struct replay_item item;
@@ -346,7 +346,7 @@ static enum tally_err resume_approval(struct follow *follow, struct bytes key)
                                    bytes_of(key.data + skipped, key.size - skipped), &terms);
 
     if (err != TALLY_OK || deadlines_forget(terms.expires_ms, follow->now_ms)) return err;
-    arena_reset(follow->scratch, 0);
+    arena_reset(follow->scratch);
     err = mirror_record(follow->reader, terms.changed_index, follow->scratch, &item,
                         diag_of(follow));
     return err == TALLY_OK && item.event.type == EVENT_STAGE_TRANSITIONED
@@ -443,7 +443,7 @@ static enum tally_err resume_places(struct follow *follow)
     uint32_t count = 0;
     enum tally_err err = TALLY_OK;
 
-    arena_reset(follow->keys, 0);
+    arena_reset(follow->keys);
     for (const char *tag = place_tags; *tag != '\0' && err == TALLY_OK; tag++) {
         struct state_keys names;
 
@@ -452,7 +452,7 @@ static enum tally_err resume_places(struct follow *follow)
         for (uint32_t i = 0; i < names.count && err == TALLY_OK; i++) {
             struct key key = {*tag, names.items[i], 0};
 
-            arena_reset(follow->scratch, 0);
+            arena_reset(follow->scratch);
             err = *tag == 'j' ? resume_alias(follow, &key) : resume_endpoint(follow, &key);
             if (err == TALLY_OK) err = ARENA_APPEND(follow->keys, keys, count, key);
         }

@@ -257,7 +257,7 @@ static enum tally_err find_observation(const struct search *search,
     struct endpoint endpoint = {.count = 0};
 
     entries.arena = search->scratch;
-    arena_reset(search->scratch, 0);
+    arena_reset(search->scratch);
     const enum tally_err err = endpoint_get(&entries, search->endpoint, &endpoint);
 
     ret_item->name = NULL;
@@ -288,7 +288,7 @@ static enum tally_err find_since(const struct search *search, const struct serve
             break;
         }
         if (match->index >= item->index) continue;
-        arena_reset(search->scratch, 0);
+        arena_reset(search->scratch);
         const enum tally_err err =
             mirror_record(search->reader, match->index, search->scratch, &record, search->diag);
         const struct event_deployment *seen = &record.event.deployment;

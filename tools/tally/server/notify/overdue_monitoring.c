@@ -99,7 +99,7 @@ static enum tally_err scan_item(const struct scan *scan, const struct place *pla
     struct monitoring monitoring;
 
     if (item != monitoring_item(&place->served, item)) return TALLY_OK;
-    arena_reset(scan->entries.arena, 0);
+    arena_reset(scan->entries.arena);
     enum tally_err err =
         monitoring_read(log->reader, &scan->entries, replay_size(log->report.replay),
                         place->subject, item, &monitoring);

@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
+#include "program/allocated.h"
 #include "server/runtime/metrics.h"
 
 enum { MONITORING_WORKERS = 1, MONITORING_CONNECTIONS = 64, EXPIRY_INTERVAL_S = 600 };

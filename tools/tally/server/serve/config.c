@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/state_folder.h"
 #include "base/text/address.h"

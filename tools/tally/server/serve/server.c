@@ -22,7 +22,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"

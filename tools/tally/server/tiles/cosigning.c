@@ -12,7 +12,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -264,7 +263,7 @@ static enum tally_err advance_replay(struct status_replay *replay, bool witnesse
     const uint64_t reached = replay->ready ? checkpoint_size(replay) : 0;
 
     /* The folder's note can gain newer cosignatures without growing. */
-    arena_reset(replay->scratch, 0);
+    arena_reset(replay->scratch);
     if (replay->ready &&
         tile_folder_note(replay->folder, TILE_CHECKPOINT, replay->scratch, &note) == TALLY_OK &&
         bytes_equal(note.note, source->checkpoint.note))
@@ -272,7 +271,7 @@ static enum tally_err advance_replay(struct status_replay *replay, bool witnesse
     if (tile_folder_size(replay->folder, TILE_CHECKPOINT) == 0) return TALLY_E_NOT_FOUND;
     diag->text[0] = '\0';
     replay->ready = false;
-    arena_reset(source->arena, 0);
+    arena_reset(source->arena);
     enum tally_err err =
         tile_folder_note(replay->folder, TILE_CHECKPOINT, source->arena, &source->checkpoint);
 
@@ -310,7 +309,7 @@ static enum tally_err prove_answer(struct status_replay *replay,
 {
     struct receipt_parts parts = replay->parts;
 
-    arena_reset(replay->scratch, 0);
+    arena_reset(replay->scratch);
     enum tally_err err = replay->witnessed ? TALLY_OK : reach_past(replay, diag);
 
     if (err != TALLY_OK && err != TALLY_E_STALE) return fail_replay(replay, err, diag);

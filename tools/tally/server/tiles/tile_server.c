@@ -13,13 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
+#include "program/allocated.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 #include "server/tiles/cosigning.h"

@@ -716,7 +716,7 @@ enum tally_err witness_follow(struct witness_follower *follower, struct tally_di
     while (err == TALLY_OK) {
         bool records = false, alerts = false;
 
-        arena_reset(follower->arena, 0);
+        arena_reset(follower->arena);
         diag->text[0] = '\0';
         follower->polled_ms = clock_monotonic_ms();
         if (!witness->halted) err = run_round(follower, &records, diag);

@@ -278,7 +278,7 @@ static enum tally_err find_items(struct view *view, const struct resource *resou
         bool found = false;
 
         if (part != NULL && strstr(item->name, part) == NULL) continue;
-        arena_reset(view->entries.arena, 0);
+        arena_reset(view->entries.arena);
         err = locate(view, resource->kind, item, &found);
         if (found && item->index < size) items->list[kept++] = *item;
     }
@@ -296,7 +296,7 @@ static enum tally_err describe(struct view *view, const struct resource *resourc
     struct replay_item record;
 
     *ret_json = view->item = NULL;
-    arena_reset(view->entries.arena, 0);
+    arena_reset(view->entries.arena);
     enum tally_err err = resource->describe(view, item);
 
     if (err == TALLY_OK && view->invalid) return TALLY_E_NO_MEMORY;
