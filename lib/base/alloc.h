@@ -13,7 +13,7 @@
 /* Set the function that alloc_failed() calls. Only a node has one: libtally neither calls nor
  * exports this function. */
 void alloc_on_failure(void (*handler)(void));
-/* Buffers and arenas call this when malloc() has failed. A size limit never leads here. */
+/* Buffers, and arenas without a size limit, call this when malloc() has failed. */
 void alloc_failed(void);
 
 /* Make space for `count` items in an array from malloc(), which may be NULL with a capacity of

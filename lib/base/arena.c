@@ -78,7 +78,7 @@ enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
     struct arena *arena = calloc(1, sizeof *arena);
 
     if (arena == NULL) {
-        alloc_failed();
+        if (size_max == 0) alloc_failed();
         return TALLY_E_NO_MEMORY;
     }
     arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
@@ -137,7 +137,7 @@ static struct chunk *next_chunk(struct arena *arena, size_t size)
         free_chunks(kept);
         chunk = malloc(sizeof *chunk + capacity);
         if (chunk == NULL) {
-            alloc_failed();
+            if (arena->size_max == SIZE_MAX) alloc_failed();
             return NULL;
         }
         chunk->size = capacity;

@@ -450,7 +450,7 @@ static void pass_head(struct http_connection *connection)
     reading->request.peer = connection->peer;
     if (all->tls != NULL)
         http_tls_client_names(all->tls, bufferevent_openssl_get_ssl(connection->stream),
-                              reading->arena, &reading->request);
+                              region_arena(reading->region), &reading->request);
     all->calls.on_head(all->calls.context, connection, reading);
 }
 
@@ -615,10 +615,11 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd,
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     connection->ended = false;
     connection->stream =
-        allocated(all->tls == NULL ? bufferevent_socket_new(all->base, fd, flags)
-                                   : bufferevent_openssl_socket_new(
-                                         all->base, fd, allocated(http_tls_accept(all->tls)),
-                                         BUFFEREVENT_SSL_ACCEPTING, flags));
+        all->tls == NULL ? bufferevent_socket_new(all->base, fd, flags)
+                         : bufferevent_openssl_socket_new(all->base, fd,
+                                                          allocated(http_tls_accept(all->tls)),
+                                                          BUFFEREVENT_SSL_ACCEPTING, flags);
+    ALLOCATED(connection->stream != NULL);
     (void)bufferevent_set_max_single_write(connection->stream, WRITE_SIZE);
     bufferevent_setcb(connection->stream, on_input, on_sent, on_event, connection);
     begin_reading(connection, all->options->request_ms);

@@ -14,15 +14,15 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/arena.h"
 #include "base/count.h"
 #include "base/text/text.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "wire/http/url.h"
 
 /* ---- the URL and the headers ----------------------------------------------------------- */
 
-static struct http_fields split_fields(struct arena *arena, char *name, const char *end)
+static struct http_fields split_fields(struct region *region, char *name, const char *end)
 {
     struct http_field *items = NULL;
     uint32_t count = 0;
@@ -32,8 +32,7 @@ static struct http_fields split_fields(struct arena *arena, char *name, const ch
 
         if (value == end) return (struct http_fields){items, count};
         size_t size = strlen(value);
-        items = allocated(arena_grow(arena, items, count, sizeof *items));
-        items[count++] = (struct http_field){name, value};
+        REGION_APPEND(region, items, count, (struct http_field){name, value});
         name = value + size + 1;
         while (size > 0 && (value[size - 1] == ' ' || value[size - 1] == '\t'))
             value[--size] = '\0';
@@ -73,38 +72,38 @@ static bool is_ambiguous(const struct http_request *request)
     return length != NULL && !consists_of(length, "0123456789");
 }
 
-static const char *percent_decode(struct arena *arena, const char *text, bool plus_is_space)
+static const char *percent_decode(struct region *region, const char *text, bool plus_is_space)
 {
     char *decoded = allocated(evhttp_uridecode(text, plus_is_space, NULL));
-    const char *copy = allocated(arena_strdup(arena, decoded));
+    const char *copy = region_strdup(region, decoded);
 
     free(decoded);
     return copy;
 }
 
-static struct http_fields copy_query(struct arena *arena, const char *query)
+static struct http_fields copy_query(struct region *region, const char *query)
 {
-    char *rest = query == NULL ? NULL : allocated(arena_strdup(arena, query)), *value;
+    char *rest = query == NULL ? NULL : region_strdup(region, query), *value;
     struct http_field *items = NULL;
     uint32_t count = 0;
 
     while ((value = strsep(&rest, "&")) != NULL) {
         if (value[0] == '\0') continue;
         const char *name = strsep(&value, "=");
-        items = allocated(arena_grow(arena, items, count, sizeof *items));
-        items[count++] =
-            (struct http_field){percent_decode(arena, name, true),
-                                value == NULL ? "" : percent_decode(arena, value, true)};
+        REGION_APPEND(
+            region, items, count,
+            (struct http_field){percent_decode(region, name, true),
+                                value == NULL ? "" : percent_decode(region, value, true)});
     }
     return (struct http_fields){items, count};
 }
 
-static bool copy_url(char *url, struct arena *arena, struct http_request *request)
+static bool copy_url(char *url, struct region *region, struct http_request *request)
 {
     if (url[0] != '/' || url[1] == '/' || strstr(url, "%00") != NULL) return false;
     url[strcspn(url, "#")] = '\0';
-    request->path = percent_decode(arena, strsep(&url, "?"), false);
-    request->query = copy_query(arena, url);
+    request->path = percent_decode(region, strsep(&url, "?"), false);
+    request->query = copy_query(region, url);
     return true;
 }
 
@@ -159,11 +158,11 @@ static int refuse_head_size(struct http_reader *reader, unsigned status)
 static int convert_head(struct http_reader *reader)
 {
     struct http_request *request = &reader->state.request;
-    struct arena *arena = reader->state.arena;
+    struct region *region = reader->state.region;
     char *url = reader->texts, host[HTTP_HOST_SIZE];
     const size_t url_size = strlen(url);
 
-    request->headers = split_fields(arena, url + url_size + 1, url + reader->texts_size);
+    request->headers = split_fields(region, url + url_size + 1, url + reader->texts_size);
     /* Each header has two NULs in place of ": " and CRLF. */
     if (reader->texts_size - 1 + 2 * request->headers.count > reader->head_max)
         return refuse_head_size(reader, 431);
@@ -173,13 +172,13 @@ static int convert_head(struct http_reader *reader)
         return set_refusal(reader, 400,
                            "the request has a malformed or repeated header, or "
                            "the length of its body is ambiguous");
-    if (!copy_url(url, arena, request))
+    if (!copy_url(url, region, request))
         return set_refusal(reader, 400,
                            "the URL is malformed; use the form "
                            "/PATH?NAME=VALUE&NAME=VALUE, without %00");
     const char *authority = http_header(request, "Host");
     http_host(authority == NULL ? "" : authority, host);
-    request->host = allocated(arena_strdup(arena, host));
+    request->host = region_strdup(region, host);
     return 0;
 }
 
@@ -350,7 +349,7 @@ struct http_reader *http_reader_open(size_t head_max)
         .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)},
         .head_max = head_max == 0 ? HTTP_HEAD_SIZE : head_max,
         .url_max = head_max == 0 ? HTTP_URL_SIZE - 1 : head_max};
-    ALLOCATED(arena_open(0, &reader->state.arena) == TALLY_OK);
+    reader->state.region = region_open();
     llhttp_init(&reader->parser, HTTP_REQUEST, &callbacks);
     reader->parser.data = reader;
     return reader;
@@ -360,7 +359,7 @@ void http_reader_close(struct http_reader *reader)
 {
     if (reader == NULL) return;
     if (reader->body != NULL) evbuffer_free(reader->body);
-    arena_close(reader->state.arena);
+    region_close(reader->state.region);
     free(reader);
 }
 

@@ -6,8 +6,8 @@
 #define HTTP_SERVER_READER_H
 
 #include "http_server/message.h"
+#include "program/region.h"
 
-struct arena;
 struct evbuffer;
 struct http_reader;
 
@@ -27,7 +27,7 @@ enum http_progress {
 /* What has been read. It is valid until http_reader_close(). */
 struct http_reading {
     struct http_request request; /* its method, path, query, headers, host and body */
-    struct arena *arena;         /* holds these texts */
+    struct region *region;       /* holds these texts */
     struct http_refusal refusal;
     size_t body_bound; /* after http_reader_allow(): the size that the body can reach */
     bool keep_alive;

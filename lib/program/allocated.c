@@ -34,7 +34,7 @@ struct arena *arena_or_stop(void)
 {
     struct arena *arena = NULL;
 
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
+    if (arena_open(0, &arena) != TALLY_OK) alloc_stop();
     return arena;
 }
 

@@ -21,13 +21,41 @@
 /* Report that memory ran out, and exit without running any cleanup. */
 _Noreturn void alloc_stop(void);
 
-/* Exit unless the condition holds. */
-#define ALLOCATED(condition) ((condition) ? (void)0 : alloc_stop())
+/* Hide the functions that allocate from an arena until the end of the block, so that a call to
+ * one does not compile. tools/dev/exits.py finds the results that arrive indirectly. */
+#define FORBID_ARENA_CALLS                                                                     \
+    enum {                                                                                     \
+        arena_open,                                                                            \
+        arena_alloc,                                                                           \
+        arena_zalloc,                                                                          \
+        arena_copy,                                                                            \
+        arena_strdup,                                                                          \
+        arena_printf,                                                                          \
+        arena_vprintf,                                                                         \
+        arena_list,                                                                            \
+        arena_grow,                                                                            \
+        arena_extend,                                                                          \
+        map_put                                                                                \
+    }
 
-/* Return `pointer`, or exit if it is NULL. */
-static inline void *allocated(void *pointer)
+/* Exit unless the condition holds. */
+#define ALLOCATED(condition)                                                                   \
+    do {                                                                                       \
+        FORBID_ARENA_CALLS;                                                                    \
+        if (!(condition)) alloc_stop();                                                        \
+    } while (0)
+
+/* Yield `pointer`, or exit if it is NULL. Uses cannot be nested. */
+#define allocated(pointer)                                                                     \
+    ({                                                                                         \
+        FORBID_ARENA_CALLS;                                                                    \
+        pointer_or_stop(pointer);                                                              \
+    })
+
+/* For this folder only. */
+static inline void *pointer_or_stop(void *pointer)
 {
-    ALLOCATED(pointer != NULL);
+    if (pointer == NULL) alloc_stop();
     return pointer;
 }
 

@@ -27,25 +27,25 @@ void region_reset(struct region *region)
 
 void *region_alloc(struct region *region, size_t size)
 {
-    return allocated(arena_alloc(region_arena(region), size));
+    return pointer_or_stop(arena_alloc(region_arena(region), size));
 }
 
 void *region_zalloc(struct region *region, size_t count, size_t size)
 {
-    return allocated(arena_zalloc(region_arena(region), count, size));
+    return pointer_or_stop(arena_zalloc(region_arena(region), count, size));
 }
 
 struct bytes region_copy(struct region *region, struct bytes bytes)
 {
     const struct bytes copy = arena_copy(region_arena(region), bytes);
 
-    ALLOCATED(copy.data != NULL);
+    if (copy.data == NULL) alloc_stop();
     return copy;
 }
 
 char *region_strdup(struct region *region, const char *text)
 {
-    return allocated(arena_strdup(region_arena(region), text));
+    return pointer_or_stop(arena_strdup(region_arena(region), text));
 }
 
 char *region_printf(struct region *region, const char *format, ...)
@@ -55,14 +55,14 @@ char *region_printf(struct region *region, const char *format, ...)
     va_start(arguments, format);
     char *text = arena_vprintf(region_arena(region), format, arguments);
     va_end(arguments);
-    return allocated(text);
+    return pointer_or_stop(text);
 }
 
 void region_extend(struct region *region, void *items_address, uint32_t count, size_t size)
 {
     uint8_t *items;
 
-    ALLOCATED(arena_extend(region_arena(region), items_address, count, size));
+    if (!arena_extend(region_arena(region), items_address, count, size)) alloc_stop();
     /* A list that its owner has shortened still holds an old item here. */
     memcpy(&items, items_address, sizeof items);
     memset(items + count * size, 0, size);
@@ -70,5 +70,5 @@ void region_extend(struct region *region, void *items_address, uint32_t count, s
 
 void *region_map_put(struct region *region, struct map *map, const char *key, size_t value_size)
 {
-    return allocated(map_put(region_arena(region), map, key, value_size));
+    return pointer_or_stop(map_put(region_arena(region), map, key, value_size));
 }

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/arena.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "store/store_internal.h"
 
 /* A heap's key is this prefix and the heap's number (u64). Its value is an array of
@@ -28,17 +28,18 @@ struct index_buffer {
     pthread_mutex_t lock;    /* held to change bins, or to read them from other threads */
     struct bin bins[INDEX_BUFFER_BINS];
     /* Only the writer uses the fields below. */
-    size_t turn;          /* the bin that is written next */
-    size_t come;          /* keys added since a bin was last written */
-    uint64_t first, next; /* heaps on the disk */
-    struct arena *arena;  /* for one put */
+    size_t turn;           /* the bin that is written next */
+    size_t come;           /* keys added since a bin was last written */
+    uint64_t first, next;  /* heaps on the disk */
+    struct region *region; /* for one put */
 };
 
 struct index_buffer *index_buffer_open(void)
 {
     struct index_buffer *index_buffer = calloc(1, sizeof *index_buffer);
 
-    ALLOCATED(index_buffer != NULL && arena_open(0, &index_buffer->arena) == TALLY_OK);
+    ALLOCATED(index_buffer != NULL);
+    index_buffer->region = region_open();
     (void)pthread_mutex_init(&index_buffer->writing, NULL);
     (void)pthread_mutex_init(&index_buffer->lock, NULL);
     return index_buffer;
@@ -48,7 +49,7 @@ void index_buffer_close(struct index_buffer *index_buffer)
 {
     if (index_buffer == NULL) return;
     index_buffer_clear(index_buffer);
-    arena_close(index_buffer->arena);
+    region_close(index_buffer->region);
     (void)pthread_mutex_destroy(&index_buffer->lock);
     (void)pthread_mutex_destroy(&index_buffer->writing);
     free(index_buffer);
@@ -177,7 +178,7 @@ static bool is_buffered_index_key(const struct store_put *put)
 
 static void *take(struct index_buffer *index_buffer, size_t size)
 {
-    return allocated(arena_alloc(index_buffer->arena, size));
+    return region_alloc(index_buffer->region, size);
 }
 
 static struct bytes make_heap(struct index_buffer *index_buffer, const struct store_put *puts,
@@ -242,7 +243,7 @@ enum tally_err index_buffer_put(struct index_buffer *index_buffer, struct store 
                                 const struct store_put *puts, size_t count,
                                 struct tally_diag *diag)
 {
-    arena_reset(index_buffer->arena);
+    region_reset(index_buffer->region);
     const struct bytes heap = make_heap(index_buffer, puts, count);
     const size_t keys = heap.size / sizeof(struct entry);
 

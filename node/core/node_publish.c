@@ -11,6 +11,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- checkpoints ----------------------------------------------------------------------- */
 
@@ -182,10 +183,11 @@ bool node_log_key_due(const struct node *node)
 struct buffer *node_log_key_config(const struct node *node)
 {
     const struct publish_config *now = publish_now(node->publish);
-    struct arena *arena = arena_or_stop();
-    struct buffer *config = allocated(buffer_copy(ledger_config_name_log_key(
-        &now->cluster, bytes_of(now->bytes, now->bytes_size), node->log_key, arena)));
+    struct region *region = region_open();
+    struct buffer *config = allocated(buffer_copy(
+        ledger_config_name_log_key(&now->cluster, bytes_of(now->bytes, now->bytes_size),
+                                   node->log_key, region_arena(region))));
 
-    arena_close(arena);
+    region_close(region);
     return config;
 }

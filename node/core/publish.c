@@ -26,6 +26,7 @@
 #include "formats/receipt/trust_file.h"
 #include "ledger/ledger.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- the members and their policy ------------------------------------------------------ */
 
@@ -110,13 +111,14 @@ enum tally_err publish_config_change(const struct publish_config *now, struct by
 enum tally_err publish_config_follow(const struct publish_config *now, struct bytes proof,
                                      struct publish_config *ret_next, struct tally_diag *diag)
 {
-    struct arena *arena = arena_or_stop();
-    struct trust *trust = allocated(arena_alloc(arena, sizeof *trust));
-    struct config_proof *proven = allocated(arena_alloc(arena, sizeof *proven));
+    struct region *region = region_open();
+    struct trust *trust = region_alloc(region, sizeof *trust);
+    struct config_proof *proven = region_alloc(region, sizeof *proven);
     const struct ledger_config *config = &proven->config;
     enum tally_err err = trust_parse(now->trust_text, strlen(now->trust_text), trust, diag);
 
-    if (err == TALLY_OK) err = config_proof_check(trust, proof, arena, proven, diag);
+    if (err == TALLY_OK)
+        err = config_proof_check(trust, proof, region_arena(region), proven, diag);
     if (err == TALLY_OK &&
         (config->version != now->cluster.version + 1 ||
          memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0))
@@ -125,7 +127,7 @@ enum tally_err publish_config_follow(const struct publish_config *now, struct by
                  "cluster configuration version %llu does not follow version %llu",
                  (unsigned long long)config->version, (unsigned long long)now->cluster.version);
     if (err == TALLY_OK) err = publish_config_change(now, proven->encoded, ret_next, diag);
-    arena_close(arena);
+    region_close(region);
     return err;
 }
 

@@ -30,6 +30,7 @@
 #include "formats/event/level.h"
 #include "ledger/read/search_cache.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -302,14 +303,14 @@ void run_request_drop(struct served_request *request)
 {
     if (request == NULL) return;
     client_net_reply(request->client, (struct bytes){0});
-    arena_close(request->arena);
+    region_close(request->region);
     free(request);
 }
 
 void run_inbox_free(struct inbox *inbox)
 {
     buffer_release(inbox->batch);
-    arena_close(inbox->applied.arena);
+    region_close(inbox->applied.region);
     free(inbox);
 }
 

@@ -37,6 +37,7 @@
 #include "net/client_net.h"
 #include "net/peer_net.h"
 #include "net/readers.h"
+#include "program/region.h"
 #include "run/fair_queue.h"
 #include "run/jobs/jobs.h"
 #include "run/monitor/log.h"
@@ -59,8 +60,8 @@ enum {
 struct served_request {
     struct access *access; /* of the node */
     struct client_request *client;
-    struct arena *arena;
-    struct rpc_request rpc; /* decoded; borrows from the client's bytes and the arena */
+    struct region *region;
+    struct rpc_request rpc; /* decoded; borrows from the client's bytes and the region */
     uint64_t arrived_ms;
     bool reading;                    /* waiting until all acknowledged writes are applied */
     uint32_t events_count;           /* append */

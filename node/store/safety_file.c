@@ -87,8 +87,8 @@ static void journal_path_of(const char *path, char ret_path[PATH_MAX])
 }
 
 /* Append the blocks of an entry. */
-static void read_blocks(struct bytes entry, struct arena *arena,
-                        struct safety_file_blocks *blocks)
+static enum tally_err read_blocks(struct bytes entry, struct arena *arena,
+                                  struct safety_file_blocks *blocks)
 {
     struct bytes_reader reader = bytes_reader(entry.data, entry.size);
 
@@ -96,8 +96,9 @@ static void read_blocks(struct bytes entry, struct arena *arena,
     for (;;) {
         const struct bytes block = bytes_get_sized(&reader, 4);
 
-        if (reader.bad) return;
-        ALLOCATED(ARENA_APPEND(arena, blocks->items, blocks->count, block) == TALLY_OK);
+        if (reader.bad) return TALLY_OK;
+        if (ARENA_APPEND(arena, blocks->items, blocks->count, block) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
 }
 
@@ -134,11 +135,12 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
     char path[PATH_MAX];
 
     journal_path_of(safety_file_path, path);
-    const enum tally_err err = journal_read(path, arena, &entries, diag);
+    enum tally_err err = journal_read(path, arena, &entries, diag);
     if (err != TALLY_OK) return err;
     qsort(entries.items, entries.count, sizeof *entries.items, oldest_first);
     for (size_t i = 0; i < entries.count; i++) {
-        read_blocks(entries.items[i], arena, &carried);
+        err = read_blocks(entries.items[i], arena, &carried);
+        if (err != TALLY_OK) return err;
         if (read_promise(entries.items[i], content)) continue;
         return fail(diag, TALLY_E_CORRUPT, "journal %s belongs to a different node", path);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "program/region.h"
 #include "sim/world.h"
 
 /* When a job of this kind is done: writes come one after another, so do applies. */
@@ -210,7 +211,7 @@ static void do_apply(struct machine *machine, const struct node_action *action)
     event.applied.count = applied.count;
     event.applied.level = applied.level;
     if (!machine_crashes(machine, CRASH_APPLIED)) machine_step(machine, &event);
-    arena_close(applied.arena);
+    region_close(applied.region);
 }
 
 static void do_publish(struct machine *machine, const struct node_action *action)

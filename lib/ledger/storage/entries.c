@@ -4,7 +4,6 @@
 
 #include "base/work.h"
 #include "governance/state/subject.h"
-#include "program/allocated.h"
 
 static const enum store_family families[] = {
     [ENTRY_STATE] = STORE_STATE, [ENTRY_META] = STORE_META, [ENTRY_RECORD] = STORE_RECORDS};
@@ -15,6 +14,7 @@ struct keys {
     struct arena *arena;
     struct bytes *items; /* each is followed by a NUL */
     uint32_t count;
+    enum tally_err err; /* TALLY_E_NO_MEMORY if a key is missing from `items` */
 };
 
 static void add_pending(void *context, struct bytes key, struct bytes value)
@@ -22,16 +22,20 @@ static void add_pending(void *context, struct bytes key, struct bytes value)
     struct keys *keys = context;
 
     (void)value;
-    if (!bytes_begin_with(key, keys->prefix)) return;
+    if (keys->err != TALLY_OK || !bytes_begin_with(key, keys->prefix)) return;
     key = arena_copy(keys->arena, key);
-    ALLOCATED(key.data != NULL);
-    ALLOCATED(ARENA_APPEND(keys->arena, keys->items, keys->count, key) == TALLY_OK);
+    if (key.data == NULL)
+        keys->err = TALLY_E_NO_MEMORY;
+    else
+        keys->err = ARENA_APPEND(keys->arena, keys->items, keys->count, key);
 }
 
 static bool add_stored(void *context, struct bytes key, struct bytes value)
 {
-    add_pending(context, key, value);
-    return true;
+    struct keys *keys = context;
+
+    add_pending(keys, key, value);
+    return keys->err == TALLY_OK;
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -52,6 +56,7 @@ static enum tally_err collect_keys(struct store *store, struct ledger_state *pen
 
     if (err != TALLY_OK) return err;
     if (pending != NULL) state_pending(pending, add_pending, &keys);
+    if (keys.err != TALLY_OK) return keys.err;
     if (keys.count > 0) qsort(keys.items, keys.count, sizeof *keys.items, compare_keys);
     for (uint32_t i = 0; i < keys.count; i++)
         if (kept == 0 || !bytes_equal(keys.items[i], keys.items[kept - 1]))

@@ -21,6 +21,7 @@
 #include "formats/record/recovered_genesis.h"
 #include "ledger/read/scrub.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/data/recovered.h"
 #include "run/jobs/jobs.h"
 #include "run/run_internal.h"
@@ -39,7 +40,7 @@ struct check {
     const char *shown; /* what the last line of progress was about, or NULL */
     struct run_checked *checked;
     struct arena *arena; /* of one block */
-    struct arena *kept;  /* for the whole check */
+    struct region *kept; /* for the whole check */
     struct store *store;
     struct ledger *ledger;
     struct ledger_identity identity;
@@ -69,8 +70,8 @@ static enum tally_err check_marker(const struct check *check)
     struct bytes why = text_bytes("");
 
     if (!run_rebuild_wanted(check->data)) return TALLY_OK;
-    (void)!disk_read(RUN_PATH(check->data, "damaged"), MARKER_SIZE_MAX, check->kept, &why,
-                     NULL);
+    (void)!disk_read(RUN_PATH(check->data, "damaged"), MARKER_SIZE_MAX,
+                     region_arena(check->kept), &why, NULL);
     return fail(check->diag, TALLY_E_CORRUPT, "the node found damage while it was running: %s",
                 (const char *)why.data);
 }
@@ -101,7 +102,7 @@ static bool open_if_torn(struct check *check, const char *db)
     struct safety_file_blocks carried = {0};
 
     (void)safety_file_remains(RUN_PATH(check->data, "witness"), check->keys.incarnation,
-                              check->kept, &carried);
+                              region_arena(check->kept), &carried);
     return run_open_if_torn(db, &check->safety_file.log, carried, &check->store);
 }
 
@@ -114,7 +115,8 @@ static enum tally_err check_open(struct check *check)
     if (err == TALLY_OK) err = ledger_open(check->store, &check->ledger, check->diag);
     if (err == TALLY_OK) err = ledger_wait(check->ledger, check->diag);
     if (err == TALLY_OK) {
-        err = ledger_read_identity(check->store, check->kept, &check->identity, check->diag);
+        err = ledger_read_identity(check->store, region_arena(check->kept), &check->identity,
+                                   check->diag);
     }
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key implies a database */
     if (err != TALLY_OK) return err;
@@ -131,8 +133,7 @@ static enum tally_err add_signers(struct check *check, struct bytes encoded)
     enum tally_err err = ledger_config_decode(encoded, check->arena, &config, check->diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < config.members_count; i++)
-        err =
-            ARENA_APPEND(check->kept, check->signers, check->signers_count, config.members[i]);
+        REGION_APPEND(check->kept, check->signers, check->signers_count, config.members[i]);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err; /* a malformed one is Void */
 }
 
@@ -317,9 +318,9 @@ static enum tally_err check_root(struct check *check, const char *who, uint64_t 
 
 static enum tally_err check_checkpoint(struct check *check, struct bytes note)
 {
-    struct publish_config *members = allocated(arena_alloc(check->kept, sizeof *members));
-    struct trust *trust = allocated(arena_alloc(check->kept, sizeof *trust));
-    struct trust_checkpoint *found = allocated(arena_zalloc(check->kept, 1, sizeof *found));
+    struct publish_config *members = region_alloc(check->kept, sizeof *members);
+    struct trust *trust = region_alloc(check->kept, sizeof *trust);
+    struct trust_checkpoint *found = region_zalloc(check->kept, 1, sizeof *found);
 
     if (note.size == 0) return TALLY_OK;
     enum tally_err err = publish_config_load(&check->identity, &check->keys,
@@ -344,7 +345,7 @@ static enum tally_err check_signed(struct check *check)
 {
     struct node_start start;
     enum tally_err err = job_start(check->store, check->ledger, &check->safety_file,
-                                   check->kept, &start, check->diag);
+                                   region_arena(check->kept), &start, check->diag);
 
     if (err != TALLY_OK) return err;
     check->checked->lost_to = start.lost.index;
@@ -366,7 +367,7 @@ enum tally_err run_check(const char *data, struct run_checked *ret_checked,
     *ret_checked = (struct run_checked){0};
     ret_checked->halted = run_halt_check(data, &halt) == TALLY_E_SPLIT_VIEW;
     if (err == TALLY_OK) err = arena_open(0, &check.arena);
-    if (err == TALLY_OK) err = arena_open(0, &check.kept);
+    check.kept = region_open();
     if (err == TALLY_OK) err = check_files(&check);
     ret_checked->ballast = run_ballast_whole(data);
     if (err == TALLY_OK) err = check_open(&check);
@@ -381,6 +382,6 @@ enum tally_err run_check(const char *data, struct run_checked *ret_checked,
     store_close(check.store);
     secret_wipe(&check.keys, sizeof check.keys);
     arena_close(check.arena);
-    arena_close(check.kept);
+    region_close(check.kept);
     return err;
 }

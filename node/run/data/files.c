@@ -14,6 +14,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "formats/event/level.h"
+#include "program/region.h"
 #include "run/data/recovered.h"
 #include "run/run_internal.h"
 
@@ -58,7 +59,7 @@ static enum tally_err apply_up_to(struct run *run, uint64_t to, uint64_t step,
 
         run_space_before_write(run);
         err = stuck_try_apply(run, from, end, false, &applied, &suspect, diag);
-        arena_close(applied.arena);
+        region_close(applied.region);
         if (suspect) {
             *ret_suspect = from;
             break;

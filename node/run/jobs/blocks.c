@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/jobs/jobs.h"
 
 /* ---- writing --------------------------------------------------------------------------- */
@@ -180,36 +181,35 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
 
 /* ---- applying -------------------------------------------------------------------------- */
 
-static void *copy(struct arena *arena, const void *data, size_t size)
+static void *copy(struct region *region, const void *data, size_t size)
 {
-    return size == 0 ? NULL : memcpy(allocated(arena_alloc(arena, size)), data, size);
+    return size == 0 ? NULL : memcpy(region_alloc(region, size), data, size);
 }
 
 /* Copy the parts of a result that live in the ledger's arena. */
-static void copy_result(struct ledger_block_result *result, struct arena *arena)
+static void copy_result(struct ledger_block_result *result, struct region *region)
 {
     struct ledger_event_result *events =
-        copy(arena, result->events, result->events_count * sizeof *events);
+        copy(region, result->events, result->events_count * sizeof *events);
 
     for (uint32_t i = 0; i < result->events_count; i++)
-        events[i].failed_rules = copy(arena, events[i].failed_rules,
+        events[i].failed_rules = copy(region, events[i].failed_rules,
                                       events[i].failed_rules_count * sizeof(uint16_t));
     result->events = events;
-    result->pending.data = copy(arena, result->pending.data, result->pending.size);
-    result->config.data = copy(arena, result->config.data, result->config.size);
+    result->pending.data = copy(region, result->pending.data, result->pending.size);
+    result->config.data = copy(region, result->config.data, result->config.size);
 }
 
 enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t from, uint64_t to,
                          bool verified, struct job_applied *ret_applied,
                          struct tally_diag *diag)
 {
-    struct job_applied applied = {.arena = arena_or_stop()};
+    struct job_applied applied = {.region = region_open()};
     enum tally_err err = TALLY_OK;
     size_t unwritten = 0; /* bytes of blocks; their changes take several times as much memory */
 
     ASSERT(from <= to);
-    applied.results =
-        allocated(arena_zalloc(applied.arena, to - from + 1, sizeof *applied.results));
+    applied.results = region_zalloc(applied.region, to - from + 1, sizeof *applied.results);
     for (uint64_t index = from; index <= to && err == TALLY_OK; index++) {
         struct ledger_block_result *result = &applied.results[applied.count++];
         struct buffer *block = NULL;
@@ -217,7 +217,7 @@ enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t fr
         err = store_hold(store, index, &block, diag);
         if (err != TALLY_OK) break;
         err = ledger_apply(ledger, buffer_bytes(block), verified, result, diag);
-        if (err == TALLY_OK) copy_result(result, applied.arena);
+        if (err == TALLY_OK) copy_result(result, applied.region);
         unwritten += block->size;
         buffer_release(block);
         if (err != TALLY_OK || unwritten < LIMIT_BLOCK_SIZE) continue;
@@ -229,6 +229,6 @@ enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t fr
     if (err == TALLY_OK)
         *ret_applied = applied;
     else
-        arena_close(applied.arena);
+        region_close(applied.region);
     return err;
 }

@@ -19,6 +19,7 @@
 #include "formats/record/block.h"
 #include "ledger/apply/trial.h"
 #include "ledger/ledger.h"
+#include "program/region.h"
 #include "run/jobs/proof_cache.h"
 #include "store/store.h"
 
@@ -108,8 +109,8 @@ TALLY_NODISCARD enum tally_err job_read(struct store *store, const struct node_a
 struct job_applied {
     struct ledger_block_result *results;
     size_t count;
-    struct arena *arena; /* holds the results; the caller closes it */
-    uint32_t level;      /* feature level of the next record */
+    struct region *region; /* holds the results; the caller closes it */
+    uint32_t level;        /* feature level of the next record */
 };
 /* APPLY blocks from..to of the store and flush. Errors: as ledger_apply; see run/stuck.h. */
 TALLY_NODISCARD enum tally_err job_apply(struct store *store, struct ledger *ledger,

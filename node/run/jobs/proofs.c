@@ -14,7 +14,6 @@
 #include "ledger/apply/drill.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
-#include "program/allocated.h"
 #include "run/jobs/jobs.h"
 
 /* ---- the stored checkpoint ------------------------------------------------------------- */
@@ -92,11 +91,10 @@ static enum tally_err make_receipt(struct store *store, uint64_t index, struct b
                     (unsigned long long)size);
     if (err == TALLY_OK) err = ledger_read_next_leaf(store, index, arena, leaf, diag);
     if (err == TALLY_OK) err = ledger_leaf_signers(arena, leaf);
-    if (err == TALLY_OK && leaf->nodes == NULL)
-        leaf->nodes = allocated(arena_zalloc(arena, 1, sizeof *leaf->nodes));
-    if (err == TALLY_OK)
-        err = ledger_read_inclusion(store, index, size, leaf->nodes, path, &parts.path_count,
-                                    diag);
+    if (err != TALLY_OK) return err;
+    if (leaf->nodes == NULL) leaf->nodes = arena_zalloc(arena, 1, sizeof *leaf->nodes);
+    if (leaf->nodes == NULL) return TALLY_E_NO_MEMORY;
+    err = ledger_read_inclusion(store, index, size, leaf->nodes, path, &parts.path_count, diag);
     if (err != TALLY_OK) return err;
     show_leaf(leaf, &parts.extra);
     return receipt_format(&parts, arena, ret_proof);
@@ -293,10 +291,11 @@ enum tally_err job_recovery_next(struct store *store, uint64_t *index, struct ar
         ledger_read_allowed(store, EVENT_LEDGER_RECOVERED, index, arena, &event, diag);
 
     if (err != TALLY_OK) return err;
-    struct root_history *history = allocated(arena_zalloc(arena, 1, sizeof *history));
-    struct trust *known = allocated(arena_zalloc(arena, 1, sizeof *known));
+    struct root_history *history = arena_zalloc(arena, 1, sizeof *history);
+    struct trust *known = arena_zalloc(arena, 1, sizeof *known);
     struct receipt_parts parts = {.index = *index};
 
+    if (history == NULL || known == NULL) return TALLY_E_NO_MEMORY;
     err = read_extra(store, *index, arena, &parts.extra, diag);
     if (err == TALLY_OK)
         err = read_history(store, *index,

@@ -14,6 +14,7 @@
 #include "formats/record/body.h"
 #include "ledger/apply/batch_cache.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/jobs/jobs.h"
 
 /* ---- a received block ------------------------------------------------------------------ */
@@ -28,18 +29,18 @@ static bool faultless(const struct body *body)
 static bool verify_events(const struct tally_hash *ledger_id, struct buffer *block,
                           struct batch_cache *batch_cache, struct tally_diag *diag)
 {
-    struct arena *arena = arena_or_stop();
+    struct region *region = region_open();
     struct body body = {0};
-    enum tally_err err =
-        body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body, diag);
+    enum tally_err err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id,
+                                     region_arena(region), &body, diag);
 
     if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, diag);
     ALLOCATED(err != TALLY_E_NO_MEMORY);
     if (err != TALLY_OK || !faultless(&body)) {
-        arena_close(arena);
+        region_close(region);
         return false;
     }
-    batch_cache_put(batch_cache, body.parts, body.parts_count, arena, block);
+    batch_cache_put(batch_cache, body.parts, body.parts_count, region_arena(region), block);
     return true;
 }
 
@@ -94,9 +95,10 @@ static enum tally_err ask_ledger(struct store *store, const struct rate_limits *
                                  struct job_ingress *to, struct tally_diag *diag)
 {
     struct ledger_event_result *results =
-        allocated(arena_zalloc(arena, batch->events_count, sizeof *results));
+        arena_zalloc(arena, batch->events_count, sizeof *results);
 
     *to = (struct job_ingress){.events_count = batch->events_count};
+    if (results == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = ledger_ingress(store, batch, arena, &to->known, results, diag);
     if (err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS) {
         to->refused = err;
@@ -104,7 +106,8 @@ static enum tally_err ask_ledger(struct store *store, const struct rate_limits *
     }
     if (err != TALLY_OK) return err;
     if (!to->known) return find_admission(store, limits, batch, arena, &to->admission, diag);
-    to->events = allocated(arena_zalloc(arena, batch->events_count, sizeof *to->events));
+    to->events = arena_zalloc(arena, batch->events_count, sizeof *to->events);
+    if (to->events == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < batch->events_count; i++) {
         node_answer_fill(&to->events[i], &results[i]);
         if (results[i].index > to->index_max) to->index_max = results[i].index;
@@ -145,13 +148,13 @@ static enum tally_err examine(struct arrival *arrival)
     if (err == TALLY_OK) err = trial_run(setup->trials, &request, &result, arrival->diag);
     if (err != TALLY_E_FAULT) return err;
     const struct event *event = &batch->events[result.position];
+    const char *actor = arena_strdup(arrival->arena, event->actor);
 
+    if (actor == NULL) return TALLY_E_NO_MEMORY;
     to->known = false;
     to->refused = TALLY_E_FAULT;
-    to->fault =
-        (struct job_fault){.position = result.position,
-                           .event_hash = event->hash,
-                           .actor = allocated(arena_strdup(arrival->arena, event->actor))};
+    to->fault = (struct job_fault){
+        .position = result.position, .event_hash = event->hash, .actor = actor};
     return TALLY_OK;
 }
 
@@ -159,18 +162,18 @@ enum tally_err job_ingress(const struct job_ingress_setup *setup, struct buffer 
                            struct arena *arena, struct job_ingress *ret_ingress,
                            struct tally_diag *diag)
 {
-    struct arena *own = arena_or_stop();
-    struct body_part *part = allocated(arena_zalloc(own, 1, sizeof *part));
-    enum tally_err err =
-        batch_check(buffer_bytes(batch), setup->ledger_id, own, &part->batch, diag);
+    struct region *own = region_open();
+    struct body_part *part = region_zalloc(own, 1, sizeof *part);
+    enum tally_err err = batch_check(buffer_bytes(batch), setup->ledger_id, region_arena(own),
+                                     &part->batch, diag);
 
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK)
         err = examine(&(struct arrival){setup, &part->batch, arena, ret_ingress, diag});
     if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK &&
         ret_ingress->admission.barred.events_count == 0)
-        batch_cache_put(setup->batch_cache, part, 1, own, batch);
+        batch_cache_put(setup->batch_cache, part, 1, region_arena(own), batch);
     else
-        arena_close(own);
+        region_close(own);
     return err;
 }

@@ -20,6 +20,7 @@
 #include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 
 enum tally_err run_client_open(const struct node_keys *keys, const char *url,
@@ -212,7 +213,8 @@ void serve_answer_proofs(struct run *run, struct served_request *request,
     uint32_t level = 0;
     size_t count = 0;
 
-    if (checkpoint.size > 0) links = copy_links(run, known, request->arena, &count, &record);
+    if (checkpoint.size > 0)
+        links = copy_links(run, known, region_arena(request->region), &count, &record);
     /* Verifiers that predate level 4 refuse a proof file with a chain. */
     if (links != NULL && ledger_read_level(run->store, &level, NULL) == TALLY_OK &&
         level >= LEVEL_ELIGIBILITY) {
@@ -226,8 +228,9 @@ void serve_answer_proofs(struct run *run, struct served_request *request,
         }
         /* A response can overtake the apply thread, which stores the proof from the same
          * checkpoint. */
-        if (record != 0 && job_receipt(run->store, record, checkpoint, request->arena, &leaf,
-                                       &newest, NULL) == TALLY_OK)
+        if (record != 0 &&
+            job_receipt(run->store, record, checkpoint, region_arena(request->region), &leaf,
+                        &newest, NULL) == TALLY_OK)
             links[count++] = serve_lend(newest);
         response->chain = (struct rpc_configs){links, count};
     }

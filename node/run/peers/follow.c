@@ -20,6 +20,7 @@
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/data/recovered.h"
 #include "run/peers/config_proofs.h"
 #include "run/run_internal.h"
@@ -135,14 +136,14 @@ void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoin
 void serve_configs(struct run *run, struct served_request *request)
 {
     enum { PROOFS_MAX = 256 };
-    struct tally_bytes *proofs = arena_zalloc(request->arena, PROOFS_MAX, sizeof *proofs);
+    struct tally_bytes *proofs = region_zalloc(request->region, PROOFS_MAX, sizeof *proofs);
     struct rpc_response response = {.kind = RPC_CONFIGS, .configs.proofs = proofs};
     size_t size = 0;
 
     for (uint64_t version = request->rpc.config_version + 1;
-         proofs != NULL && response.configs.proofs_count < PROOFS_MAX && size < ANSWER_SIZE_MAX;
-         version++) {
-        const struct bytes proof = run_follow_proof(run, version, request->arena);
+         response.configs.proofs_count < PROOFS_MAX && size < ANSWER_SIZE_MAX; version++) {
+        const struct bytes proof =
+            run_follow_proof(run, version, region_arena(request->region));
 
         /* The proof of a recovery does not depend on earlier ones, which may be lost. */
         if (proof.data == NULL && version < run->follow.recovered_version) continue;

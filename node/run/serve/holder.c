@@ -13,6 +13,7 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 
@@ -172,8 +173,8 @@ static void respond(void *context, void *held)
     enum tally_err err = access_check(run->access, request->client, RPC_CHECK, &diag);
 
     if (err == TALLY_OK)
-        err = ledger_check(run->store, request->arena, &request->rpc.question, clock_wall_ms(),
-                           &response.answer, NULL, &diag);
+        err = ledger_check(run->store, region_arena(request->region), &request->rpc.question,
+                           clock_wall_ms(), &response.answer, NULL, &diag);
     if (serve_if_error(run, request, err, &diag)) return;
     response.member_urls = other_members(run, urls);
     serve_answer(request, &response);

@@ -11,7 +11,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 
 /* ---- receipts ---- */
@@ -46,18 +46,18 @@ static enum tally_err read_proofs(struct run *run, struct served_request *reques
                                   struct tally_diag *diag)
 {
     const struct tally_prove_query *prove = &request->rpc.prove;
-    struct tally_bytes *more =
-        allocated(arena_zalloc(request->arena, prove->count, sizeof *more));
+    struct tally_bytes *more = region_zalloc(request->region, prove->count, sizeof *more);
     struct tally_hash *growth =
-        allocated(arena_zalloc(request->arena, LIMIT_PROOF_HASHES, sizeof *growth));
+        region_zalloc(request->region, LIMIT_PROOF_HASHES, sizeof *growth);
     struct ledger_leaf leaf = {.block = 0};
     uint32_t count = 0;
     size_t size = 0;
 
     for (uint32_t i = 0; i < prove->count && size < PROOFS_SIZE_MAX; i++) {
         struct bytes proof = {0};
-        const enum tally_err err = job_receipt(run->store, prove->index + i, checkpoint,
-                                               request->arena, &leaf, &proof, diag);
+        const enum tally_err err =
+            job_receipt(run->store, prove->index + i, checkpoint, region_arena(request->region),
+                        &leaf, &proof, diag);
 
         if (err == TALLY_E_NOT_FOUND && i > 0) break; /* no more are covered */
         if (err != TALLY_OK) return err;
@@ -140,10 +140,11 @@ static enum tally_err prove_check(struct run *run, struct served_request *reques
     if (large && clock_monotonic_ms() > request->arrived_ms + PROVE_STATUS_PROOF_MS)
         return fail(diag, TALLY_E_TIMEOUT,
                     "too many checks are waiting for a large status proof");
-    return job_prove_check(
-        run->store, ledger_state_tree(run->ledger), large ? run->large_proofs : run->proofs,
-        &request->rpc.question, checkpoint, yes_size_min, clock_wall_ms(),
-        large ? PROOF_LIMIT_FULL : PROOF_LIMIT_SMALL, request->arena, &response->answer, diag);
+    return job_prove_check(run->store, ledger_state_tree(run->ledger),
+                           large ? run->large_proofs : run->proofs, &request->rpc.question,
+                           checkpoint, yes_size_min, clock_wall_ms(),
+                           large ? PROOF_LIMIT_FULL : PROOF_LIMIT_SMALL,
+                           region_arena(request->region), &response->answer, diag);
 }
 
 /* Returns false unless the shared checkpoint proves a yes. A no always gets the newest one,
@@ -191,7 +192,7 @@ static enum tally_err prove_status_proof(struct run *run, struct served_request 
     if (request->rpc.kind == RPC_CHECK)
         return prove_check(run, request, checkpoint, 0, response, diag);
     err = job_prove_subject(run->store, state_tree, request->rpc.subject, checkpoint,
-                            request->arena, &proof, diag);
+                            region_arena(request->region), &proof, diag);
     if (err == TALLY_OK) err = serve_find_subject(run, request, response, diag);
     response->subject.proof = serve_lend(proof);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err; /* absence is proven too */

@@ -21,6 +21,7 @@
 #include "governance/state/subject.h"
 #include "ledger/read/search.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
@@ -93,7 +94,7 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
     if (err != TALLY_OK) bytes = rpc_error_encode(err, diag.text, NULL);
     client_net_reply(request->client, bytes == NULL ? (struct bytes){0} : buffer_bytes(bytes));
     buffer_release(bytes);
-    arena_close(request->arena);
+    region_close(request->region);
     free(request);
 }
 
@@ -134,12 +135,12 @@ static void answer_append(struct run *run, struct served_request *request,
                           const struct node_answer_event *events, uint32_t count,
                           struct bytes checkpoint)
 {
-    struct tally_outcome *outcomes = arena_zalloc(request->arena, count, sizeof *outcomes);
-    struct tally_bytes *proofs = arena_zalloc(request->arena, count, sizeof *proofs);
+    struct tally_outcome *outcomes = region_zalloc(request->region, count, sizeof *outcomes);
+    struct tally_bytes *proofs = region_zalloc(request->region, count, sizeof *proofs);
     struct rpc_response response = {.kind = RPC_APPEND};
     struct ledger_leaf leaf = {.block = 0};
     struct tally_diag diag = {{0}};
-    enum tally_err err = outcomes == NULL || proofs == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    enum tally_err err = TALLY_OK;
     char url[LIMIT_URL_SIZE + 1] = "";
 
     /* The member that forwarded the request makes the receipts itself. */
@@ -158,8 +159,8 @@ static void answer_append(struct run *run, struct served_request *request,
         if (checkpoint.size > 0) {
             struct bytes proof = {0};
 
-            err = job_receipt(run->store, events[i].index, checkpoint, request->arena, &leaf,
-                              &proof, &diag);
+            err = job_receipt(run->store, events[i].index, checkpoint,
+                              region_arena(request->region), &leaf, &proof, &diag);
             proofs[i] = serve_lend(proof);
         }
     }
@@ -235,7 +236,7 @@ static bool take_outcomes(struct served_request *request, const struct rpc_respo
         response->append.outcomes_count != request->events_count)
         return false;
     request->known =
-        allocated(arena_zalloc(request->arena, request->events_count, sizeof *request->known));
+        region_zalloc(request->region, request->events_count, sizeof *request->known);
     for (uint32_t i = 0; i < request->events_count; i++) {
         const struct tally_outcome *from = &response->append.outcomes[i];
         struct node_answer_event *to = &request->known[i];
@@ -262,7 +263,8 @@ static void serve_forward_answer(struct run *run, struct served_request *request
         .message = "cannot decode the leader's response; send the identical request again"};
     struct rpc_response response;
     uint64_t index_max = 0;
-    const enum tally_err err = rpc_response_decode(bytes, request->arena, &response, NULL);
+    const enum tally_err err =
+        rpc_response_decode(bytes, region_arena(request->region), &response, NULL);
 
     if (err == TALLY_OK && response.code != TALLY_OK) {
         serve_answer(request, &response);
@@ -290,7 +292,8 @@ static void serve_append(struct run *run, struct served_request *request)
                                             .trials = run->trials,
                                             .wall_ms = clock_wall_ms()};
     const uint64_t began_ms = clock_monotonic_ms();
-    enum tally_err err = job_ingress(&setup, batch, request->arena, &ingress, &diag);
+    enum tally_err err =
+        job_ingress(&setup, batch, region_arena(request->region), &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
         ingress.events_count > NODE_PROOF_EVENTS_MAX)
@@ -406,7 +409,8 @@ static enum tally_err read_record(struct run *run, struct served_request *reques
         memcpy(hash.bytes, get->event_hash, sizeof hash.bytes);
         err = ledger_read_event_index(run->store, &hash, &index, diag);
     }
-    if (err == TALLY_OK) err = ledger_read_leaf(run->store, index, request->arena, &leaf, diag);
+    if (err == TALLY_OK)
+        err = ledger_read_leaf(run->store, index, region_arena(request->region), &leaf, diag);
     if (err == TALLY_OK) err = ledger_read_size(run->store, &response->get.size, diag);
     response->get.index = index;
     response->get.record = serve_lend(leaf.record);
@@ -420,7 +424,7 @@ static enum tally_err read_log(struct run *run, struct served_request *request,
     const struct tally_log_query *query = &request->rpc.log;
     uint64_t indexes[RPC_LOG_LIMIT_MAX];
     struct tally_bytes *records =
-        allocated(arena_zalloc(request->arena, RPC_LOG_LIMIT_MAX, sizeof *records));
+        region_zalloc(request->region, RPC_LOG_LIMIT_MAX, sizeof *records);
     struct ledger_leaf leaf = {.block = 0};
     struct ledger_found found = {.indexes = indexes};
     size_t size = 0;
@@ -432,7 +436,8 @@ static enum tally_err read_log(struct run *run, struct served_request *request,
     ret_log->next = found.next;
     ret_log->records = records;
     for (uint32_t i = 0; i < found.count && err == TALLY_OK; i++) {
-        err = ledger_read_next_leaf(run->store, indexes[i], request->arena, &leaf, diag);
+        err = ledger_read_next_leaf(run->store, indexes[i], region_arena(request->region),
+                                    &leaf, diag);
         if (err != TALLY_OK) break;
         size += leaf.record.size;
         if (i > 0 && size > LOG_SIZE_MAX) {
@@ -463,7 +468,7 @@ static void serve_log(struct run *run, struct served_request *request, bool wait
 static enum tally_err read_key(struct run *run, struct served_request *request,
                                struct rpc_response *response, struct tally_diag *diag)
 {
-    struct ledger_key *key = allocated(arena_alloc(request->arena, sizeof *key));
+    struct ledger_key *key = region_alloc(request->region, sizeof *key);
     const enum tally_err err = ledger_read_key(run->store, request->rpc.key_id, key, diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_UNKNOWN_KEY : err;
@@ -525,9 +530,9 @@ static enum tally_err find_decision(void *context)
     struct ledger_event_result result = {0};
     uint64_t deadline_ms = clock_monotonic_ms() + REMARKS_MS;
     const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
-    const enum tally_err err =
-        ledger_ask(query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
-                   query->request->arena, &result, &response->ask.slip, query->diag);
+    const enum tally_err err = ledger_ask(
+        query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
+        region_arena(query->request->region), &result, &response->ask.slip, query->diag);
 
     if (err != TALLY_OK) return err;
     response->ask.outcome = (struct tally_outcome){
@@ -549,13 +554,13 @@ static enum tally_err find_decision(void *context)
 static enum tally_err find_effects(void *context)
 {
     const struct query *query = context;
-    struct arena *arena = query->request->arena;
-    struct tally_effects *effects = allocated(arena_alloc(arena, sizeof *effects));
+    struct region *region = query->request->region;
+    struct tally_effects *effects = region_alloc(region, sizeof *effects);
     uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
     const struct ledger_effects_options options = search_until(query->run, &deadline_ms);
     const enum tally_err err =
         ledger_effects(query->run->store, query->request->rpc.event, clock_wall_ms(), &options,
-                       arena, effects, query->diag);
+                       region_arena(region), effects, query->diag);
 
     if (err == TALLY_OK) query->response->ask.effects = effects;
     return err;
@@ -565,8 +570,8 @@ static enum tally_err dry_run(struct run *run, struct served_request *request,
                               struct rpc_response *response, struct tally_diag *diag)
 {
     struct query query = {run, request, response, diag};
-    enum tally_err err =
-        trial_ask(run->trials, request->rpc.event, clock_wall_ms(), request->arena, diag);
+    enum tally_err err = trial_ask(run->trials, request->rpc.event, clock_wall_ms(),
+                                   region_arena(request->region), diag);
 
     if (err == TALLY_OK) err = trap_run(find_decision, &query, diag);
     if (err != TALLY_OK || response->kind != RPC_EFFECTS) return err;
@@ -581,7 +586,7 @@ static enum tally_err read_list(void *context)
     const struct query *query = context;
     const struct rpc_request *rpc = &query->request->rpc;
     struct store *store = query->run->store;
-    struct arena *arena = query->request->arena;
+    struct arena *arena = region_arena(query->request->region);
     struct rpc_response *to = query->response;
     struct tally_diag *diag = query->diag;
     const uint64_t now_ms = clock_wall_ms();
@@ -613,7 +618,7 @@ static void dispatch(struct run *run, struct served_request *request)
 {
     const struct rpc_request *rpc = &request->rpc;
     struct store *store = run->store;
-    struct arena *arena = request->arena;
+    struct arena *arena = region_arena(request->region);
     const uint64_t now_ms = clock_wall_ms();
     struct rpc_response response = {.kind = rpc->kind};
     struct tally_diag diag = {{0}};
@@ -688,9 +693,9 @@ void serve_request(struct run *run, struct client_request *client)
     request->client = client;
     request->access = run->access;
     request->arrived_ms = clock_monotonic_ms();
-    request->arena = arena_or_stop();
-    enum tally_err err =
-        rpc_request_decode(client_request_bytes(client), request->arena, &request->rpc, &diag);
+    request->region = region_open();
+    enum tally_err err = rpc_request_decode(
+        client_request_bytes(client), region_arena(request->region), &request->rpc, &diag);
     const enum rpc_kind kind = err == TALLY_OK ? request->rpc.kind : RPC_NONE;
 
     request->reading = err == TALLY_OK && (request->rpc.fresh || request->rpc.hold_ms > 0);

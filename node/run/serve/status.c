@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "crypto/sign.h"
 #include "formats/event/level.h"
+#include "program/region.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 
@@ -107,7 +108,7 @@ void serve_status(struct run *run, struct served_request *request)
                                 : status->members[i].heard_ms_ago,
         };
     }
-    if (job_checkpoint(run->store, request->arena, &checkpoint) == TALLY_OK)
+    if (job_checkpoint(run->store, region_arena(request->region), &checkpoint) == TALLY_OK)
         to->checkpoint = serve_lend(checkpoint);
     to->ledger = run->ledger_name;
     memcpy(to->ledger_id, run->publish.ledger_id.bytes, 32);
@@ -137,7 +138,8 @@ void serve_status(struct run *run, struct served_request *request)
     access_describe(run->access, to);
     to->scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     to->scrubbed_records = atomic_load(&run->scrubbed.records);
-    if (ledger_read_identity(run->store, request->arena, &identity, NULL) == TALLY_OK) {
+    if (ledger_read_identity(run->store, region_arena(request->region), &identity, NULL) ==
+        TALLY_OK) {
         to->config = serve_lend(identity.config);
     }
     if (ledger_read_next_member(run->store, &to->next_member, NULL) != TALLY_OK) {

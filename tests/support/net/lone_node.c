@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/buffer.h"
 #include "formats/event/level.h"
+#include "program/region.h"
 #include "store/store.h"
 #include "support/store_mem.h"
 
@@ -289,7 +290,7 @@ static void do_apply(struct lone_node *lone, const struct node_action *action)
     event.applied.count = applied.count;
     event.applied.level = applied.level;
     lone_node_step(lone, &event);
-    arena_close(applied.arena);
+    region_close(applied.region);
 }
 
 static void do_job(struct lone_node *lone, const struct node_action *action, bool ok)

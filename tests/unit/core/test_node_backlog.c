@@ -1,5 +1,6 @@
 /* Goal: a flood of large batches delays neither checks nor small appends, and a check still
  * sees every block that another member may have applied. Method: support/net/lone_node.h. */
+#include "program/region.h"
 #include "support/check_main.h"
 #include "support/net/lone_node.h"
 
@@ -106,7 +107,7 @@ START_TEST(a_proof_does_not_use_a_checkpoint_that_the_store_has_passed)
     ck_assert(job_checkpoint_is_current(lone.store, read));
     ck_assert_int_eq(job_apply(lone.store, lone.ledger, large, large, true, &applied, NULL),
                      TALLY_OK);
-    arena_close(applied.arena);
+    region_close(applied.region);
     ck_assert(!job_checkpoint_is_current(lone.store, read));
 }
 END_TEST

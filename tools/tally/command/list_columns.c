@@ -18,12 +18,12 @@
 #include "formats/event/level.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 struct comparison {
     struct cluster cluster;
     const struct list_line *line;
-    struct arena *arena;
+    struct region *region;
     json_t *facts;
     struct tally_diag *diag;
     const struct event *registration; /* of the version; read for the first cell */
@@ -72,7 +72,7 @@ static bool is_plan(const struct list_line *line)
 /* Returns as much of a text as a message has room for. */
 static const char *printable(const struct comparison *with, const char *text)
 {
-    char *copy = allocated(arena_printf(with->arena, "%.64s", text));
+    char *copy = region_printf(with->region, "%.64s", text);
     struct bytes whole = text_bytes(copy);
 
     while (!bytes_utf8(whole.data, whole.size)) whole.size--; /* a character was cut */
@@ -101,7 +101,7 @@ static enum tally_err compare_text(const struct comparison *with, const char *st
 static enum tally_err compare_name(const struct comparison *with, enum event_subject_kind kind,
                                    const char *stated, const char *subject)
 {
-    char *lower = allocated(arena_strdup(with->arena, stated));
+    char *lower = region_strdup(with->region, stated);
 
     for (char *c = lower; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
     const char *name = workflow_bare_name(kind, lower);
@@ -118,7 +118,7 @@ static enum tally_err read_newest(const struct comparison *with, struct history_
 {
     const struct history_event *item = NULL;
     const enum tally_err err =
-        search_first(with->cluster, &search, with->arena, &item, with->diag);
+        search_first(with->cluster, &search, region_arena(with->region), &item, with->diag);
 
     if (err != TALLY_OK) return err;
     if (item == NULL) {
@@ -176,7 +176,7 @@ static const char *path_of_cell(const struct comparison *with)
         home_expand(with->cell, false, &expanded, NULL) == TALLY_OK ? expanded : with->cell;
     const int folder = path[0] == '/' ? 0 : (int)(text_last_segment(list) - list);
 
-    path = allocated(arena_printf(with->arena, "%.*s%s", folder, list, path));
+    path = region_printf(with->region, "%.*s%s", folder, list, path);
     free(expanded);
     return path;
 }
@@ -307,12 +307,15 @@ static const struct {
 };
 
 enum tally_err list_columns_compare(struct cluster cluster, const struct list_line *line,
-                                    struct arena *arena, json_t *facts, struct tally_diag *diag)
+                                    json_t *facts, struct tally_diag *diag)
 {
     const struct history_search registered = {.subject = line->version,
                                               .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED)};
-    struct comparison with = {
-        .cluster = cluster, .line = line, .arena = arena, .facts = facts, .diag = diag};
+    struct comparison with = {.cluster = cluster,
+                              .line = line,
+                              .region = region_open(),
+                              .facts = facts,
+                              .diag = diag};
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < COUNT(columns); i++) {
@@ -326,5 +329,6 @@ enum tally_err list_columns_compare(struct cluster cluster, const struct list_li
             if (err == TALLY_OK) err = columns[i].compare(&with);
         }
     }
+    region_close(with.region);
     return err;
 }

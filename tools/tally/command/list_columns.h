@@ -18,12 +18,12 @@ struct list_line {
     const char *version; /* the subject that the row names */
 };
 
-/* Each cell that cannot be compared adds a text to the member "notes" of `facts`. The arena is
- * for temporary data. Errors: TALLY_E_MISMATCH (the row describes something else, as the diag
- * explains), TALLY_E_NOT_FOUND (the version is not registered), those of history_read(). */
+/* Each cell that cannot be compared adds a text to the member "notes" of `facts`. Errors:
+ * TALLY_E_MISMATCH (the row describes something else, as the diag explains), TALLY_E_NOT_FOUND
+ * (the version is not registered), those of history_read(). */
 TALLY_NODISCARD enum tally_err list_columns_compare(struct cluster cluster,
                                                     const struct list_line *line,
-                                                    struct arena *arena, struct json_t *facts,
+                                                    struct json_t *facts,
                                                     struct tally_diag *diag);
 
 #endif

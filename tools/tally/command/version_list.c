@@ -209,8 +209,7 @@ static enum tally_err compare_lines(struct list *list, struct row *row, struct t
 
     for (uint32_t i = 0; err == TALLY_OK && i < row->lines_count; i++) {
         line.row = &row->lines[i];
-        err = list_columns_compare(cluster_of(list->submit.client), &line, list->scratch,
-                                   row->facts, diag);
+        err = list_columns_compare(cluster_of(list->submit.client), &line, row->facts, diag);
     }
     if (err != TALLY_E_MISMATCH) return err;
     settle(row, LEFT_OUT, diag->text);

@@ -24,6 +24,7 @@
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "review/document_view.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
@@ -102,7 +103,8 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     *report = (struct report){.output = output, .kind = kind, .keys = json_object()};
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
-    report->arena = arena_or_stop();
+    report->region = region_open();
+    report->arena = region_arena(report->region);
     for (int i = 0; i < REPORT_SCOPES; i++)
         report->scopes[i] =
             (struct report_scope){.table = &report->table, .section = TABLE_SCOPES + i};
@@ -123,7 +125,7 @@ void report_close(struct report *report)
     spool_close(&report->rows);
     spool_close(&report->kept);
     table_close(&report->table);
-    arena_close(report->arena);
+    region_close(report->region);
 }
 
 const struct entries *report_entries(struct report *report)
@@ -154,9 +156,11 @@ bool report_inside(const struct report *report, uint64_t time_ms)
            (!report->has_to || time_ms < report->to_ms);
 }
 
-bool text_set_add(struct arena *arena, text_set *set, const char *text)
+bool text_set_add(struct region *region, text_set *set, const char *text)
 {
-    return MAP_GET(set, text) == NULL && allocated(MAP_PUT(arena, set, text)) != NULL;
+    if (MAP_GET(set, text) != NULL) return false;
+    (void)REGION_MAP_PUT(region, set, text);
+    return true;
 }
 
 bool report_is_origin(enum event_rel rel)
@@ -165,18 +169,18 @@ bool report_is_origin(enum event_rel rel)
            rel == REL_MERGES;
 }
 
-void report_add_origins(const struct event *event, struct arena *arena, text_set *origins)
+void report_add_origins(const struct event *event, struct region *region, text_set *origins)
 {
     char run[LIMIT_SUBJECT_SIZE + 1];
 
     if (event->type == EVENT_DATASET_REGISTERED)
         for (uint32_t i = 0; i < event->derived_from.count; i++)
-            (void)text_set_add(arena, origins, event->derived_from.items[i]);
+            (void)text_set_add(region, origins, event->derived_from.items[i]);
     if (event->type != EVENT_VERSION_REGISTERED) return;
-    (void)text_set_add(arena, origins, event->version_registered.base);
-    if (subject_run(event, run)) (void)text_set_add(arena, origins, run);
+    (void)text_set_add(region, origins, event->version_registered.base);
+    if (subject_run(event, run)) (void)text_set_add(region, origins, run);
     for (uint32_t i = 0; i < event->version_registered.merged_count; i++)
-        (void)text_set_add(arena, origins, event->version_registered.merged[i].version);
+        (void)text_set_add(region, origins, event->version_registered.merged[i].version);
 }
 
 bool report_recipe(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1])

@@ -22,6 +22,7 @@
 #include "ledger/views/naming.h"
 #include "log/mirror/mirror.h"
 #include "output/output.h"
+#include "program/region.h"
 #include "report/spool.h"
 #include "report/table.h"
 
@@ -86,9 +87,10 @@ struct report {
     bool (*abandoned)(void *context);
     void *context;
     const struct report_kind *kind;
-    struct arena *arena;
-    struct spool rows; /* JSON objects with the kind's columns */
-    uint64_t printed;  /* rows */
+    struct region *region;
+    struct arena *arena; /* the same memory, for functions that take an arena */
+    struct spool rows;   /* JSON objects with the kind's columns */
+    uint64_t printed;    /* rows */
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
@@ -169,11 +171,11 @@ extern const struct report_kind report_inventory;
 typedef MAP_OF(bool) text_set;
 /* Add a subject, a hash or another short text. Returns whether it is new. The arena must have
  * no limit, because a failed allocation stops the program. */
-bool text_set_add(struct arena *arena, text_set *set, const char *text);
+bool text_set_add(struct region *region, text_set *set, const char *text);
 /* Return whether a reference of this kind names an origin of a run or version. */
 bool report_is_origin(enum event_rel rel);
 /* Add the other origins of a data set or a version, which its payload names. */
-void report_add_origins(const struct event *event, struct arena *arena, text_set *origins);
+void report_add_origins(const struct event *event, struct region *region, text_set *origins);
 /* Write the subject of the recipe by which the event approves a version; false if none. */
 bool report_recipe(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Keep a copy of a record until the end of the audit. Errors: those of spool_add(). */

@@ -7,7 +7,7 @@
 #include "crypto/sign.h"
 #include "ledger/views/delegations.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
@@ -47,8 +47,8 @@ static const char *name_of(struct report *report, const char *what, const char *
 static void begin_span(struct report *report, const char *name, struct holding holding)
 {
     struct access *access = report->state;
-    struct span **open = allocated(MAP_PUT(report->arena, &access->open, name));
-    struct span *span = allocated(arena_alloc(report->arena, sizeof *span));
+    struct span **open = REGION_MAP_PUT(report->region, &access->open, name);
+    struct span *span = region_alloc(report->region, sizeof *span);
     const bool expires = holding.expires_ms != 0;
     json_t *row =
         json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:o, s:s, s:s, s:s, s:s}", "what",

@@ -29,12 +29,13 @@
 #include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "report/needs.h"
 #include "report/report.h"
 
 /* What belongs to a bundle. It is report->state, also of a pack. */
 struct bundle {
-    struct arena *arena;
+    struct region *region;
     text_set subjects;        /* with all their records */
     MAP_OF(uint64_t) records; /* individual ones, by their index in decimal */
     struct tally_hash root;   /* of the version; zeros until it is registered */
@@ -44,16 +45,16 @@ struct bundle {
 static struct bundle *bundle_open(struct report *report)
 {
     if (report->state == NULL)
-        report->state = allocated(arena_zalloc(report->arena, 1, sizeof(struct bundle)));
+        report->state = region_zalloc(report->region, 1, sizeof(struct bundle));
     struct bundle *bundle = report->state;
 
-    bundle->arena = report->arena;
+    bundle->region = report->region;
     return bundle;
 }
 
 static void add_subject(struct bundle *bundle, const char *subject)
 {
-    (void)text_set_add(bundle->arena, &bundle->subjects, subject);
+    (void)text_set_add(bundle->region, &bundle->subjects, subject);
 }
 
 static void add_record(struct bundle *bundle, uint64_t index)
@@ -61,7 +62,7 @@ static void add_record(struct bundle *bundle, uint64_t index)
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
-    *(uint64_t *)allocated(MAP_PUT(bundle->arena, &bundle->records, number)) = index;
+    *REGION_MAP_PUT(bundle->region, &bundle->records, number) = index;
 }
 
 /* Returns the static text of the column `part`, such as "evaluation". */
@@ -354,7 +355,7 @@ static enum tally_err find_origins(struct report *report, const struct replay_it
         if (subject != NULL && report_is_origin(event->refs[i].rel))
             add_subject(bundle, subject);
     }
-    report_add_origins(event, report->arena, &bundle->subjects);
+    report_add_origins(event, report->region, &bundle->subjects);
     return TALLY_OK;
 }
 
@@ -542,7 +543,7 @@ static void push_subject(void *context, const struct replay_item *item)
 /* Years of results refer to the same few events, each of which is read only once. */
 static void follow_ref(struct search *search, const struct event_ref *ref)
 {
-    if (text_set_add(search->report->arena, &search->followed, OUT_HEX(ref->event_hash.bytes)))
+    if (text_set_add(search->report->region, &search->followed, OUT_HEX(ref->event_hash.bytes)))
         needs_event(search->needs, &ref->event_hash, push_subject, search);
 }
 
@@ -567,7 +568,7 @@ static void follow_origins(void *context, const struct replay_item *item)
 
     for (uint32_t i = 0; i < item->event.refs_count; i++)
         if (report_is_origin(item->event.refs[i].rel)) follow_ref(search, &item->event.refs[i]);
-    report_add_origins(&item->event, search->report->arena, &search->bundle.subjects);
+    report_add_origins(&item->event, search->report->region, &search->bundle.subjects);
 }
 
 /* Most records of a subject lead nowhere, and are not read here. */
@@ -608,9 +609,9 @@ static void push_keys(struct search *search, const char *subject, bool all)
     if (!needs_ok(search->needs, registration_get(entries, subject, &registration)) ||
         registration.index == 0)
         return;
-    (void)text_set_add(search->report->arena, &search->keys, OUT_HEX(registration.root.bytes));
+    (void)text_set_add(search->report->region, &search->keys, OUT_HEX(registration.root.bytes));
     for (uint32_t i = 0; i < (all ? registration.keys.count : registration.own_count); i++)
-        (void)text_set_add(search->report->arena, &search->keys,
+        (void)text_set_add(search->report->region, &search->keys,
                            OUT_HEX(registration.keys.items[i].bytes));
 }
 
@@ -627,7 +628,7 @@ static void follow_twin(void *context, const struct replay_item *item)
         !shares)
         return;
     push_keys(search, item->event.subject, false);
-    if (text_set_add(search->report->arena, &search->followed, item->event.subject))
+    if (text_set_add(search->report->region, &search->followed, item->event.subject))
         needs_each(search->needs, results, follow_member, search);
 }
 
@@ -652,14 +653,14 @@ static void follow_key(struct search *search, const char *hex)
 
 static void bundle_needs(struct report *report, struct needs *needs)
 {
-    struct search search = {.report = report, .needs = needs, .bundle.arena = report->arena};
+    struct search search = {.report = report, .needs = needs, .bundle.region = report->region};
     const struct mirror_query own = {MIRROR_SUBJECT, .text = report->subject};
     const struct mirror_query incidents = {MIRROR_INPUT_SUBJECT, .text = report->subject,
                                            .type = EVENT_INCIDENT_OPENED, .allowed = true};
 
     search.arena = arena_or_stop();
     needs_each(needs, own, follow_own, &search);
-    (void)text_set_add(report->arena, &search.followed, report->subject);
+    (void)text_set_add(report->region, &search.followed, report->subject);
     needs_each(needs, incidents, follow_member, &search);
     (void)needs_ok(needs, add_from_state(report, &search.bundle));
     MAP_EACH (&search.bundle.records, index)

@@ -4,7 +4,7 @@
 #include "base/map.h"
 #include "base/text/out_values.h"
 #include "governance/state/subject.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/report.h"
 
 enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */
@@ -55,7 +55,7 @@ static struct sum *sum_of(struct report *report, const char *subject, const char
     char key[2 * (LIMIT_SUBJECT_SIZE + 1)];
 
     (void)snprintf(key, sizeof key, "%s %s", SUBJECT_TOP(subject), base);
-    return allocated(MAP_PUT(report->arena, sums, key));
+    return REGION_MAP_PUT(report->region, sums, key);
 }
 
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */

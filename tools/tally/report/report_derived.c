@@ -3,20 +3,20 @@
 
 #include "base/text/out_values.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/impact/impact.h"
 #include "report/report.h"
 
 struct derived {
     struct impact impact;
     struct ran_code ran_code;
-    struct arena *of_row;             /* NULL until the impact is opened */
+    struct region *of_row;            /* NULL until the impact is opened */
     uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
 
 static enum tally_err derived_begin(struct report *report)
 {
-    ((struct derived *)report->state)->ran_code.arena = report->arena;
+    ((struct derived *)report->state)->ran_code.region = report->region;
     return TALLY_OK;
 }
 
@@ -32,7 +32,7 @@ static enum tally_err open_impact(struct report *report)
                                        .diag = &report->refusal};
 
     if (derived->of_row != NULL) return TALLY_OK;
-    derived->of_row = arena_or_stop();
+    derived->of_row = region_open();
     return impact_open(&query, &derived->impact);
 }
 
@@ -42,7 +42,7 @@ static void derived_close(struct report *report)
 
     if (derived == NULL) return;
     impact_close(&derived->impact);
-    arena_close(derived->of_row);
+    region_close(derived->of_row);
 }
 
 static void derived_needs(struct report *report, struct needs *needs)
@@ -81,7 +81,7 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     text_set named = {0};
     enum tally_err err = TALLY_OK;
 
-    arena_reset(derived->of_row);
+    region_reset(derived->of_row);
     for (uint32_t i = 0; i < event->refs_count; i++) {
         const char *subject = NULL;
 

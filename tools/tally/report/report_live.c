@@ -35,7 +35,7 @@ static enum tally_err live_record(struct report *report, const struct replay_ite
     if (!report_inside(report, item->record.time_ms) || event->deployment.stopped)
         return TALLY_OK;
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        (void)text_set_add(report->arena, &live->deployed, event->subject);
+        (void)text_set_add(report->region, &live->deployed, event->subject);
         return TALLY_OK;
     }
     const char **claim =

@@ -21,7 +21,7 @@
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/monitoring.h"
 #include "report/needs.h"
 #include "report/report.h"
@@ -59,7 +59,7 @@ static void set_mark(struct report *report, enum mark mark, const struct tally_h
 {
     struct overdue *overdue = report->state;
 
-    (void)text_set_add(report->arena, &overdue->marks[mark], OUT_HEX(hash->bytes));
+    (void)text_set_add(report->region, &overdue->marks[mark], OUT_HEX(hash->bytes));
 }
 
 static bool has_mark(const struct report *report, enum mark mark, const struct tally_hash *hash)
@@ -158,7 +158,7 @@ static enum tally_err note_newest(struct report *report, const struct replay_ite
     if (err != TALLY_OK || !series_of(report, &item->event, series)) return err;
     const uint64_t time_ms = time_about(report, &item->event, item->record.time_ms);
     struct overdue *overdue = report->state;
-    struct series_end *end = allocated(MAP_PUT(report->arena, &overdue->ends, series));
+    struct series_end *end = REGION_MAP_PUT(report->region, &overdue->ends, series);
 
     if (time_ms >= end->time_ms) *end = (struct series_end){item->record.index, time_ms};
     return TALLY_OK;

@@ -16,7 +16,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "ledger/views/place.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/needs.h"
 #include "report/report.h"
 
@@ -83,7 +83,7 @@ static void add_known(struct report_scope *scope, const char *text, struct needs
 }
 
 /* Notes a version, an endpoint or the name of an environment. */
-static void add_use(struct arena *arena, struct report_scope *scope,
+static void add_use(struct region *region, struct report_scope *scope,
                     const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -93,12 +93,12 @@ static void add_use(struct arena *arena, struct report_scope *scope,
     if (event->type != EVENT_VERSION_REGISTERED && event->type != EVENT_STAGE_TRANSITIONED &&
         !text_begins(key, "endpoint/"))
         return;
-    uint64_t *since = allocated(MAP_PUT(arena, &scope->uses, key));
+    uint64_t *since = REGION_MAP_PUT(region, &scope->uses, key);
 
     if (*since == 0) *since = item->record.index;
 }
 
-static void learn_record(struct arena *arena, struct report_scope *scope,
+static void learn_record(struct region *region, struct report_scope *scope,
                          const struct replay_item *item, struct needs *needs)
 {
     const struct event *event = &item->event;
@@ -113,7 +113,7 @@ static void learn_record(struct arena *arena, struct report_scope *scope,
         add_known(scope, event->subject, needs);
     if (event->type == EVENT_VERSION_REGISTERED && event->artifacts_count > 0)
         add_known(scope, OUT_HEX(event->artifacts[0].manifest_root.bytes), needs);
-    add_use(arena, scope, item);
+    add_use(region, scope, item);
 }
 
 static void learn_all(struct report *report, const struct replay_item *item,
@@ -124,7 +124,7 @@ static void learn_all(struct report *report, const struct replay_item *item,
         return;
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0' && item->record.kind == RECORD_EVENT)
-            learn_record(report->arena, &report->scopes[i], item, needs);
+            learn_record(report->region, &report->scopes[i], item, needs);
 }
 
 bool report_filters_by_model(const struct report *report)
@@ -170,9 +170,9 @@ static int compare_uses(const void *a, const void *b)
 }
 
 /* Lists scope->uses, newest first. */
-static const struct use *sorted_uses(struct arena *arena, const struct report_scope *scope)
+static const struct use *sorted_uses(struct region *region, const struct report_scope *scope)
 {
-    struct use *uses = allocated(arena_zalloc(arena, scope->uses.map.count, sizeof *uses));
+    struct use *uses = region_zalloc(region, scope->uses.map.count, sizeof *uses);
     size_t count = 0;
 
     MAP_EACH (&scope->uses, since) uses[count++] = (struct use){map_key(since), *since};
@@ -187,7 +187,7 @@ enum tally_err report_scope_add_incidents(struct report *report)
     struct incident_ancestors ancestors = {0};
 
     if (!report_filters_by_model(report)) return TALLY_OK;
-    const struct use *uses = sorted_uses(report->arena, scope);
+    const struct use *uses = sorted_uses(report->region, scope);
     enum tally_err err =
         incidents_read(&report->incidents, report->replay, false, &report->refusal);
 

@@ -10,7 +10,7 @@
 #include "formats/record/genesis.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- reading the snapshot -------------------------------------------------------------- */
 
@@ -217,18 +217,19 @@ void recovery_print(struct output *output, const struct event *event, struct are
  * nodes derive the proofs of earlier recoveries from the records. */
 static enum tally_err put_proofs(struct recovery_build *build, struct tally_diag *diag)
 {
-    struct arena *arena = arena_or_stop();
-    const struct links links = export_chain_read(build->source->directory, arena);
-    struct config_proof *proof = allocated(arena_alloc(arena, sizeof *proof));
+    struct region *region = region_open();
+    const struct links links =
+        export_chain_read(build->source->directory, region_arena(region));
+    struct config_proof *proof = region_alloc(region, sizeof *proof);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
-        if (config_proof_read(links.list[i], arena, proof, NULL) == TALLY_OK &&
+        if (config_proof_read(links.list[i], region_arena(region), proof, NULL) == TALLY_OK &&
             proof->index < build->size && proof->config.version < build->config.version)
             err = recovered_write_proof(build->writer, proof->config.version, links.list[i],
                                         diag);
     }
-    arena_close(arena);
+    region_close(region);
     return err;
 }
 

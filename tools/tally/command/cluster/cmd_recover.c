@@ -20,7 +20,7 @@
 #include "log/audit/audit.h"
 #include "log/export/fork.h"
 #include "log/snapshot_manifest.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "submit/recovery_build.h"
 
 /* ---- what the recovery does not carry over --------------------------------------------- */
@@ -530,7 +530,7 @@ static void warn_of_newer(struct recover *recover)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct recover *recover = allocated(arena_zalloc(cli->arena, 1, sizeof *recover));
+    struct recover *recover = region_zalloc(cli->region, 1, sizeof *recover);
 
     recover->cli = cli;
     enum tally_err err = take_members(recover);

@@ -18,7 +18,7 @@
 #include "crypto/hash.h"
 #include "formats/note/trust.h"
 #include "log/audit/reconcile.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "server/serve/config.h"
 
 extern const struct cli_command command_documents_check, command_documents_add,
@@ -625,7 +625,7 @@ const struct cli_command command_documents_purge = {
 static enum tally_err open_store_offline(struct cli *cli, struct documents *ret_store)
 {
     const char *path = cli_text(cli, "trust");
-    struct trust *trust = allocated(arena_alloc(cli->arena, sizeof *trust));
+    struct trust *trust = region_alloc(cli->region, sizeof *trust);
     struct tally_diag diag = {""};
     struct bytes text;
 

@@ -18,7 +18,7 @@
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
 
@@ -80,7 +80,7 @@ static enum tally_err roots_file_read(struct cli *cli, const char *path,
                                       struct question *question)
 {
     struct tally_hash *weights =
-        allocated(arena_zalloc(cli->arena, TALLY_QUESTION_WEIGHTS_MAX, sizeof *weights));
+        region_zalloc(cli->region, TALLY_QUESTION_WEIGHTS_MAX, sizeof *weights);
     struct tally_question *asked = &question->asked;
     struct tally_diag diag = {""};
     struct bytes text;

@@ -10,7 +10,7 @@
 #include "explain/policy_load.h"
 #include "explain/policy_why.h"
 #include "governance/policy/policy_monitor.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "status/effects.h"
 
 /* ---- compile ------------------------------------------------------------------------- */
@@ -339,7 +339,7 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
 {
     const char *wanted = cli_text(cli, "case");
     struct policy_why why = {.policy = &load->file.policy,
-                             .misses = allocated(arena_alloc(cli->arena, sizeof *why.misses)),
+                             .misses = region_alloc(cli->region, sizeof *why.misses),
                              .path = cli->arguments[0],
                              .locations = load->file.locations};
     json_t *list = cli_keep(cli, json_array());

@@ -27,7 +27,7 @@
 #include "command/sandbox/sandbox.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/level.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- samples --------------------------------------------------------------------------- */
 
@@ -202,7 +202,7 @@ static enum tally_err write_weights(const struct sandbox *sandbox, const struct 
     struct text header = text_begin(json, sizeof json);
     const size_t tensors_size = put_header(sample, &header);
     const size_t size = LENGTH_SIZE + header.at + tensors_size;
-    uint8_t *file = allocated(arena_alloc(sandbox->cli->arena, size));
+    uint8_t *file = region_alloc(sandbox->cli->region, size);
 
     memcpy(file, &(uint64_t){htole64(header.at)}, LENGTH_SIZE);
     memcpy(file + LENGTH_SIZE, json, header.at);

@@ -13,7 +13,7 @@
 #include "formats/receipt/trust_chain.h"
 #include "log/audit/audit.h"
 #include "log/audit/new_trust.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "wire/http/url.h"
 
 /* The members and root keys as of the most recently replayed record. */
@@ -131,7 +131,7 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
 
 static enum tally_err renew(struct cli *cli, struct source *source)
 {
-    struct renewal *renewal = allocated(arena_zalloc(cli->arena, 1, sizeof *renewal));
+    struct renewal *renewal = region_zalloc(cli->region, 1, sizeof *renewal);
     struct new_trust made = {0};
     struct tally_diag diag = {""};
 
@@ -228,7 +228,7 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
                               const struct renewal *renewal, struct bytes text,
                               struct trust *trust, struct bytes *ret_text)
 {
-    uint8_t *buffer = allocated(arena_alloc(cli->arena, LIMIT_TRUST_FILE_SIZE));
+    uint8_t *buffer = region_alloc(cli->region, LIMIT_TRUST_FILE_SIZE);
     struct bytes_writer writer = bytes_writer(buffer, LIMIT_TRUST_FILE_SIZE);
     struct trust_update update = {
         .text = text,
@@ -249,9 +249,9 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
 
 static enum tally_err update(struct cli *cli, struct source *source)
 {
-    struct renewal *renewal = allocated(arena_zalloc(cli->arena, 1, sizeof *renewal));
-    struct trust *trust = allocated(arena_zalloc(cli->arena, 1, sizeof *trust));
-    struct trust *known = allocated(arena_zalloc(cli->arena, 1, sizeof *known));
+    struct renewal *renewal = region_zalloc(cli->region, 1, sizeof *renewal);
+    struct trust *trust = region_zalloc(cli->region, 1, sizeof *trust);
+    struct trust *known = region_zalloc(cli->region, 1, sizeof *known);
     struct bytes old = {0}, new = {0};
     struct tally_diag diag = {""};
 
@@ -409,7 +409,7 @@ static enum tally_err open_file(struct cli *cli, struct bytes *ret_text,
 static enum tally_err edit_text(struct cli *cli, const struct trust *trust,
                                 const struct trust_edit *edit, struct bytes *text)
 {
-    uint8_t *space = allocated(arena_alloc(cli->arena, LIMIT_TRUST_FILE_SIZE));
+    uint8_t *space = region_alloc(cli->region, LIMIT_TRUST_FILE_SIZE);
     struct tally_diag diag = {""};
     struct bytes_writer writer = bytes_writer(space, LIMIT_TRUST_FILE_SIZE);
     const enum tally_err err = trust_edit(*text, trust, edit, &writer, &diag);
@@ -478,7 +478,7 @@ static enum tally_err run_documents(struct cli *cli)
 {
     const char *path = cli_text(cli, "trust"), *url = cli->arguments[0];
     const struct trust_edit edit = {.documents_url = url == NULL ? "" : url}; /* "" removes */
-    struct trust *trust = allocated(arena_alloc(cli->arena, sizeof *trust));
+    struct trust *trust = region_alloc(cli->region, sizeof *trust);
     struct tally_diag diag = {""};
     struct bytes text = {0};
 

@@ -15,7 +15,7 @@
 #include "formats/receipt/trust_file.h"
 #include "log/audit/reconcile.h"
 #include "log/snapshot_manifest.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "submit/recovery_build.h"
 
 enum { TIMEOUT_S = 3600, SIGNAL_RECORDS = 1024 };
@@ -255,7 +255,7 @@ static enum tally_err print(const struct drill *drill)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct drill *drill = allocated(arena_zalloc(cli->arena, 1, sizeof *drill));
+    struct drill *drill = region_zalloc(cli->region, 1, sizeof *drill);
     sigset_t before;
 
     drill->cli = drill->node.cli = cli;

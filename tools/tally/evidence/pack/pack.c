@@ -27,6 +27,7 @@
 #include "formats/record/record.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8 };
 
@@ -254,8 +255,8 @@ static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_
     for (uint8_t i = 0; i < NOTES_MAX && err == TALLY_OK; i++) {
         struct pack_note *known = &reader->known[i];
 
-        if (known->count == 0) known->note = arena_copy(reader->pack->arena, proof.checkpoint);
-        if (known->note.data == NULL) return TALLY_E_NO_MEMORY;
+        if (known->count == 0)
+            known->note = region_copy(reader->pack->region, proof.checkpoint);
         if (!bytes_equal(known->note, proof.checkpoint)) continue;
         known->count++;
         *ret_note = i;
@@ -269,9 +270,8 @@ static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struc
 {
     struct pack *pack = reader->pack;
     const struct bytes leaf =
-        arena_copy(reader->pack->arena, bytes_of(receipt->record, receipt->record_size));
+        region_copy(reader->pack->region, bytes_of(receipt->record, receipt->record_size));
 
-    if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
     if (receipt->index != number)
         return fail(
             diag, TALLY_E_MISMATCH,
@@ -288,8 +288,8 @@ static enum tally_err keep_receipt(struct reader *reader, uint64_t number, struc
         return fail(diag, TALLY_E_MISMATCH,
                     "the receipt is not for an event, so it does not belong to the pack");
     pack->time_ms = receipt->time_ms;
-    reader->newest = arena_copy(reader->pack->arena, file);
-    return reader->newest.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    reader->newest = region_copy(reader->pack->region, file);
+    return TALLY_OK;
 }
 
 static enum tally_err read_file(const struct pack *pack, uint64_t number,
@@ -341,19 +341,18 @@ static void check_notes(struct reader *reader)
 static enum tally_err learn_subjects(struct pack *pack)
 {
     MAP_OF(struct pack_subject *) known = {0};
-    struct replay_item *items = arena_zalloc(pack->arena, pack->count, sizeof *items);
+    struct replay_item *items = region_zalloc(pack->region, pack->count, sizeof *items);
 
-    pack->subjects = arena_zalloc(pack->arena, pack->count + 1, sizeof *pack->subjects);
-    if (items == NULL || pack->subjects == NULL) return TALLY_E_NO_MEMORY;
+    pack->subjects = region_zalloc(pack->region, pack->count + 1, sizeof *pack->subjects);
     for (uint32_t i = 0; i < pack->count; i++) {
         const struct bytes leaf = pack->records[i].leaf;
         const struct event *event = &items[i].event;
-        const enum tally_err err =
-            replay_decode(leaf, pack->records[i].index, pack->arena, &items[i], NULL);
+        const enum tally_err err = replay_decode(leaf, pack->records[i].index,
+                                                 region_arena(pack->region), &items[i], NULL);
 
         if (err != TALLY_OK) return err;
         pack->records[i].item = &items[i];
-        struct pack_subject **slot = allocated(MAP_PUT(pack->arena, &known, event->subject));
+        struct pack_subject **slot = REGION_MAP_PUT(pack->region, &known, event->subject);
 
         if (*slot == NULL) *slot = &pack->subjects[pack->subjects_count++];
         struct pack_subject *subject = *slot;
@@ -447,9 +446,9 @@ enum tally_err pack_read(struct output *output, struct pack *pack)
     struct reader reader = {.pack = pack};
     struct tally_diag diag = {""};
 
-    reader.numbers = allocated(arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *reader.numbers));
-    reader.notes = allocated(arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *reader.notes));
-    pack->records = allocated(arena_zalloc(pack->arena, RECEIPTS_MAX, sizeof *pack->records));
+    reader.numbers = region_zalloc(pack->region, RECEIPTS_MAX, sizeof *reader.numbers);
+    reader.notes = region_zalloc(pack->region, RECEIPTS_MAX, sizeof *reader.notes);
+    pack->records = region_zalloc(pack->region, RECEIPTS_MAX, sizeof *pack->records);
     const enum tally_err err = receipt_judge_open(pack->trust, &reader.judge, &diag);
 
     if (err != TALLY_OK) return pack_fault(pack, "trust file", err, "%s", diag.text);

@@ -27,6 +27,7 @@
 #include "base/os/disk.h"
 #include "ledger/replay/replay.h"
 #include "output/output.h"
+#include "program/region.h"
 
 struct json_t;
 
@@ -103,9 +104,10 @@ struct pack_verdict {
 struct pack {
     const char *directory;
     struct bytes trust;
-    struct arena *arena, *scratch; /* for the whole pack; for one file while it is read */
-    struct json_t *faults;         /* a list of {file, error, message} */
-    uint32_t edition;              /* of its page, from 1 to PACK_EDITION */
+    struct region *region; /* for the whole pack */
+    struct arena *scratch; /* for one file while it is read */
+    struct json_t *faults; /* a list of {file, error, message} */
+    uint32_t edition;      /* of its page, from 1 to PACK_EDITION */
     struct pack_question question;
     uint32_t count;
     struct pack_record *records; /* events, by index */
@@ -157,10 +159,10 @@ uint32_t pack_count_complete(const struct pack *pack);
 const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE]);
 
 /* Read the receipts in a folder and verify them against the trust file. The function fills the
- * records and subjects of a new `pack`. The caller sets `directory`, `trust`, `arena`, `faults`
- * and, if it is known, `edition`. Each problem adds a fault, and the first gives the error.
- * Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong to the
- * pack, or has a different checkpoint), TALLY_E_NOT_FOUND, TALLY_E_IO. */
+ * records and subjects of a new `pack`. The caller sets `directory`, `trust`, `region`,
+ * `faults` and, if it is known, `edition`. Each problem adds a fault, and the first gives the
+ * error. Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong to
+ * the pack, or has a different checkpoint), TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err pack_read(struct output *output, struct pack *pack);
 /* Continue with the status proofs and the documents, once the receipts and the question are
  * known. Errors: as pack_read(). */

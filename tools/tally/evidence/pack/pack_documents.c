@@ -9,7 +9,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 enum { DATA_CLASS_PERSONAL = 4 };
 
@@ -49,19 +49,19 @@ struct listing {
 static enum tally_err add_document(struct listing *listing, uint32_t position,
                                    const struct event *event, const struct event_document *from)
 {
-    struct arena *arena = listing->pack->arena;
+    struct region *region = listing->pack->region;
     char stem[PACK_STEM_SIZE];
     struct pack_document document = {
         .position = position,
-        .role = allocated(arena_strdup(arena, from->role)),
-        .file =
-            allocated(MAP_PUT(arena, &listing->files, pack_document_stem(&from->id, stem)))};
+        .role = region_strdup(region, from->role),
+        .file = REGION_MAP_PUT(region, &listing->files, pack_document_stem(&from->id, stem))};
 
     (void)erasure_index_find(&listing->erasures, &event->hash, &from->id.hash,
                              &document.erased_by);
     document.file->id = from->id;
     document.file->personal |= from->id.salted || event->data_class == DATA_CLASS_PERSONAL;
-    return ARENA_APPEND(arena, listing->items, listing->count, document);
+    REGION_APPEND(region, listing->items, listing->count, document);
+    return TALLY_OK;
 }
 
 static enum tally_err list_record(struct listing *listing, uint32_t position,
@@ -73,7 +73,7 @@ static enum tally_err list_record(struct listing *listing, uint32_t position,
     if (!item->record.event.decision.allowed) return TALLY_OK;
     if (event->type == EVENT_PRINCIPAL_NAMED) {
         if (MAP_GET(&listing->named, event->subject) != NULL) return TALLY_OK;
-        ALLOCATED(MAP_PUT(listing->pack->arena, &listing->named, event->subject) != NULL);
+        (void)REGION_MAP_PUT(listing->pack->region, &listing->named, event->subject);
     }
     enum tally_err err = event_documents(event, listing->pack->scratch, &documents);
     for (uint32_t i = documents.count; i-- > 0 && err == TALLY_OK;)
@@ -91,8 +91,7 @@ enum tally_err pack_list_documents(struct pack *pack)
         arena_reset(pack->scratch);
         err = list_record(&listing, i, pack->records[i].item);
     }
-    struct pack_document *items = arena_zalloc(pack->arena, listing.count + 1, sizeof *items);
-    if (items == NULL) err = TALLY_E_NO_MEMORY;
+    struct pack_document *items = region_zalloc(pack->region, listing.count + 1, sizeof *items);
     for (uint32_t i = listing.count; i-- > 0 && err == TALLY_OK;)
         items[pack->documents_count++] = listing.items[i];
     pack->documents = items;
@@ -113,7 +112,7 @@ static enum tally_err check_file(struct reading *reading, const char *name)
 {
     struct stat info;
 
-    ALLOCATED(MAP_PUT(reading->pack->arena, &reading->known, name) != NULL);
+    (void)REGION_MAP_PUT(reading->pack->region, &reading->known, name);
     if (lstat(PACK_FILE(reading->pack->directory, name), &info) != 0)
         return pack_missing(reading->pack, name);
     if (S_ISREG(info.st_mode) && info.st_size <= DOCUMENT_SIZE_MAX) return TALLY_OK;
@@ -124,17 +123,17 @@ static enum tally_err check_file(struct reading *reading, const char *name)
 static enum tally_err keep_file(struct reading *reading, const char *name,
                                 const struct document *document, struct pack_file *file)
 {
-    struct arena *arena = reading->pack->arena;
+    struct region *region = reading->pack->region;
     size_t size = reading->excerpts < PACK_EXCERPTS_MAX ? PACK_EXCERPT_MAX : PACK_EXCERPT_MIN;
 
     file->size = document->size;
-    file->path = allocated(arena_strdup(arena, name));
+    file->path = region_strdup(region, name);
     if (strcmp(strrchr(name, '.'), ".txt") != 0) return TALLY_OK;
     if (size > document->size) size = (size_t)document->size;
     while ((document->data[size] & 0xc0) == 0x80) size--; /* keep the last character whole */
     reading->excerpts += size;
-    file->text = (const char *)arena_copy(arena, bytes_of(document->data, size)).data;
-    return file->text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    file->text = (const char *)region_copy(region, bytes_of(document->data, size)).data;
+    return TALLY_OK;
 }
 
 static enum tally_err read_file(struct reading *reading, const struct pack_document *entry,

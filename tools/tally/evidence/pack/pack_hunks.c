@@ -5,6 +5,7 @@
 
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
+#include "program/region.h"
 
 enum { KEY_SIZE = 2 * OUT_HEX_SIZE };
 
@@ -15,7 +16,7 @@ enum tally_err pack_hunks_read(struct pack_hunks *hunks, const struct pack *pack
 
     if (!disk_exists(path)) return TALLY_OK;
     const enum tally_err err =
-        disk_read(path, PACK_DIFF_SIZE_MAX, pack->arena, &hunks->file, &diag);
+        disk_read(path, PACK_DIFF_SIZE_MAX, region_arena(pack->region), &hunks->file, &diag);
 
     if (err != TALLY_OK) return pack_fault(pack, PACK_DIFF, err, "%s", diag.text);
     hunks->given = json_loadb((const char *)hunks->file.data, hunks->file.size,

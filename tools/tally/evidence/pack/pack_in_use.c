@@ -7,15 +7,16 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 static enum tally_err add_use(struct pack_in_use *uses, struct pack_use_record item)
 {
     if (item.version[0] == '\0' || item.environment[0] == '\0') return TALLY_OK;
-    item.version = allocated(arena_strdup(uses->arena, item.version));
-    item.environment = allocated(arena_strdup(uses->arena, item.environment));
-    if (item.place != NULL) item.place = allocated(arena_strdup(uses->arena, item.place));
-    return ARENA_APPEND(uses->arena, uses->items, uses->count, item);
+    item.version = region_strdup(uses->region, item.version);
+    item.environment = region_strdup(uses->region, item.environment);
+    if (item.place != NULL) item.place = region_strdup(uses->region, item.place);
+    REGION_APPEND(uses->region, uses->items, uses->count, item);
+    return TALLY_OK;
 }
 
 /* Ends the serving of this artifact at a place, or of every one if `root` is NULL. */
@@ -88,17 +89,17 @@ static enum tally_err learn_alias(struct pack_in_use *uses, uint64_t index,
 
 static void learn_name(struct pack_in_use *uses, const char *key, const char *name)
 {
-    const char **known = allocated(MAP_PUT(uses->arena, &uses->known, key));
+    const char **known = REGION_MAP_PUT(uses->region, &uses->known, key);
 
-    if (*known == NULL) *known = allocated(arena_strdup(uses->arena, name));
+    if (*known == NULL) *known = region_strdup(uses->region, name);
 }
 
 static void learn_version(struct pack_in_use *uses, const struct event *event)
 {
-    const char **root = allocated(MAP_PUT(uses->arena, &uses->roots, event->subject));
+    const char **root = REGION_MAP_PUT(uses->region, &uses->roots, event->subject);
 
-    *root = allocated(arena_strdup(
-        uses->arena, OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes)));
+    *root = region_strdup(uses->region,
+                          OUT_HEX(event_artifact(event, "adapter")->manifest_root.bytes));
     learn_name(uses, *root, event->subject);
 }
 
@@ -111,7 +112,7 @@ static void learn_retraction(struct pack_in_use *uses, const char *version)
 
     if (own == NULL || *own == NULL) return;
     const char *root = *own;
-    const char **next = allocated(MAP_PUT(uses->arena, &uses->known, root));
+    const char **next = REGION_MAP_PUT(uses->region, &uses->known, root);
 
     *own = *next = NULL;
     MAP_EACH (&uses->roots, other)

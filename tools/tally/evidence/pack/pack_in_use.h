@@ -10,6 +10,7 @@
 
 #include "base/map.h"
 #include "formats/event/event.h"
+#include "program/region.h"
 
 enum { PACK_APPROVALS_MAX = 8 }; /* the newest approvals of a version that are compared */
 
@@ -23,11 +24,11 @@ struct pack_use_record {
     uint64_t approved_by; /* the approval that ties the artifact to the version; or 0 */
 };
 
-/* Set `version`, `edition` and `arena`, which holds everything, and zero the rest. */
+/* Set `version`, `edition` and `region`, which holds everything, and zero the rest. */
 struct pack_in_use {
     const char *version;
     uint32_t edition; /* of the pack */
-    struct arena *arena;
+    struct region *region;
     MAP_OF(const char *) known; /* root -> version; endpoint -> environment */
     struct pack_use_record *items;
     uint32_t count;

@@ -19,7 +19,7 @@
 #include "governance/proof/status_members.h"
 #include "governance/state/subject.h"
 #include "ledger/views/serving.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 #define SUFFIX ".tlog-proof"
 
@@ -105,16 +105,15 @@ static void take_uses(const struct pack *pack, const struct verdict *verdict)
 }
 
 static enum tally_err take_ancestors(const struct inquiry *inquiry,
-                                     const struct verdict *verdict, struct arena *arena,
+                                     const struct verdict *verdict, struct region *region,
                                      struct pack_verdict *to)
 {
     struct policy_view view = {.ancestors_count = 0};
     enum tally_err err = ancestry_view(inquiry, &verdict->concerns.provenance, &view);
-    const char **names = arena_zalloc(arena, view.ancestors_count, sizeof *names);
+    const char **names = region_zalloc(region, view.ancestors_count, sizeof *names);
 
-    if (names == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < view.ancestors_count; i++)
-        names[i] = allocated(arena_strdup(arena, view.ancestors[i]));
+        names[i] = region_strdup(region, view.ancestors[i]);
     to->ancestors = names;
     to->ancestors_count = view.ancestors_count;
     to->ancestor_kinds = view.ancestor_kinds;
@@ -167,7 +166,7 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
             verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
     if (err == TALLY_OK) take_uses(pack, &found);
     if (err == TALLY_OK && pack->edition >= 5) err = take_class(&inquiry, &found, verdict);
-    if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->arena, verdict);
+    if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->region, verdict);
     if (err == TALLY_OK) err = take_older(&entries, pack, &found);
     /* A proof has only the entries that its answer needed. */
     return err == TALLY_E_PROOF ? TALLY_OK : err;
@@ -203,8 +202,8 @@ static struct pack_subject *take_name(const struct pack *pack, const char *name,
     char path[PACK_PATH_SIZE];
 
     if (at == NULL || end == NULL || end < at) return NULL;
-    verdict->environment = arena_printf(pack->arena, "%.*s", (int)(end - at - 1), at + 1);
-    if (verdict->environment == NULL || !event_segment_valid(verdict->environment)) return NULL;
+    verdict->environment = region_printf(pack->region, "%.*s", (int)(end - at - 1), at + 1);
+    if (!event_segment_valid(verdict->environment)) return NULL;
     for (uint32_t i = 0; i < pack->subjects_count; i++) {
         struct pack_subject *subject = &pack->subjects[i];
 
@@ -213,7 +212,7 @@ static struct pack_subject *take_name(const struct pack *pack, const char *name,
         (void)pack_verdict_path(subject->name, verdict->environment, path);
         if (strcmp(path, name) != 0) continue;
         verdict->version = subject->name;
-        verdict->file = allocated(arena_strdup(pack->arena, path));
+        verdict->file = region_strdup(pack->region, path);
         return subject;
     }
     return NULL;
@@ -257,7 +256,8 @@ static enum tally_err read_verdict(const struct pack *pack, struct pack_subject 
     if (verdict->expired)
         err = tally_status_verify_at(pack->trust.data, pack->trust.size, file.data, file.size,
                                      &question, pack->time_ms, &status, &diag);
-    if (err == TALLY_OK) err = take_answer(status->details, pack->arena, verdict);
+    if (err == TALLY_OK)
+        err = take_answer(status->details, region_arena(pack->region), verdict);
     if (err == TALLY_OK && pack->edition >= 3) err = take_results(status, pack, verdict);
     if (err == TALLY_OK && pack->edition >= 5) err = take_count(status, version);
     tally_status_free(status);
@@ -281,7 +281,8 @@ static enum tally_err add_verdict(void *context, const char *path)
     const enum tally_err err = read_verdict(pack, version, &verdict);
 
     if (err != TALLY_OK) return err;
-    return ARENA_APPEND(pack->arena, pack->verdicts, pack->verdicts_count, verdict);
+    REGION_APPEND(pack->region, pack->verdicts, pack->verdicts_count, verdict);
+    return TALLY_OK;
 }
 
 enum tally_err pack_read_verdicts(struct pack *pack)

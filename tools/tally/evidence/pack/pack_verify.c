@@ -18,6 +18,7 @@
 #include "log/recoveries.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,
@@ -92,7 +93,7 @@ static enum tally_err read_page(struct check *check)
 {
     const struct pack *pack = &check->pack;
     const enum tally_err err = disk_read(PACK_FILE(pack->directory, PACK_PAGE), PAGE_SIZE_MAX,
-                                         pack->arena, &check->page, NULL);
+                                         region_arena(pack->region), &check->page, NULL);
 
     if (err == TALLY_E_NOT_FOUND) return pack_missing(pack, PACK_PAGE);
     if (err != TALLY_OK) return pack_fault(pack, PACK_PAGE, err, "%s", tally_err_text(err));
@@ -224,7 +225,7 @@ static enum tally_err compare_guide(struct check *check)
 
     if (check->pack.edition < 4) return TALLY_OK;
     const enum tally_err err =
-        disk_read(path, strlen(pack_guide), check->pack.arena, &text, NULL);
+        disk_read(path, strlen(pack_guide), region_arena(check->pack.region), &text, NULL);
 
     if (err == TALLY_E_NOT_FOUND) return pack_missing(&check->pack, PACK_GUIDE);
     if (err == TALLY_OK && bytes_equal(text, text_bytes(pack_guide))) return TALLY_OK;
@@ -491,7 +492,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     struct check check = {
         .output = output, .pack = {.directory = directory, .trust = trust}, .model = model};
 
-    check.pack.arena = arena_or_stop();
+    check.pack.region = region_open();
     check.pack.faults = json_array();
     check.recoveries = json_array();
     check.matches = json_array();
@@ -518,6 +519,6 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     json_decref(check.matches);
     json_decref(check.recoveries);
     json_decref(check.pack.faults);
-    arena_close(check.pack.arena);
+    region_close(check.pack.region);
     return err;
 }

@@ -20,6 +20,7 @@
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 {
@@ -85,7 +86,7 @@ static void learn_policy(struct page *page, struct page_event *to)
     if (!to->allowed || (!founds && event->type != EVENT_POLICY_PUBLISHED)) return;
     const struct bytes encoded =
         founds ? event->genesis.policy : event->policy_published.policy;
-    struct policy *policy = allocated(arena_alloc(page->arena, sizeof *policy));
+    struct policy *policy = region_alloc(page->region, sizeof *policy);
 
     to->policy = policy;
     to->policy_version = founds ? 1 : event->policy_published.version;
@@ -93,7 +94,7 @@ static void learn_policy(struct page *page, struct page_event *to)
     hash_sha256(encoded.data, encoded.size, &digest);
     if (to->publishes)
         out_put(page->policies, OUT_HEX(digest.bytes), out_json_number(to->index));
-    page->err = policy_decode(encoded, page->arena, policy, NULL);
+    page->err = policy_decode(encoded, region_arena(page->region), policy, NULL);
 }
 
 /* Indexes the hashes by which other records refer to this one. */
@@ -337,9 +338,8 @@ static void put_complete(struct page *page)
 /* Escape each line separately, because html_text() would write a newline as [U+000A]. */
 static void put_checkpoint(struct page *page)
 {
-    char *rest = arena_strdup(page->arena, (const char *)page->pack->checkpoint.data);
+    char *rest = region_strdup(page->region, (const char *)page->pack->checkpoint.data);
 
-    if (rest == NULL) page->err = TALLY_E_NO_MEMORY;
     page_put(page, "<section class=whole>\n<h2>%s</h2>\n<p>%s</p>\n<pre>",
              page->edition->texts.checkpoint, page->edition->texts.checkpoint_note);
     while (rest != NULL && *rest != '\0') {
@@ -385,18 +385,18 @@ enum tally_err pack_page(const struct pack *pack, struct bytes *ret_page)
     struct page page = {.to = allocated(open_memstream(&text, &size)),
                         .pack = pack,
                         .edition = page_edition(pack->edition),
-                        .arena = arena_or_stop(),
+                        .region = region_open(),
                         .scratch = arena_or_stop()};
     json_t **indexes[] = {&page.keys,     &page.hashes,      &page.roots,
                           &page.policies, &page.compromised, &page.people};
 
     for (size_t i = 0; i < COUNT(indexes); i++) *indexes[i] = json_object();
-    page.events = arena_zalloc(page.arena, pack->count + 1, sizeof *page.events);
-    if (page.events != NULL) write_page(&page);
-    if (fclose(page.to) != 0 || page.events == NULL) page.err = TALLY_E_NO_MEMORY;
+    page.events = region_zalloc(page.region, pack->count + 1, sizeof *page.events);
+    write_page(&page);
+    if (fclose(page.to) != 0) page.err = TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < COUNT(indexes); i++) json_decref(*indexes[i]);
     arena_close(page.scratch);
-    arena_close(page.arena);
+    region_close(page.region);
     if (page.err == TALLY_OK)
         *ret_page = bytes_of(text, size);
     else

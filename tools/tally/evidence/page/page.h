@@ -16,6 +16,7 @@
 #include "formats/event/event_values.h"
 #include "governance/policy/policy.h"
 #include "ledger/replay/replay.h"
+#include "program/region.h"
 
 /* ---- the wording of an edition ----------------------------------------------------------- */
 
@@ -220,7 +221,7 @@ struct page {
     FILE *to;
     const struct pack *pack;
     const struct page_edition *edition;
-    struct arena *arena;             /* for the whole page */
+    struct region *region;           /* for the whole page */
     struct arena *scratch;           /* for one record */
     struct page_event *events, *end; /* one for each of pack->records */
     struct json_t *keys;             /* key id -> its owner */

@@ -18,6 +18,7 @@
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/prompts.h"
+#include "program/region.h"
 
 enum {
     /* Bytes of quoted text. Each line, key and tensor counts as ROW_COST more. */
@@ -70,7 +71,7 @@ static void open_pair(struct page *page, const struct event *from, const struct 
 {
     open_side(page, from, &pair->sides[SIDE_FROM]);
     open_side(page, to, &pair->sides[SIDE_TO]);
-    if (page->err == TALLY_OK) page->err = versions_compare(pair, page->arena);
+    if (page->err == TALLY_OK) page->err = versions_compare(pair, region_arena(page->region));
 }
 
 /* ---- the weights ------------------------------------------------------------------------- */

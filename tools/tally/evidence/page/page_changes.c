@@ -22,6 +22,7 @@
 #include "formats/event/json/event_json.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
+#include "program/region.h"
 
 enum {
     INPUTS_MAX = 512, /* up to edition 4; later editions compare all inputs */
@@ -259,7 +260,7 @@ struct training {
 };
 
 /* Returns a text from the scratch arena, or "" if that ran out of memory. */
-static const char *allocated(struct page *page, const char *text)
+static const char *or_empty(struct page *page, const char *text)
 {
     if (text == NULL) page->err = TALLY_E_NO_MEMORY;
     return text == NULL ? "" : text;
@@ -271,7 +272,7 @@ static const char *merge_of(struct page *page, const struct event *version)
     json_t *payload = event_json_payload(version, page->scratch);
     const json_t *merge = json_object_get(payload, "merge");
     const char *text =
-        merge == NULL ? NULL : allocated(page, compare_merge(merge, page->scratch));
+        merge == NULL ? NULL : or_empty(page, compare_merge(merge, page->scratch));
 
     json_decref(payload);
     return text;
@@ -288,22 +289,21 @@ static void add_code(struct page *page, const struct event *code, struct trainin
     (void)out_hex(artifact == NULL ? code->hash.bytes : artifact->manifest_root.bytes, root);
     (void)json_object_set_new(training->code, root, json_null());
     training->parts[CODE] =
-        allocated(page, arena_printf(page->scratch, "%s%s%s (%s%s%sroot %.12s)",
-                                     before == NULL ? "" : before, before == NULL ? "" : ", ",
-                                     code->subject, revision == NULL ? "" : "revision ",
-                                     revision == NULL ? "" : revision,
-                                     revision == NULL ? "" : ", ", root));
+        or_empty(page, arena_printf(page->scratch, "%s%s%s (%s%s%sroot %.12s)",
+                                    before == NULL ? "" : before, before == NULL ? "" : ", ",
+                                    code->subject, revision == NULL ? "" : "revision ",
+                                    revision == NULL ? "" : revision,
+                                    revision == NULL ? "" : ", ", root));
 }
 
 /* Returns a member of a run's payload as text, or NULL. A number of 0 is absent. */
 static const char *member_of(struct page *page, const json_t *payload, const char *key)
 {
     if (out_number_in(payload, key) != 0)
-        return allocated(page,
-                         arena_printf(page->scratch, "%lld", out_number_in(payload, key)));
+        return or_empty(page, arena_printf(page->scratch, "%lld", out_number_in(payload, key)));
     return out_is(payload, key, "")
                ? NULL
-               : allocated(page, arena_strdup(page->scratch, out_text_in(payload, key)));
+               : or_empty(page, arena_strdup(page->scratch, out_text_in(payload, key)));
 }
 
 static void read_training(struct page *page, const struct event *version,
@@ -324,7 +324,7 @@ static void read_training(struct page *page, const struct event *version,
     parts[IMAGE] = member_of(page, payload, "image_digest");
     parts[ACCELERATOR] = member_of(page, payload, "accelerator");
     if (count != 0)
-        parts[ACCELERATOR] = allocated(
+        parts[ACCELERATOR] = or_empty(
             page, arena_printf(page->scratch, "%lld x %s", count,
                                parts[ACCELERATOR] == NULL ? "unnamed" : parts[ACCELERATOR]));
     json_decref(payload);
@@ -366,10 +366,10 @@ static void put_settings(struct page *page, const struct training *old,
     json_t *keys = NULL;
 
     if (old_state != NULL || new_state != NULL)
-        reason = allocated(page, arena_printf(page->scratch,
-                                              "the file of %s is %s, so no keys are compared",
-                                              (new_state != NULL ? new : old)->run->subject,
-                                              new_state != NULL ? new_state : old_state));
+        reason = or_empty(page, arena_printf(page->scratch,
+                                             "the file of %s is %s, so no keys are compared",
+                                             (new_state != NULL ? new : old)->run->subject,
+                                             new_state != NULL ? new_state : old_state));
     else if (max_u64(before.size, after.size) > COMPARE_SETTINGS_SIZE_MAX)
         reason = "a file is too large to compare by key";
     else if (compare_settings(bytes_of(before.data, (size_t)before.size),
@@ -427,7 +427,7 @@ static void put_training(struct page *page, const struct training *old,
         const char *reason = arena_printf(page->scratch, "%s names no training run",
                                           (new->run == NULL ? new : old)->version->subject);
 
-        html_between(page->to, "<dd>Cannot compare: ", allocated(page, reason), ".</dd>\n");
+        html_between(page->to, "<dd>Cannot compare: ", or_empty(page, reason), ".</dd>\n");
     }
     if (old->parts[MERGE] != NULL || new->parts[MERGE] != NULL) put_part(page, old, new, MERGE);
 }
@@ -481,7 +481,7 @@ static void put_diff_file(struct page *page)
     struct tally_hash digest;
     struct bytes file = {0};
 
-    page->err = pack_hunks_file(page->pack->hunks, page->arena, &file);
+    page->err = pack_hunks_file(page->pack->hunks, region_arena(page->region), &file);
     if (page->err != TALLY_OK || file.size == 0) return;
     hash_sha256(file.data, file.size, &digest);
     page_put(page,
@@ -559,7 +559,7 @@ void page_changes(struct page *page)
 {
     const struct pack *pack = page->pack;
     struct pack_in_use uses = {
-        .version = pack->question.subject, .edition = pack->edition, .arena = page->arena};
+        .version = pack->question.subject, .edition = pack->edition, .region = page->region};
 
     if (pack->edition < 3 || event_subject_kind(uses.version, NULL) != SUBJECT_VERSION) return;
     PAGE_EACH (page, event) {

@@ -9,7 +9,7 @@
 #include "evidence/page/page.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 enum {
     COLUMNS = PAGE_COLUMNS,
@@ -65,7 +65,7 @@ static struct style style_of(const char *subject)
 static const struct node *node_of(struct picture *picture, const char *subject, uint32_t column)
 {
     const bool known = MAP_GET(&picture->nodes, subject) != NULL;
-    struct node *node = allocated(MAP_PUT(picture->page->arena, &picture->nodes, subject));
+    struct node *node = REGION_MAP_PUT(picture->page->region, &picture->nodes, subject);
 
     if (!known && picture->rows[column] < ROWS_MAX)
         *node = (struct node){map_key(node), column * COLUMN_WIDTH,

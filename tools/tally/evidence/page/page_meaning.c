@@ -8,7 +8,7 @@
 #include "formats/event/delegation.h"
 #include "formats/event/level.h"
 #include "formats/event/outcome.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 enum meaning {
     ADDED,
@@ -219,8 +219,7 @@ void page_learn_meaning(struct page *page, const struct event *event, struct pag
     if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_REQUESTED)
         to->environment = event->environment;
     if (event_recipe(event) != NULL)
-        to->recipe =
-            allocated(arena_printf(page->arena, RECIPE_PREFIX "%s", event_recipe(event)));
+        to->recipe = region_printf(page->region, RECIPE_PREFIX "%s", event_recipe(event));
     const enum meaning meaning = meaning_of(page, event, to);
 
     to->words = meaning == ORDINARY ? NULL : &sentences[meaning];

@@ -20,7 +20,7 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
-#include "program/allocated.h"
+#include "program/region.h"
 
 /* The limits that one clause or one recipe sets for a kind of evaluation. */
 struct gate {
@@ -108,7 +108,7 @@ static void add_gate(struct results *results, struct gate gate)
     if (results->page->pack->edition < 4 ? gate.need.thresholds.count == 0
                                          : is_listed(results, &gate))
         return;
-    struct gate *copy = allocated(arena_alloc(results->page->arena, sizeof *copy));
+    struct gate *copy = region_alloc(results->page->region, sizeof *copy);
 
     *copy = gate;
     copy->requested = is_requested(results->page, gate.environment);

@@ -13,7 +13,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/subject.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/serving.h"
 
 /* ---- what was live when the interval began ----------------------------------------------- */
@@ -40,12 +40,12 @@ static void end_deployment(struct pack_live *live, const struct event_deployment
  * may leave an item too many, which only adds a verdict. */
 static void add_live(struct pack_work *work, struct pack_live *live, struct pack_live_item item)
 {
-    struct arena *arena = work->report->arena;
+    struct region *region = work->report->region;
 
     for (uint32_t i = live->count; item.version != NULL && i-- > 0;)
         if (text_same(live->items[i].version, item.version)) remove_live(live, i);
-    item.name = allocated(arena_strdup(arena, item.name));
-    (void)pack_work_ok(work, ARENA_APPEND(arena, live->items, live->count, item));
+    item.name = region_strdup(region, item.name);
+    REGION_APPEND(region, live->items, live->count, item);
 }
 
 static void learn_alias(struct pack_work *work, const struct event *event, uint64_t index)
@@ -53,7 +53,7 @@ static void learn_alias(struct pack_work *work, const struct event *event, uint6
     char place[2 * LIMIT_SUBJECT_SIZE];
 
     (void)snprintf(place, sizeof place, "%s@%s", event->subject, event->alias.alias);
-    struct pack_live *live = allocated(MAP_PUT(work->report->arena, &work->live, place));
+    struct pack_live *live = REGION_MAP_PUT(work->report->region, &work->live, place);
 
     live->count = 0;
     if (event->type == EVENT_ALIAS_SET)
@@ -63,12 +63,12 @@ static void learn_alias(struct pack_work *work, const struct event *event, uint6
 static void learn_deployment(struct pack_work *work, const struct event *event, uint64_t index)
 {
     const struct event_deployment *payload = &event->deployment;
-    struct arena *arena = work->report->arena;
-    struct pack_live *live = allocated(MAP_PUT(arena, &work->live, event->subject));
+    struct region *region = work->report->region;
+    struct pack_live *live = REGION_MAP_PUT(region, &work->live, event->subject);
     struct pack_live_item next = {.index = index, .name = payload->deployment};
 
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        live->started = allocated(arena_strdup(arena, payload->version));
+        live->started = region_strdup(region, payload->version);
     } else if (event->type == EVENT_DEPLOYMENT_ACTIVATED) {
         if (payload->mode == 0) live->count = 0;
         next.root = payload->manifest_root;
@@ -166,9 +166,9 @@ static void choose_for_version(struct pack_work *work, const char *version,
         return;
     work->err = subject_state_of(replay_entries(report->replay, &work->diag), version, &state);
     if (work->err != TALLY_OK || !state.registered) return;
-    struct pack_asked *asked = allocated(MAP_PUT(report->arena, &work->asked, name));
+    struct pack_asked *asked = REGION_MAP_PUT(report->region, &work->asked, name);
 
-    *asked = (struct pack_asked){allocated(arena_strdup(report->arena, version)), environment,
+    *asked = (struct pack_asked){region_strdup(report->region, version), environment,
                                  state.manifest_root};
     const struct eligibility_question question = question_of(work, asked);
 

@@ -13,7 +13,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "evidence/write/pack_work.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/needs.h"
 
 /* The bits of work->marks. Those from CITED to OPERATION are classes of optional records. */
@@ -198,7 +198,8 @@ void pack_choose_subject(struct pack_work *work, const char *subject)
                                      : strcmp(subject, version) == 0;
     struct mirror_matches matches;
 
-    if (work->err != TALLY_OK || !text_set_add(work->report->arena, &work->expanded, subject) ||
+    if (work->err != TALLY_OK ||
+        !text_set_add(work->report->region, &work->expanded, subject) ||
         !pack_work_ok(work,
                       prover_find_subject(work->prover, subject, all, &matches, &work->diag)))
         return;
@@ -265,7 +266,7 @@ static void extend_series(struct pack_work *work, struct series *series, uint32_
         return;
     }
     (void)snprintf(key, sizeof key, "%u", outcome);
-    uint64_t *newest = allocated(MAP_PUT(work->report->arena, &series->newest, key));
+    uint64_t *newest = REGION_MAP_PUT(work->report->region, &series->newest, key);
 
     if (*newest < series->failure) pack_choose(work, index);
     *newest = index;
@@ -283,7 +284,7 @@ void pack_choose_series(struct pack_work *work)
         if (!pack_work_read(work, i, work->item, &item)) return;
         const uint32_t outcome = name_series(&item.event, name);
 
-        extend_series(work, allocated(MAP_PUT(work->report->arena, &all, name)), outcome, i);
+        extend_series(work, REGION_MAP_PUT(work->report->region, &all, name), outcome, i);
     }
     MAP_EACH (&all, series) {
         MAP_EACH (&series->newest, index)

@@ -52,7 +52,7 @@ static void need_endpoint(void *context, const struct replay_item *item)
         EVENT_DEPLOYMENT_RETIRED, 0};
     struct deployed *deployed = context;
 
-    if (!text_set_add(deployed->report->arena, &deployed->endpoints, item->event.subject))
+    if (!text_set_add(deployed->report->region, &deployed->endpoints, item->event.subject))
         return;
     for (const enum event_type *type = types; *type != 0; type++)
         needs_query(deployed->needs,
@@ -140,7 +140,7 @@ static void count_subject(struct estimate *estimate, const char *subject)
 {
     struct report *report = estimate->report;
 
-    if (!text_set_add(report->arena, &estimate->subjects, subject)) return;
+    if (!text_set_add(report->region, &estimate->subjects, subject)) return;
     estimate->count += count_required(report, report->needs,
                                       (struct mirror_query){MIRROR_SUBJECT, .text = subject});
     if (estimate->count > PACK_RECORDS_MAX)

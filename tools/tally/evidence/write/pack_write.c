@@ -265,7 +265,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
     struct pack pack = {.directory = out,
-                        .arena = report->arena,
+                        .region = report->region,
                         .faults = json_array(),
                         .edition = PACK_EDITION,
                         .hunks = &hunks,

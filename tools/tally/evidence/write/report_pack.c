@@ -20,6 +20,7 @@
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "report/needs.h"
 
 static enum tally_err work_open(struct report *report)
@@ -29,7 +30,7 @@ static enum tally_err work_open(struct report *report)
     report->work = work;
     work->report = report;
     work->uses = (struct pack_in_use){
-        .version = report->subject, .edition = PACK_EDITION, .arena = report->arena};
+        .version = report->subject, .edition = PACK_EDITION, .region = report->region};
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
@@ -90,10 +91,10 @@ static void learn_change(struct pack_work *work, const struct replay_item *item)
 
 static void learn_incident(struct pack_work *work, const struct event *event)
 {
-    struct arena *arena = work->report->arena;
-    const char **about = allocated(MAP_PUT(arena, &work->incidents, event->subject));
+    struct region *region = work->report->region;
+    const char **about = REGION_MAP_PUT(region, &work->incidents, event->subject);
 
-    *about = allocated(arena_strdup(arena, event->incident.about));
+    *about = region_strdup(region, event->incident.about);
 }
 
 /* A policy that is replaced while it is pending never takes effect. */
@@ -123,7 +124,7 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
         report_inside(work->report, item->record.time_ms))
         learn_incident(work, &item->event);
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
-        (void)text_set_add(work->report->arena, &work->environments,
+        (void)text_set_add(work->report->region, &work->environments,
                            strchr(item->event.subject, '/') + 1);
     if (item->event.type == EVENT_POLICY_PUBLISHED && work->report->subject != NULL)
         learn_policy(work, item);
@@ -272,7 +273,7 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
     json_t *payload = report_payload(&item);
 
     if (payload == NULL) work->err = TALLY_E_NO_MEMORY;
-    work->about[position] = allocated(arena_strdup(work->report->arena, event->subject));
+    work->about[position] = region_strdup(work->report->region, event->subject);
     for (uint32_t i = 0; i < event->refs_count; i++)
         choose_event(work, &event->refs[i].event_hash);
     /* The chain of successors would lead to every later version of a model. */
@@ -348,7 +349,7 @@ static enum tally_err prove_complete(struct pack_work *work)
     uint32_t count = 1;
 
     for (uint32_t i = 0; i < work->count; i++) {
-        uint64_t *chosen = allocated(MAP_PUT(report->arena, &subjects, work->about[i]));
+        uint64_t *chosen = REGION_MAP_PUT(report->region, &subjects, work->about[i]);
 
         (*chosen)++;
     }
@@ -373,7 +374,7 @@ static void choose_incidents(struct pack_work *work)
     text_set models = {0};
 
     MAP_EACH (&work->asked, asked)
-        (void)text_set_add(work->report->arena, &models, SUBJECT_TOP(asked->version));
+        (void)text_set_add(work->report->region, &models, SUBJECT_TOP(asked->version));
     MAP_EACH (&work->incidents, about)
         if (MAP_GET(&work->expanded, *about) != NULL || MAP_GET(&models, *about) != NULL)
             pack_choose_subject(work, map_key(about));

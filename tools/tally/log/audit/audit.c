@@ -22,6 +22,7 @@
 #include "log/tiles.h"
 #include "output/output.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- resuming from a saved replay ------------------------------------------------------ */
 
@@ -142,7 +143,7 @@ _Static_assert((AUDIT_PAGES - 1) * TILES_WIDTH >= LIMIT_BLOCK_EVENTS,
 
 struct audit_part {
     struct source_page page;
-    struct arena *arena;
+    struct region *region;
     struct replay_item *items;
     uint32_t decoded; /* items before the first fault */
     enum tally_err err;
@@ -164,7 +165,7 @@ struct audit_window {
     uint32_t parts_count;
     enum tally_err err; /* from reading the page at `end` */
     struct tally_diag diag;
-    struct arena *arena;                     /* of the checks and their public keys */
+    struct region *region;                   /* of the checks and their public keys */
     struct audit_check *checks, *last_check; /* in the order of their records */
     struct pool_group decode, verify;
 };
@@ -211,9 +212,9 @@ static void decode(void *argument)
     struct tally_hash hashes[TILES_WIDTH];
     const uint32_t intact = source_page_hash(page, hashes);
 
-    if (part->arena == NULL) part->arena = arena_or_stop();
-    arena_reset(part->arena);
-    part->items = allocated(arena_alloc(part->arena, page->count * sizeof *part->items));
+    if (part->region == NULL) part->region = region_open();
+    region_reset(part->region);
+    part->items = region_alloc(part->region, page->count * sizeof *part->items);
     part->err = TALLY_OK;
     for (part->decoded = 0; part->decoded < page->count; part->decoded++) {
         const uint32_t i = part->decoded;
@@ -225,8 +226,9 @@ static void decode(void *argument)
                              "the record's hash does not match the hash in its tile");
             return;
         }
-        part->err = replay_decode_known(page->leaves[i], &hashes[i], page->first + i,
-                                        part->arena, &part->items[i], &part->diag);
+        part->err =
+            replay_decode_known(page->leaves[i], &hashes[i], page->first + i,
+                                region_arena(part->region), &part->items[i], &part->diag);
         if (part->err != TALLY_OK) return;
     }
 }
@@ -405,15 +407,14 @@ static enum tally_err queue_signature(void *context, const struct replay_signatu
     if (last == NULL || last->count == AUDIT_CHECK_SIGNATURES) {
         struct audit_check **link = last == NULL ? &window->checks : &last->next;
 
-        *link = allocated(arena_zalloc(window->arena, 1, sizeof **link));
+        *link = region_zalloc(window->region, 1, sizeof **link);
         last = window->last_check = *link;
     }
     struct replay_signature *added = &last->signatures[last->count];
 
     *added = *signature;
-    added->signer.public_key = arena_copy(window->arena, signature->signer.public_key);
-    if (added->signer.public_key.data == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = copy_assertion(window->arena, &added->signer);
+    added->signer.public_key = region_copy(window->region, signature->signer.public_key);
+    const enum tally_err err = copy_assertion(region_arena(window->region), &added->signer);
 
     if (err == TALLY_OK) last->count++;
     return err;
@@ -557,7 +558,7 @@ static enum tally_err begin_window(struct audit *audit, struct audit_window *win
 
     if (err != TALLY_OK) return err;
     audit_window_clear(window);
-    arena_reset(window->arena);
+    region_reset(window->region);
     audit_window_load(window, audit->options->source, first);
     for (uint32_t i = 0; i < window->parts_count; i++)
         pool_submit(audit->pool, &window->decode, decode, &window->parts[i]);
@@ -591,10 +592,10 @@ enum { TAIL_FUTURE_MS = 5 * 60 * 1000 };
 
 static enum tally_err replay_leaf(struct audit *audit, struct bytes leaf)
 {
-    struct replay_item *item = allocated(arena_alloc(audit->now->arena, sizeof *item));
+    struct replay_item *item = region_alloc(audit->now->region, sizeof *item);
     struct tally_diag diag = {""};
     enum tally_err err =
-        replay_decode(leaf, audit->builder.size, audit->now->arena, item, &diag);
+        replay_decode(leaf, audit->builder.size, region_arena(audit->now->region), item, &diag);
 
     /* No quorum vouches for this time, and a ledger's time never goes back. */
     if (err == TALLY_OK && item->record.time_ms > clock_wall_ms() + TAIL_FUTURE_MS)
@@ -616,7 +617,7 @@ static enum tally_err end_tail(struct audit *audit)
     }
     if (replay_end(audit->replay, NULL) == TALLY_OK) return TALLY_OK;
     const enum tally_err err =
-        replay_next_state_root(audit->replay, audit->now->arena, &leaf, &diag);
+        replay_next_state_root(audit->replay, region_arena(audit->now->region), &leaf, &diag);
 
     return err == TALLY_OK ? replay_leaf(audit, leaf) : replay_failure(audit, err, &diag);
 }
@@ -698,7 +699,7 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
                                      .adverse = pass_adverse};
     enum tally_err err = sign_init();
 
-    for (uint32_t i = 0; i < WINDOWS; i++) audit->windows[i].arena = arena_or_stop();
+    for (uint32_t i = 0; i < WINDOWS; i++) audit->windows[i].region = region_open();
     if (err == TALLY_OK)
         err = options->state == NULL
                   ? replay_open(&sink, &audit->replay)
@@ -727,8 +728,8 @@ void audit_close(struct audit *audit)
         struct audit_window *window = &audit->windows[i];
 
         audit_window_clear(window);
-        for (uint32_t k = 0; k < AUDIT_PAGES; k++) arena_close(window->parts[k].arena);
-        arena_close(window->arena);
+        for (uint32_t k = 0; k < AUDIT_PAGES; k++) region_close(window->parts[k].region);
+        region_close(window->region);
     }
     free(audit);
 }

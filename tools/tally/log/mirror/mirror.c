@@ -28,6 +28,7 @@
 #include "ledger/replay/saved.h"
 #include "log/mirror/mirror_internal.h"
 #include "program/allocated.h"
+#include "program/region.h"
 
 /* ---- verifying --------------------------------------------------------------------------- */
 
@@ -789,20 +790,20 @@ enum tally_err mirror_replay_to(struct mirror_reader *reader, struct ledger_repl
                                 uint64_t size, mirror_visit *visit, void *context,
                                 struct tally_diag *diag)
 {
-    struct arena *batch = NULL;
-    enum tally_err err = arena_open(0, &batch);
+    struct region *batch = region_open();
+    enum tally_err err = TALLY_OK;
 
     ASSERT(size <= mirror_reader_size(reader) && !replay_waits(replay));
     for (uint64_t index = replay_size(replay);
          err == TALLY_OK && (index < size || replay_waits(replay)); index++) {
-        if (!replay_waits(replay)) arena_reset(batch);
-        struct replay_item *item = allocated(arena_alloc(batch, sizeof *item));
+        if (!replay_waits(replay)) region_reset(batch);
+        struct replay_item *item = region_alloc(batch, sizeof *item);
 
-        err = mirror_record(reader, index, batch, item, diag);
+        err = mirror_record(reader, index, region_arena(batch), item, diag);
         if (err == TALLY_OK) err = replay_push(replay, item, diag);
         if (err == TALLY_OK && visit != NULL) err = visit(context, item);
     }
-    arena_close(batch);
+    region_close(batch);
     return err;
 }
 

@@ -19,6 +19,7 @@
 #include "ledger/views/place.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "report/report.h"
 #include "status/serving_list.h"
 #include "store/budget.h"
@@ -151,13 +152,12 @@ void impact_code_learn(struct ran_code *ran_code, const char *code,
         if (event->refs[i].rel == REL_PRODUCED_BY &&
             MAP_GET(&ran_code->known, out_hex(event->refs[i].event_hash.bytes, hex)) != NULL)
             key = event->subject;
-    if (key != NULL) ALLOCATED(MAP_PUT(ran_code->arena, &ran_code->known, key) != NULL);
+    if (key != NULL) (void)REGION_MAP_PUT(ran_code->region, &ran_code->known, key);
     if (event->type != EVENT_VERSION_REGISTERED || !subject_run(event, run)) return;
     const bool *known = MAP_GET(&ran_code->known, run);
 
     if (known == NULL) return;
-    const char **of_version =
-        allocated(MAP_PUT(ran_code->arena, &ran_code->runs, event->subject));
+    const char **of_version = REGION_MAP_PUT(ran_code->region, &ran_code->runs, event->subject);
 
     *of_version = map_key(known);
 }
@@ -191,7 +191,7 @@ static void learn_from_mirror(void *context, const struct replay_item *item)
                    learn_from_mirror, search);
     if (event->type != EVENT_RUN_STARTED) return;
     (void)snprintf(prefix, sizeof prefix, "%s/version/", SUBJECT_TOP(event->subject));
-    (void)text_set_add(search->ran_code->arena, &search->prefixes, prefix);
+    (void)text_set_add(search->ran_code->region, &search->prefixes, prefix);
 }
 
 void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
@@ -600,9 +600,9 @@ static enum tally_err add_stopped_inputs(struct graph *graph)
         const struct concern *concern = &concerns.items[i];
         const char *input = concern->finding->subject;
 
-        if (concern->finding->kind == FINDING_ASSESSMENT ||
-            !text_set_add(entries->arena, &seen, input))
+        if (concern->finding->kind == FINDING_ASSESSMENT || MAP_GET(&seen, input) != NULL)
             continue;
+        if (MAP_PUT(entries->arena, &seen, input) == NULL) return TALLY_E_NO_MEMORY;
         if (provenance_find(&concerns.provenance, input) == NULL)
             input = concern->item->subject;
         if (json_object_get(graph->nodes, input) == NULL)

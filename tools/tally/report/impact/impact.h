@@ -12,6 +12,7 @@
 
 #include "base/map.h"
 #include "ledger/views/version_inputs.h"
+#include "program/region.h"
 #include "report/needs.h"
 
 struct json_t;
@@ -62,9 +63,9 @@ TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const ch
 /* Finds, in the records, the versions whose run names a piece of code.
  *
  * The state has this link only for code that was registered at feature level 5 or later. Zero
- * the struct, and give it an arena without a limit: a failed allocation stops the program. */
+ * the struct, and give it a region. */
 struct ran_code {
-    struct arena *arena;
+    struct region *region;
     MAP_OF(bool) known; /* the code's registrations, by hash, and the runs that name one */
     MAP_OF(const char *) runs; /* of the versions that those runs made */
 };

@@ -18,6 +18,7 @@
 #include "ledger/views/keys.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "report/inventory/survey.h"
 
 enum { TIER_HIGH = 3 }; /* of RiskTier */
@@ -96,7 +97,7 @@ static struct names incidents_of(struct survey *survey, struct model_uses *model
     if (survey->incidents.all.map.count == 0) return found;
     uses_complete(survey, model);
     (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
-                                           survey->of_model, &found));
+                                           region_arena(survey->of_model), &found));
     for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
         const uint32_t count = found.count;
 
@@ -393,7 +394,7 @@ static void add_models(struct survey *survey, const struct state_keys *paths, bo
         const uint64_t position = refused ? i : (uint64_t)paths->count + i;
         bool *selected = &page->selection.selected[position];
 
-        arena_reset(survey->of_model);
+        region_reset(survey->of_model);
         if (survey->selecting)
             *selected = (!refused || model.serving_count > 0) &&
                         matches_name(survey->filter, &model) && read_model(survey, &model) &&
@@ -450,7 +451,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
 
     page->next = page->total = 0;
     survey.entries.arena = arena_or_stop();
-    survey.of_model = arena_or_stop();
+    survey.of_model = region_open();
     uses_read_serving(&survey);
     survey_read_incidents(&survey);
     add_items(&survey, page);
@@ -464,7 +465,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
     naming_free(&survey.naming);
     json_decref(survey.people);
     arena_close(survey.entries.arena);
-    arena_close(survey.of_model);
+    region_close(survey.of_model);
     return survey.err;
 }
 

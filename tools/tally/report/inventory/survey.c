@@ -7,7 +7,7 @@
 #include <jansson.h>
 
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "review/document_view.h"
 
 /* ---- survey ---------------------------------------------------------------------------- */
@@ -39,9 +39,9 @@ void survey_append(struct survey *survey, json_t *array, json_t *value)
     if (json_array_append_new(array, value) != 0) (void)survey_has(survey, NULL);
 }
 
-const char *survey_copy(struct arena *arena, struct bytes text)
+const char *survey_copy(struct region *region, struct bytes text)
 {
-    return text.size == 0 ? "" : allocated((void *)arena_copy(arena, text).data);
+    return text.size == 0 ? "" : (const char *)region_copy(region, text).data;
 }
 
 const struct entries *survey_entries(struct survey *survey)
@@ -68,8 +68,9 @@ const struct replay_item *survey_record(struct survey *survey, uint64_t index)
 {
     struct report *report = survey->report;
     struct arena *arena = survey->entries.arena;
-    struct replay_item *item = allocated(arena_alloc(arena, sizeof *item));
+    struct replay_item *item = arena_alloc(arena, sizeof *item);
 
+    if (item == NULL) survey->err = TALLY_E_NO_MEMORY;
     if (survey->err == TALLY_OK)
         survey->err = mirror_record(report->reader, index, arena, item, &report->refusal);
     return survey->err == TALLY_OK ? item : NULL;
@@ -197,8 +198,8 @@ json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
     struct report *report = survey->report;
     struct mirror_matches notes = {.count = 0};
 
-    (void)survey_ok(survey, mirror_find(report->reader, &query, survey->of_model, &notes,
-                                        &report->refusal));
+    (void)survey_ok(survey, mirror_find(report->reader, &query, region_arena(survey->of_model),
+                                        &notes, &report->refusal));
     for (size_t seen = 0; seen < notes.count && survey->err == TALLY_OK; seen++) {
         if (bounded && seen == NOTES_READ_MAX)
             return purpose_json("unavailable", "", 0, false, NULL);

@@ -7,6 +7,7 @@
 
 #include "governance/eligibility/provenance.h"
 #include "log/mirror/mirror.h"
+#include "program/region.h"
 #include "report/inventory/model_inventory.h"
 #include "report/monitoring.h"
 #include "report/serving.h"
@@ -47,7 +48,7 @@ struct survey {
     enum tally_err err;
     uint64_t size;              /* of the replay */
     struct entries entries;     /* its arena is scratch space, which survey_entries() resets */
-    struct arena *of_model;     /* for the model that is being examined */
+    struct region *of_model;    /* for the model that is being examined */
     struct uses serving;        /* in the filter's environment, ordered by model */
     uint64_t changes_ms;        /* when a fact that was read can next change; 0: never */
     bool selecting;             /* the page has no earlier selection */
@@ -68,7 +69,7 @@ void survey_set(struct survey *survey, struct json_t *object, const char *name,
 void survey_merge(struct survey *survey, struct json_t *object, struct json_t *members);
 void survey_append(struct survey *survey, struct json_t *array, struct json_t *value);
 /* Returns a copy of a name or a subject, with a NUL. */
-const char *survey_copy(struct arena *arena, struct bytes text);
+const char *survey_copy(struct region *region, struct bytes text);
 /* Returns the state. Whatever was read from it before, and any record, becomes invalid. */
 const struct entries *survey_entries(struct survey *survey);
 /* Lists the allowed events in the scratch arena; only those before the moment if `to` is 0. */

@@ -18,6 +18,7 @@
 #include "ledger/views/serving.h"
 #include "ledger/views/version_inputs.h"
 #include "output/out.h"
+#include "program/region.h"
 #include "report/inventory/survey.h"
 #include "status/answer.h"
 
@@ -44,8 +45,8 @@ const struct tally_answer *use_answer(struct survey *survey, struct use *use)
                                                   .environment = text_bytes(use->environment),
                                                   .version = use->version,
                                                   .time_ms = report_moment(report)};
-    struct answer_copier copier = {.arena =
-                                       use->target == NULL ? survey->of_model : report->arena};
+    struct answer_copier copier = {.arena = use->target == NULL ? region_arena(survey->of_model)
+                                                                : report->arena};
     struct eligibility eligibility;
 
     if (use->answer != NULL || use->environment[0] == '\0') return use->answer;
@@ -141,7 +142,7 @@ void use_incidents(struct survey *survey, const struct use *use, struct names *f
         .endpoint = use->target == NULL ? NULL : use->target->endpoint};
 
     (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
-                                           survey->of_model, found));
+                                           region_arena(survey->of_model), found));
 }
 
 /* ---- what serves ---- */
@@ -183,7 +184,7 @@ static void add_served(struct survey *survey, const struct report_target *target
                       .differs = differs};
 
     if (item->how == SERVED_OBSERVED)
-        use.version = survey_copy(arena, text_bytes(version_of(survey, &use)));
+        use.version = survey_copy(survey->report->region, text_bytes(version_of(survey, &use)));
     if (use.version[0] != '\0') use.model = subject_top(arena, use.version);
     if (survey_has(survey, use.model)) append_use(survey, arena, &survey->serving, use);
 }
@@ -273,7 +274,7 @@ static bool take_version(void *context, struct bytes key, struct bytes value)
     if (!subject_state_decode(value, &state))
         return survey_ok(survey, entry_damaged(&survey->entries, "state of a version"));
     if (state.registered)
-        append_use(survey, survey->of_model, &versions->registered,
+        append_use(survey, region_arena(survey->of_model), &versions->registered,
                    (struct use){.model = versions->model->model,
                                 .version = survey_copy(survey->of_model,
                                                        bytes_of(key.data + 1, key.size - 1)),
@@ -305,7 +306,8 @@ static bool take_stage(void *context, struct bytes key, struct bytes value)
     use.environment = survey_copy(survey->of_model, environment);
     use.index = stage.index;
     use.time_ms = stage.time_ms;
-    if (!use.ended) append_use(survey, survey->of_model, &versions->approvals, use);
+    if (!use.ended)
+        append_use(survey, region_arena(survey->of_model), &versions->approvals, use);
     return survey->err == TALLY_OK;
 }
 
@@ -338,7 +340,7 @@ static void add_approvals(struct survey *survey, struct model_uses *model,
         use->superseded = i > 0 && strcmp(use[-1].environment, use->environment) == 0;
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
         if (MAP_GET(&serving, key) == NULL)
-            append_use(survey, survey->of_model, &model->uses, *use);
+            append_use(survey, region_arena(survey->of_model), &model->uses, *use);
     }
 }
 
@@ -359,7 +361,8 @@ static void add_newest(struct survey *survey, struct model_uses *model, struct u
             (use->ended == newest->ended ? use->index > newest->index : newest->ended))
             newest = use;
     }
-    if (newest != NULL) append_use(survey, survey->of_model, &model->uses, *newest);
+    if (newest != NULL)
+        append_use(survey, region_arena(survey->of_model), &model->uses, *newest);
 }
 
 /* Visits the model's versions among the entries with this tag. */
@@ -386,7 +389,7 @@ void uses_complete(struct survey *survey, struct model_uses *model)
     model->complete = true;
     model->uses = (struct uses){.count = 0};
     for (uint32_t i = 0; i < serving.count; i++)
-        append_use(survey, survey->of_model, &model->uses, serving.items[i]);
+        append_use(survey, region_arena(survey->of_model), &model->uses, serving.items[i]);
     model->serving_count = model->uses.count;
     scan_versions(&versions, 's', take_version);
     scan_versions(&versions, 'x', take_stage);

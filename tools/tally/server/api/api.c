@@ -245,7 +245,8 @@ struct api *api_open(struct output *output, const struct api_settings *settings)
                         .tls_files = {{.watched.path = cluster->ca_file},
                                       {.watched.path = cluster->certificate.cert_file},
                                       {.watched.path = cluster->certificate.key_file}}};
-    ALLOCATED(sign_init() == TALLY_OK && arena_open(0, &api->trust_arena) == TALLY_OK);
+    ALLOCATED(sign_init() == TALLY_OK);
+    api->trust_arena = arena_or_stop();
     return api;
 }
 

@@ -19,6 +19,7 @@
 #include "client/workflow/workflow.h"
 #include "log/mirror/mirror.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "server/api/guard.h"
 #include "server/api/routes.h"
 #include "server/api/schemas.h"
@@ -169,8 +170,8 @@ static void keep_error(void *context, enum tally_err err, const char *text)
     tally_diag_set(&call->diag, "%s", text_begins(text, "--") ? text + 2 : text);
 }
 
-void call_begin(struct call *call, struct api *api, const struct caller *caller,
-                const struct http_request *request)
+enum tally_err call_begin(struct call *call, struct api *api, const struct caller *caller,
+                          const struct http_request *request)
 {
     *call = (struct call){.api = api,
                           .caller = *caller,
@@ -182,7 +183,7 @@ void call_begin(struct call *call, struct api *api, const struct caller *caller,
                                      .err = api->output->err,
                                      .command = "gateway",
                                      .reporter = {.say = keep_error, .context = call}}};
-    ALLOCATED(arena_open(ARENA_SIZE_MAX, &call->arena) == TALLY_OK);
+    return arena_open(ARENA_SIZE_MAX, &call->arena);
 }
 
 /* Returns false if a write to the call's stream has failed. */

@@ -48,9 +48,11 @@ struct call {
     struct guard *guard;                      /* private; see guard.h */
 };
 
-/* Initialises a call, which must not be moved. The process stops if memory runs out. */
-void call_begin(struct call *call, struct api *api, const struct caller *caller,
-                const struct http_request *request);
+/* Initialises a call, which must not be moved. Call call_end() after an error too. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err call_begin(struct call *call, struct api *api,
+                                          const struct caller *caller,
+                                          const struct http_request *request);
 /* Releases the call, and returns its response, or a problem if `err` is an error. */
 struct http_response call_end(struct call *call, enum tally_err err);
 

@@ -221,7 +221,7 @@ struct guard *guard_open(const struct documents *store, const struct caller *cal
     struct guard *guard = alloc_or_stop(sizeof *guard);
 
     *guard = (struct guard){.store = store, .caller = caller, .reader = reader};
-    ALLOCATED(arena_open(0, &guard->arena) == TALLY_OK);
+    guard->arena = arena_or_stop();
     if (store != NULL) guard->guarded = *store;
     guard->guarded.guard = admit;
     guard->guarded.guard_context = guard;

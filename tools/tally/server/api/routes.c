@@ -225,21 +225,21 @@ bool routes_screen(struct api *api, const struct caller *caller,
     size_t body_max = 0;
     struct call call;
 
-    call_begin(&call, api, caller, head);
-    const bool admitted = admit(&call, &body_max);
+    const enum tally_err err = call_begin(&call, api, caller, head);
+    const bool admitted = err == TALLY_OK && admit(&call, &body_max);
     if (admitted) call.response.status = 100; /* a call without a status has failed */
-    *ret_response = call_end(&call, TALLY_OK);
+    *ret_response = call_end(&call, err);
     return !admitted;
 }
 
 struct http_response routes_serve(struct api *api, const struct caller *caller,
                                   const struct http_request *request)
 {
-    enum tally_err err = TALLY_OK;
     size_t body_max = 0;
     struct call call;
+    enum tally_err err = call_begin(&call, api, caller, request);
 
-    call_begin(&call, api, caller, request);
+    if (err != TALLY_OK) return call_end(&call, err);
     if (!admit(&call, &body_max)) return call_end(&call, TALLY_OK);
     if (is_by_key(&call)) err = key_callers_confirm(&call);
     if (err == TALLY_OK && request->body.size > body_max)

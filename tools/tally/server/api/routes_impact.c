@@ -3,7 +3,7 @@
 
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "program/allocated.h"
+#include "program/region.h"
 #include "report/impact/impact.h"
 #include "server/api/list_cursor.h"
 #include "server/api/reads.h"
@@ -92,7 +92,7 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
 
 static enum tally_err answer(struct call *call, bool without_users)
 {
-    struct ran_code ran_code = {.arena = NULL};
+    struct ran_code ran_code = {.region = NULL};
     struct impact_query query = {.subject = call_text(call, "subject"),
                                  .ran_code = &ran_code,
                                  .diag = &call->diag,
@@ -106,7 +106,7 @@ static enum tally_err answer(struct call *call, bool without_users)
                          "dataset/NAME, code/NAME or model/NAME/version/VERSION");
     enum tally_err err = list_open(call, &cursor);
 
-    ran_code.arena = arena_or_stop();
+    ran_code.region = region_open();
     query.replay = call->replay;
     if (err == TALLY_OK) err = require_registered(call, &query);
     if (err == TALLY_OK && event_subject_kind(query.subject, NULL) == SUBJECT_CODE) {
@@ -120,7 +120,7 @@ static enum tally_err answer(struct call *call, bool without_users)
     if (err == TALLY_OK) err = impact_open(&query, &impact);
     if (err == TALLY_OK) err = respond(call, &cursor, &impact);
     impact_close(&impact);
-    arena_close(ran_code.arena);
+    region_close(ran_code.region);
     return err;
 }
 

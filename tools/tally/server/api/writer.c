@@ -22,6 +22,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
@@ -80,14 +81,14 @@ void writer_excuse(struct call *call, json_t *notes, const char *note)
 bool writer_commits_to(const struct event *event, const struct document *document)
 {
     struct event_documents named = {0};
-    struct arena *arena = arena_or_stop();
+    struct region *region = region_open();
     bool found = false;
 
-    ALLOCATED(event_documents(event, arena, &named) == TALLY_OK);
+    ALLOCATED(event_documents(event, region_arena(region), &named) == TALLY_OK);
     for (uint32_t i = 0; i < named.count; i++)
         found |= named.items[i].id.salted == document->id.salted &&
                  hash_equal(&named.items[i].id.hash, &document->id.hash);
-    arena_close(arena);
+    region_close(region);
     return found;
 }
 

@@ -24,6 +24,7 @@
 #include "ledger/views/place.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "report/report.h"
 
 enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };
@@ -61,7 +62,7 @@ struct timer {
 struct answers {
     struct ledger_replay *replay;
     struct answers_options options;
-    struct arena *arena; /* the items, their links and the maps */
+    struct region *region; /* the items, their links and the maps */
 
     struct followed **items; /* including those that no longer serve */
     uint32_t *outdated;      /* the numbers of the items with that flag */
@@ -98,11 +99,11 @@ static const char *name_of(struct bytes key, char to[NAME_SIZE])
 static void note_read(struct answers *answers, const struct entry_key *key)
 {
     char name[NAME_SIZE];
-    struct readers *readers = allocated(MAP_PUT(answers->arena, &answers->readers,
-                                                name_of(bytes_of(key->data, key->size), name)));
+    struct readers *readers = REGION_MAP_PUT(answers->region, &answers->readers,
+                                             name_of(bytes_of(key->data, key->size), name));
 
     if (readers->evaluation == answers->evaluated) return;
-    struct link *link = allocated(arena_alloc(answers->arena, sizeof *link));
+    struct link *link = region_alloc(answers->region, sizeof *link);
 
     *link = (struct link){readers, answers->present, readers->newest, answers->present->reads};
     *readers = (struct readers){link, answers->evaluated};
@@ -258,15 +259,15 @@ static struct followed *add_item(struct answers *answers, const struct place *pl
                                  const struct tally_hash *root, const char *model,
                                  struct followed *next)
 {
-    struct arena *arena = answers->arena;
-    struct followed *followed = allocated(arena_alloc(arena, sizeof *followed));
-    struct answer_item item = {"", "", allocated(arena_strdup(arena, place->environment)),
-                               allocated(arena_strdup(arena, model)), *root};
+    struct region *region = answers->region;
+    struct followed *followed = region_alloc(region, sizeof *followed);
+    struct answer_item item = {"", "", region_strdup(region, place->environment),
+                               region_strdup(region, model), *root};
 
     if (place->alias == NULL)
-        item.endpoint = allocated(arena_strdup(arena, place->subject));
+        item.endpoint = region_strdup(region, place->subject);
     else
-        item.alias = allocated(arena_printf(arena, "%s@%s", place->subject, place->alias));
+        item.alias = region_printf(region, "%s@%s", place->subject, place->alias);
     *followed = (struct followed){item, (uint32_t)answers->count, .version = "", .next = next,
                                   .serves = true};
     ALLOCATED(ARRAY_RESERVE(answers->items, answers->capacity, answers->count + 1) &&
@@ -280,7 +281,7 @@ static struct followed *add_item(struct answers *answers, const struct place *pl
 static enum tally_err follow_place(struct answers *answers, const struct entries *entries,
                                    const char *text)
 {
-    struct followed **list = allocated(MAP_PUT(answers->arena, &answers->places, text));
+    struct followed **list = REGION_MAP_PUT(answers->region, &answers->places, text);
     char name[sizeof(struct entry_key) + OUT_HEX_SIZE + LIMIT_SUBJECT_SIZE + 2];
     struct entry_key key;
     struct place place;
@@ -301,12 +302,12 @@ static enum tally_err follow_place(struct answers *answers, const struct entries
                          endpoint_find(&place.served, SERVED_ROLLOUT, root) != NULL))
             continue;
         (void)snprintf(name, sizeof name, "%s %s %s", text, OUT_HEX(root->bytes), model);
-        struct followed **newest = allocated(MAP_PUT(answers->arena, &answers->newest, name));
+        struct followed **newest = REGION_MAP_PUT(answers->region, &answers->newest, name);
 
         if (*newest == NULL || !(*newest)->serves)
             *newest = *list = add_item(answers, &place, root, model, *list);
         if (!(*newest)->seen && strcmp((*newest)->version, one->version) != 0)
-            (*newest)->version = allocated(arena_strdup(answers->arena, one->version));
+            (*newest)->version = region_strdup(answers->region, one->version);
         (*newest)->seen = true;
     }
     for (struct followed *followed = *list; followed != NULL; followed = followed->next) {
@@ -436,7 +437,7 @@ struct answers *answers_open(struct ledger_replay *replay,
                                 .options = *options,
                                 .written = json_object(),
                                 .summaries = json_object(),
-                                .arena = arena_or_stop()};
+                                .region = region_open()};
     replay_observe(replay, &(struct replay_observer){answers, on_before, on_written});
     return answers;
 }
@@ -444,7 +445,7 @@ struct answers *answers_open(struct ledger_replay *replay,
 void answers_close(struct answers *answers)
 {
     if (answers == NULL) return;
-    arena_close(answers->arena);
+    region_close(answers->region);
     free((void *)answers->items);
     free(answers->outdated);
     free(answers->timers);

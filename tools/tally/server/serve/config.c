@@ -13,6 +13,7 @@
 #include "bucket/bucket.h"
 #include "config/config.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "server/console/readers.h"
 #include "server/tiles/cosigning_policy.h"
 #include "server/tiles/read.h"
@@ -160,7 +161,7 @@ TABLE(keys);
 
 struct server_config {
     struct config *file;
-    struct arena *arena; /* for the strings that the file does not have */
+    struct region *region; /* for the strings that the file does not have */
     struct keys keys;
     struct server_settings settings;
     struct tiles_settings tiles;
@@ -193,7 +194,7 @@ static const char *joined(struct server_config *config, const struct config_text
 
     for (uint32_t i = 0; i < list->count; i++) size += strlen(list->items[i].text) + 1;
     if (size == 0) return NULL;
-    struct text text = text_begin(allocated(arena_alloc(config->arena, size)), size);
+    struct text text = text_begin(region_alloc(config->region, size), size);
 
     for (uint32_t i = 0; i < list->count; i++) {
         if (strchr(list->items[i].text, ',') != NULL)
@@ -209,7 +210,7 @@ static const char *joined(struct server_config *config, const struct config_text
 static const char *folder_or(struct server_config *config, const char *given, const char *name)
 {
     if (given != NULL) return given;
-    return allocated(arena_printf(config->arena, "%s/%s", config->keys.state.text, name));
+    return region_printf(config->region, "%s/%s", config->keys.state.text, name);
 }
 
 static struct tally_certificate reader_certificate(const struct keys *keys)
@@ -462,7 +463,7 @@ enum tally_err server_config_load(struct output *output, const char *path,
     struct server_config *config = *ret_config = alloc_or_stop(sizeof *config);
     struct tally_diag diag = {""};
 
-    *config = (struct server_config){.arena = arena_or_stop()};
+    *config = (struct server_config){.region = region_open()};
     enum tally_err err = config_open(path, &config->file, &diag);
 
     if (err == TALLY_OK) err = config_read(config->file, &keys_table, &config->keys);
@@ -484,7 +485,7 @@ void server_config_close(struct server_config *config)
 {
     bucket_close(&config->bucket);
     config_close(config->file);
-    arena_close(config->arena);
+    region_close(config->region);
     free(config);
 }
 

@@ -139,8 +139,8 @@ static void open_replay(struct status_replay *replay, struct output *output,
                                              .state = replay->state,
                                              .step = STEP_RECORDS,
                                              .skip_signatures = true};
-    ALLOCATED(arena_open(0, &replay->source.arena) == TALLY_OK &&
-              arena_open(0, &replay->scratch) == TALLY_OK);
+    replay->source.arena = arena_or_stop();
+    replay->scratch = arena_or_stop();
 }
 
 static uint64_t checkpoint_size(const struct status_replay *replay)
