@@ -16,7 +16,6 @@ from support import SOURCE, check, good
 TALLY, CONSOLE = Path(SOURCE, "tools/tally"), Path(SOURCE, "tools/console")
 # The schema of a command's JSON, and the files below tools/tally that print it as text.
 PRINTERS = {
-    "Pending": "review/*print*.c review/document_view.c **/cmd_pending.c",
     "Diff": "diff/*print*.c **/cmd_diff.c",
     "Status": "**/cmd_status.c",
     "Effects": "status/effects.c",

@@ -10,6 +10,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier.h"
+#include "review/dossier_usage.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -293,16 +294,17 @@ START_TEST(views_agree_on_inherited_data)
     for (int i = 0; i < 2; i++) {
         const char *version = i == 0 ? "model/c/version/1" : "model/a/version/2";
         struct tally_diag diag = {""};
-        json_t *facts = NULL;
+        const struct records records = {cluster_of(NULL), ledger_cluster.run.fixture.arena,
+                                        &diag};
+        struct region *region = region_open();
+        struct dossier *dossier = NULL;
 
-        ck_assert_int_eq(dossier_read(NULL, version, NULL, true,
-                                      ledger_cluster.run.fixture.arena, &facts, &diag),
+        ck_assert_int_eq(dossier_read(records, version, NULL, true, region, &dossier),
                          TALLY_OK);
-        const json_t *data = json_array_get(json_object_get(facts, "data"), 0);
-
-        ck_assert_str_eq(out_text_in(data, "subject"), "dataset/d");
-        ck_assert_str_eq(out_text_in(data, "state"), "in quarantine");
-        json_decref(facts);
+        ck_assert_uint_ge(dossier->data.count, 1);
+        ck_assert_str_eq(dossier->data.items[0].subject, "dataset/d");
+        ck_assert_str_eq(dossier->data.items[0].state, "in quarantine");
+        region_close(region);
     }
     cli_fleet_export();
     ck_assert_uint_eq(ask("derived --dataset=d"), 3);
@@ -420,6 +422,7 @@ START_TEST(retired_version_is_not_in_use)
 {
     struct tally_diag diag = {""};
     const struct records records = {cluster_of(NULL), ledger_cluster.run.fixture.arena, &diag};
+    struct region *region = region_open();
     struct dossier_usage usage;
 
     for (uint32_t i = 1; i <= 2; i++) {
@@ -427,11 +430,11 @@ START_TEST(retired_version_is_not_in_use)
         cli_fleet_approve(i == 1 ? "a/1" : "a/2");
     }
     AS("everyone", 0, "retire --version=a/2 --cause=safety");
-    ck_assert_int_eq(dossier_active(records, "model/a/version/3", "production", &usage),
+    ck_assert_int_eq(dossier_active(records, "model/a/version/3", "production", region, &usage),
                      TALLY_OK);
-    ck_assert_str_eq(out_text_in(usage.active, "version"), "model/a/version/1");
+    ck_assert_str_eq(usage.version, "model/a/version/1");
     ck_assert(!usage.itself);
-    json_decref(usage.active);
+    region_close(region);
 }
 END_TEST
 

@@ -6,7 +6,7 @@
  * @typedef {object} Input
  * @property {string} subject
  * @property {Row} [row] Its registration.
- * @property {{how: string, from?: string}} [inherited] As in review/dossier.h.
+ * @property {{how: string, from?: string}} [inherited] As in review/dossier_json.c.
  * @property {string} [state] The server's word, such as "revoked".
  * @property {string} [change] "added", "removed", "kept" or "unknown".
  * @property {string} [reason] Why the change is unknown.
@@ -18,7 +18,7 @@
  * @property {(subject: string, type: string) => Promise<Row>} bySubject
  */
 
-const INPUTS_MAX = 4096; // as in review/dossier.c
+const INPUTS_MAX = 4096; // as in review/dossier_inputs.c
 const RELATIONS = ['REL_BASE', 'REL_TRAINED_ON', 'REL_MERGES'];
 /** @type {Record<string, string>} */
 const REGISTRATIONS = { base: 'base_model.registered', dataset: 'dataset.registered', model: 'version.registered' };

@@ -277,7 +277,39 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
     return err;
 }
 
+/* Settles the row of a request that does not wait for the actor. */
+static void settle_without_vote(const struct list *list, struct row *row,
+                                const struct review_request *request)
+{
+    const struct review_vote *vote = review_vote_of(&request->heading, list->me);
+
+    if (request->votes_missing == 0)
+        settle(row, UNCHANGED, "no vote is missing");
+    else if (vote != NULL && vote->lost == NULL)
+        settle(row, UNCHANGED, review_turn_text(request->turn));
+    else
+        settle(row, LEFT_OUT, review_turn_text(request->turn));
+}
+
 /* Adds the request and what its review page warns of, and settles a row that gets no vote. */
+static void take_request(const struct list *list, struct row *row,
+                         const struct review_request *request)
+{
+    const struct concerns concerns = concerns_summary(request, list->cli->region);
+
+    out_put(row->facts, "request", out_json_hash(request->heading.act.event.bytes));
+    out_put(row->facts, "by", json_string(request->heading.act.by));
+    out_set_text(row->facts, "tier", request->tier);
+    out_put(row->facts, "warnings",
+            out_json_texts(concerns.warnings.items, concerns.warnings.count));
+    out_put(row->facts, "remarks",
+            out_json_texts(concerns.remarks.items, concerns.remarks.count));
+    if (request->turn != REVIEW_WAITS)
+        settle_without_vote(list, row, request);
+    else if (concerns.warnings.count > 0 && !row->included)
+        settle(row, LEFT_OUT, "review it with 'tally pending', and name it in --include");
+}
+
 static enum tally_err read_review(struct list *list, struct row *row, struct tally_diag *diag)
 {
     const struct review_query query = {.person = list->me,
@@ -286,27 +318,16 @@ static enum tally_err read_review(struct list *list, struct row *row, struct tal
                                        .with_documents = true,
                                        .documents = cli_text(list->cli, "documents"),
                                        .documents_client = list->cli->context.documents};
-    json_t *review = NULL;
-    enum tally_err err = review_read(list->submit.client, &query, &review, diag);
-    const json_t *request = json_array_get(json_object_get(review, "requests"), 0),
-                 *vote = out_find(json_object_get(request, "approvals"), "by", list->me);
-    const char *other = out_text_or_null(request, "not_for_you");
+    struct review *review = NULL;
+    const enum tally_err err = review_read(list->submit.client, &query, &review, diag);
 
     if (err != TALLY_OK) return err;
-    if (request == NULL)
+    if (review->requests_count == 0)
         settle(row, LEFT_OUT, "no request is open");
-    else if (json_object_update_new(row->facts, concerns_summary(request)) != 0)
-        err = TALLY_E_NO_MEMORY;
-    else if (other != NULL && out_true_in(request, "ready"))
-        settle(row, UNCHANGED, "no vote is missing");
-    else if (other != NULL)
-        settle(row,
-               vote != NULL && json_object_get(vote, "lost") == NULL ? UNCHANGED : LEFT_OUT,
-               other);
-    else if (json_array_size(json_object_get(row->facts, "warnings")) > 0 && !row->included)
-        settle(row, LEFT_OUT, "review it with 'tally pending', and name it in --include");
-    json_decref(review);
-    return err;
+    else
+        take_request(list, row, &review->requests[0]);
+    review_close(review);
+    return TALLY_OK;
 }
 
 static void take_digest(struct row *row)
@@ -367,12 +388,13 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
     if (err == TALLY_OK)
         err = cluster_foresee(run->cluster, row->event.bytes, false, &result, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
-    if (row->event.type == EVENT_STAGE_TRANSITIONED &&
-        json_object_set_new(row->facts, "warnings",
-                            concerns_now(list->submit.client, &row->event,
-                                         list->submit.options.documents,
-                                         list->cli->context.documents)) != 0)
-        hear(row, TALLY_OK, "no memory is left to read the warnings");
+    if (row->event.type == EVENT_STAGE_TRANSITIONED) {
+        const struct dossier_texts warnings =
+            concerns_now(list->submit.client, &row->event, list->submit.options.documents,
+                         list->cli->context.documents, list->cli->region);
+
+        out_put(row->facts, "warnings", out_json_texts(warnings.items, warnings.count));
+    }
     if (text_or_null(result->why) != NULL) hear(row, TALLY_OK, result->why);
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
     if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);

@@ -61,7 +61,7 @@
  *       versions, `files` and `weights` compare them. The outer `files` leaves out the files
  *       that only such a side has, unless it replaces a base or is replaced by one.
  *
- * The last two members use the INPUT of review/dossier.h. Their `state` is "same", "different"
+ * The last two members use an INPUT of dossier_json(). Their `state` is "same", "different"
  * or "unknown", and "unknown" comes with a `reason`, which is a clause for people.
  *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
  * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
@@ -93,7 +93,7 @@ struct json_t;
 extern const struct line_method diff_lines;
 
 struct diff_query {
-    const struct json_t *from, *to; /* dossiers (review/dossier.h); `from` may be NULL */
+    const struct json_t *from, *to; /* from dossier_json(); `from` may be NULL */
     const struct documents *store;  /* NULL: every document is missing */
     bool restricted;                /* the reader may not read documents */
 };

@@ -1,27 +1,32 @@
-/* concerns - Words what an approver must not overlook in a request of review_read(). The review
- * page and the table of a list both use it, so they cannot disagree.
+/* concerns - The sentences about a request that an approver must not overlook. The review page
+ * and the table of a list both use them, so they cannot disagree.
  *
- * The caller releases each result with json_decref(). NULL: out of memory. Thread-safe. */
+ * Each result lives in the caller's region, and does not point into the request. One thread for
+ * each client. */
 #ifndef REVIEW_CONCERNS_H
 #define REVIEW_CONCERNS_H
 
-struct documents_client;
-struct event;
-struct json_t;
-struct tally_client;
+#include "review/review.h"
 
-/* Returns the warnings of the review page, as a list of texts. */
-struct json_t *concerns_warnings(const struct json_t *request);
-/* Returns {request, by, tier, warnings [text], remarks [text]} for a request with its facts.
- * These warnings also cover open questions and changed prompts. */
-struct json_t *concerns_summary(const struct json_t *request);
+struct concerns {
+    struct dossier_texts warnings; /* reasons to read the review page before a vote */
+    struct dossier_texts remarks;  /* further facts, which do not hold up a vote */
+};
 
-/* Asks a node for the warnings and the open questions at a vote, a rejection or a promotion.
- * Returns a list of texts, which also reports any failure. The last two parameters are as in
- * struct review_query. One thread for each client. */
-struct json_t *concerns_now(struct tally_client *client, const struct event *event,
-                            const char *documents, struct documents_client *remote);
-/* Returns the list that stands for those texts if they cannot be read. */
-struct json_t *concerns_unknown(const char *cause);
+/* Return the warnings of the review page. */
+struct dossier_texts concerns_warnings(const struct review_request *request,
+                                       struct region *region);
+/* Sum up a request that has its facts, for somebody who does not see its page. These warnings
+ * also cover open questions and changed prompts. */
+struct concerns concerns_summary(const struct review_request *request, struct region *region);
+
+/* Ask a node for the warnings and the open questions at a vote, a rejection or a promotion. The
+ * texts also report any failure. `documents` and `remote` choose the store, as in struct
+ * review_query. */
+struct dossier_texts concerns_now(struct tally_client *client, const struct event *event,
+                                  const char *documents, struct documents_client *remote,
+                                  struct region *region);
+/* Return the list that stands for those texts if they cannot be read. */
+struct dossier_texts concerns_unknown(const char *cause, struct region *region);
 
 #endif

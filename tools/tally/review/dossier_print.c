@@ -1,294 +1,414 @@
 #include "review/dossier_print.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/map.h"
 #include "base/text/text.h"
-#include "diff/diff_print.h"
+#include "crypto/hash.h"
 #include "output/out.h"
-#include "review/document_view.h"
-#include "review/dossier.h"
-#include "review/retractions.h"
+#include "review/subject_state.h"
 
-enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40 };
+enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40, REASON_LINES_MAX = 12 };
 
 /* The label of a line that continues the previous one. */
 #define CONTINUED "           "
 
-void dossier_print_documents(struct output *output, const char *label, const json_t *owner)
+void dossier_print_documents(struct output *output, const char *label,
+                             const struct document_views *documents)
 {
-    JSON_EACH (json_object_get(owner, "documents"), item)
-        document_view_print(output->out, label, item, TEXT_LINES_MAX);
+    for (size_t i = 0; i < documents->count; i++)
+        document_view_show(output->out, label, &documents->items[i], TEXT_LINES_MAX);
 }
 
-/* ---- inputs -------------------------------------------------------------------------- */
+/* ---- inputs ------------------------------------------------------------------------------ */
 
-static void print_input(struct output *output, const char *label, const json_t *input)
+static void print_input(struct output *output, const char *label,
+                        const struct dossier_input *input)
 {
-    char inherited[DIFF_LINE_SIZE];
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
 
-    out_line(output, label, "%s, %s%s", out_text_in(input, "subject"),
-             out_text_in(input, "state"), diff_inherited_text(input, inherited));
+    text_put(&text, "%s, %s", input->subject, input->state);
+    switch (input->link) {
+    case DOSSIER_LINK_DIRECT:
+        break;
+    case DOSSIER_LINK_SOURCE:
+        text_put(&text, "; inherited from %s", input->from);
+        break;
+    case DOSSIER_LINK_DERIVED:
+        text_put(&text, "; inherited, because %s is derived from it", input->from);
+        break;
+    case DOSSIER_LINK_ATTRIBUTED:
+        text_put(&text, "; inherited, because another record names it for the same content");
+        break;
+    }
+    out_line(output, label, "%s", line);
 }
+
+/* Inherited inputs without findings that have the same state and similar subjects. */
+struct chain {
+    const struct dossier_input *nearest, *farthest;
+    size_t count;
+};
 
 /* Returns what the inputs of one chain share: their state, and the model of a version, or
  * else the subject up to its first digit. NULL: the input always has a line of its own. */
-static const char *chain_of(const json_t *input, char name[LIMIT_SUBJECT_SIZE + 1])
+static const char *chain_name(const struct dossier_input *input, struct region *region)
 {
-    const char *subject = out_text_in(input, "subject");
-    const size_t size = text_begins(subject, "model/")
-                            ? (size_t)(text_last_segment(subject) - subject)
-                            : strcspn(subject, "0123456789");
+    const char *subject = input->subject;
+    size_t size = strcspn(subject, "0123456789");
 
-    if (!out_is(input, "state", "fine") && !out_is(input, "state", "retired")) return NULL;
-    if (json_object_get(input, "inherited") == NULL) return NULL;
-    (void)snprintf(name, LIMIT_SUBJECT_SIZE + 1, "%s %.*s", out_text_in(input, "state"),
-                   (int)size, subject);
-    return name;
+    if (input->link == DOSSIER_LINK_DIRECT) return NULL;
+    if (!text_same(input->state, SUBJECT_FINE) && !text_same(input->state, SUBJECT_RETIRED))
+        return NULL;
+    if (text_begins(subject, "model/")) size = (size_t)(text_last_segment(subject) - subject);
+    return region_printf(region, "%s %.*s", input->state, (int)size, subject);
 }
 
-/* A long chain of inherited inputs without findings takes one line for each state. */
-static void print_input_list(struct output *output, const char *label, const json_t *inputs)
+/* A long chain takes one line, so the chains are measured before anything is printed. */
+static void print_input_list(struct output *output, const char *label,
+                             const struct dossier_inputs *inputs)
 {
     enum { CHAIN_LINES_MAX = 8 };
-    char name[LIMIT_SUBJECT_SIZE + 1];
-    json_t *chains = json_object();
+    struct region *scratch = region_open();
+    MAP_OF(struct chain) chains = {0};
 
-    JSON_EACH (inputs, input)
-        if (chain_of(input, name) != NULL) out_append(chains, name, json_incref(input));
-    JSON_EACH (inputs, input) {
-        const json_t *chain = json_object_get(chains, chain_of(input, name));
-        const size_t count = json_array_size(chain);
+    for (size_t i = 0; i < inputs->count; i++) {
+        const struct dossier_input *input = &inputs->items[i];
+        const char *name = chain_name(input, scratch);
 
-        if (count <= CHAIN_LINES_MAX)
-            print_input(output, label, input);
-        else if (input == json_array_get(chain, 0))
-            out_line(output, label,
-                     "%zu inherited inputs from %s to %s, each %s; --json lists them", count,
-                     out_text_in(json_array_get(chain, count - 1), "subject"),
-                     out_text_in(input, "subject"), out_text_in(input, "state"));
+        if (name == NULL) continue;
+        struct chain *chain = REGION_MAP_PUT(scratch, &chains, name);
+
+        if (chain->count == 0) chain->nearest = input;
+        chain->farthest = input;
+        chain->count++;
     }
-    json_decref(chains);
+    for (size_t i = 0; i < inputs->count; i++) {
+        const struct dossier_input *input = &inputs->items[i];
+        const char *name = chain_name(input, scratch);
+        const struct chain *chain = name == NULL ? NULL : MAP_GET(&chains, name);
+
+        if (chain == NULL || chain->count <= CHAIN_LINES_MAX)
+            print_input(output, label, input);
+        else if (input == chain->nearest)
+            out_line(output, label,
+                     "%zu inherited inputs from %s to %s, each %s; --json lists them",
+                     chain->count, chain->farthest->subject, input->subject, input->state);
+    }
+    region_close(scratch);
 }
 
-static void print_inputs(struct output *output, const json_t *facts)
+static void print_inputs(struct output *output, const struct dossier *dossier)
 {
-    const json_t *data = json_object_get(facts, "data");
-
-    if (json_object_get(facts, "base") != NULL)
-        print_input(output, "  base", json_object_get(facts, "base"));
-    print_input_list(output, "  source", json_object_get(facts, "sources"));
-    if (json_array_size(data) == 0) out_line(output, "  data", "the version names no data set");
-    print_input_list(output, "  data", data);
-    if (!out_is(facts, "inputs_incomplete", ""))
-        out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
+    if (dossier->base != NULL) print_input(output, "  base", dossier->base);
+    print_input_list(output, "  source", &dossier->sources);
+    if (dossier->data.count == 0) out_line(output, "  data", "the version names no data set");
+    print_input_list(output, "  data", &dossier->data);
+    if (dossier->inputs_incomplete != NULL)
+        out_line(output, "  note", "%s", dossier->inputs_incomplete);
 }
 
 /* Names the nearest data sets that have the version's class. */
-static void print_class(struct output *output, const json_t *facts)
+static void print_class(struct output *output, const struct dossier *dossier)
 {
     enum { NAMED_MAX = 3 };
-    const char *word = out_text_in(facts, "data_class");
     size_t count = 0;
 
-    out_line(output, "  class", "the data class is %s", word);
-    JSON_EACH (json_object_get(facts, "data_classes"), item) {
-        const char *input = out_text_in(item, "input"), *by = out_text_in(item, "stated_by");
+    out_line(output, "  class", "the data class is %s", dossier->data_class);
+    for (size_t i = 0; i < dossier->data_classes_count; i++) {
+        const struct dossier_statement *item = &dossier->data_classes[i];
 
-        if (!out_is(item, "data_class", word) || count++ >= NAMED_MAX) continue;
-        if (by[0] == '\0' || strcmp(by, input) == 0)
-            out_line(output, "", "%s: %s", input, word);
+        if (!text_same(item->value, dossier->data_class)) continue;
+        count++;
+        if (count > NAMED_MAX) continue;
+        if (item->stated_by == NULL || text_same(item->stated_by, item->input))
+            out_line(output, "", "%s: %s", item->input, item->value);
         else
-            out_line(output, "", "%s: %s, as stated for %s", input, word, by);
+            out_line(output, "", "%s: %s, as stated for %s", item->input, item->value,
+                     item->stated_by);
     }
     if (count > NAMED_MAX)
         out_line(output, "", "and %zu more; --json lists them", count - NAMED_MAX);
 }
 
-static void print_authors(struct output *output, const json_t *facts)
+/* ---- retracted registrations ------------------------------------------------------------- */
+
+static void print_retracted_subject(struct output *output, const char *version,
+                                    const struct dossier_retraction *retraction)
 {
-    const char *first = out_text_in(facts, "registered_by");
+    const char *subject = retraction->subject, *content_of = retraction->content_of;
 
-    out_line(output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
-    JSON_EACH (json_object_get(facts, "authors"), item) {
-        const char *author = json_string_value(item);
+    if (text_same(subject, version))
+        out_line(output, "  claim", "the registration of this version was retracted");
+    else if (text_same(subject, content_of))
+        out_line(output, "  claim", "the input %s was retracted", subject);
+    else
+        out_line(output, "  claim", "%s, which has content of %s, was retracted", subject,
+                 text_same(content_of, version) ? "this version" : content_of);
+}
 
-        if (strcmp(author, first) != 0)
+static void print_claims(struct output *output, const struct dossier_retraction *retraction)
+{
+    if (retraction->model != NULL)
+        out_line(output, "", "it claimed to be a version of %s", retraction->model);
+    for (size_t i = 0; i < retraction->inputs.count; i++)
+        out_line(output, "", "it claimed the input %s", retraction->inputs.items[i]);
+    for (size_t i = 0; i < retraction->input_states.count; i++)
+        out_line(output, "", "the state of %s", retraction->input_states.items[i]);
+    if (retraction->licence != NULL)
+        out_line(output, "", "it claimed the licence %s", retraction->licence);
+    if (retraction->data_class != NULL)
+        out_line(output, "", "it claimed the data class %s", retraction->data_class);
+}
+
+static void print_retraction(struct output *output, const char *version,
+                             const struct dossier_retraction *retraction)
+{
+    char signers[LIMIT_EVENT_SIGNERS * LIMIT_SUBJECT_SIZE];
+    struct text text = text_begin(signers, sizeof signers);
+
+    for (size_t i = 0; i < retraction->signers.count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : " and ", retraction->signers.items[i]);
+
+    print_retracted_subject(output, version, retraction);
+    out_line(output, "", "by %s at %s (record %llu)", signers,
+             OUT_TIME_MS(retraction->act.time_ms), (unsigned long long)retraction->index);
+    if (retraction->is_void)
+        out_line(output, "",
+                 "the retraction depends on a compromised key, so the claims apply again");
+    print_claims(output, retraction);
+    if (retraction->reason != NULL)
+        document_view_show(output->out, CONTINUED, retraction->reason, REASON_LINES_MAX);
+    else
+        out_line(output, "", "reason: tally documents get %s",
+                 OUT_HEX(retraction->reason_digest.bytes));
+}
+
+/* ---- the origin of the version ----------------------------------------------------------- */
+
+static void print_artifact(struct output *output, const struct dossier *dossier)
+{
+    const struct event_config *config = dossier->config;
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    text_put(&text, "%s, %s", OUT_HEX(dossier->manifest_root.bytes), dossier->kind);
+    if (config != NULL) text_put(&text, " %s", config->method == NULL ? "" : config->method);
+    out_line(output, "  artifact", "%s%s", line,
+             dossier->has_pickle ? "; a file can run code when it is loaded" : "");
+    if (dossier->hosted != NULL) out_line(output, "  hosted", "%s", dossier->hosted);
+    if (dossier->location != NULL)
+        out_line(output, "  from", "%s, as its author states", dossier->location);
+}
+
+static void print_authors(struct output *output, const struct dossier *dossier)
+{
+    const struct dossier_act *registration = &dossier->registration;
+
+    out_line(output, "  author", "%s at %s", registration->by,
+             OUT_TIME_MS(registration->time_ms));
+    for (size_t i = 0; i < dossier->authors.count; i++) {
+        const char *author = dossier->authors.items[i];
+
+        if (!text_same(author, registration->by))
             out_line(output, "  author", "%s, for a part in making it or a source", author);
     }
 }
 
-void dossier_print_origin(struct output *output, const json_t *facts)
+void dossier_print_origin(struct output *output, const struct dossier *dossier)
 {
-    const json_t *config = json_object_get(facts, "config");
-
-    out_line(output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
-             out_text_in(facts, "kind"), config == NULL ? "" : " ",
-             out_text_in(config, "method"),
-             out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
-    if (!out_is(facts, "hosted", ""))
-        out_line(output, "  hosted", "%s", out_text_in(facts, "hosted"));
-    if (!out_is(facts, "location", ""))
-        out_line(output, "  from", "%s, as its author states", out_text_in(facts, "location"));
-    print_authors(output, facts);
-    print_inputs(output, facts);
-    print_class(output, facts);
-    dossier_retractions_print(output, facts);
+    print_artifact(output, dossier);
+    print_authors(output, dossier);
+    print_inputs(output, dossier);
+    print_class(output, dossier);
+    for (size_t i = 0; i < dossier->retractions_count; i++)
+        print_retraction(output, dossier->version, &dossier->retractions[i]);
 }
 
-/* ---- results ------------------------------------------------------------------------- */
+/* ---- results ----------------------------------------------------------------------------- */
 
 /* The ledger's outcome comes first, because a threshold can overrule the recorded verdict. */
-static void put_verdict(struct text *text, const json_t *result)
+static void put_verdict(struct text *text, const struct dossier_result *result)
 {
-    const char *recorded = out_text_in(result, "result"),
-               *outcome = out_text_in(result, "outcome");
-
-    if (outcome[0] != '\0' && strcmp(outcome, recorded) != 0)
-        text_put(text, "%s (recorded as %s)", outcome, recorded);
+    if (result->outcome != NULL && !text_same(result->outcome, result->recorded))
+        text_put(text, "%s (recorded as %s)", result->outcome, result->recorded);
+    else if (text_same(result->recorded, "passed"))
+        text_put(text, "recorded as passed");
     else
-        text_put(text, "%s%s", strcmp(recorded, "passed") == 0 ? "recorded as " : "", recorded);
+        text_put(text, "%s", result->recorded);
 }
 
-static void print_detail(struct output *output, const char *label, const json_t *value)
+/* Says how the artifact of a result under another name relates to the version's. */
+static const char *relation_of(const struct dossier_result *result)
 {
-    if (json_is_integer(value))
-        out_line(output, "", "%s: %lld", label, (long long)json_integer_value(value));
-    if (json_is_string(value)) out_line(output, "", "%s: %s", label, json_string_value(value));
+    if (result->artifact == NULL) return "the same artifact";
+    if (text_same(result->artifact, "copy")) return "a copy with the same behaviour";
+    return "the same weights, or a source";
 }
-#define PRINT_DETAIL(type, key, label, ...)                                                    \
-    print_detail(output, label, json_object_get(result, key))
 
-/* The metrics are left out if they are in the page's table. */
-static void print_result(struct output *output, const char *label, const json_t *result,
-                         bool in_table)
+static void put_metrics(struct text *text, const struct dossier_result *result)
 {
-    const json_t *metrics = in_table ? NULL : json_object_get(result, "metrics"), *value = NULL;
-    const char *name = NULL, *suite = out_text_in(result, "suite");
+    for (size_t i = 0; i < result->metrics_count; i++) {
+        const struct dossier_metric *metric = &result->metrics[i];
+
+        text_put(text, "; %s %s", metric->name, DOSSIER_DECIMAL(metric->value));
+    }
+}
+
+static void print_result(struct output *output, const char *label,
+                         const struct dossier_result *result, bool with_metrics)
+{
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    text_put(&text, "%s%s%s: ", out_text_in(result, "kind"), suite[0] == '\0' ? "" : " ",
-             suite);
+    text_put(&text, "%s", result->kind);
+    if (result->suite != NULL) text_put(&text, " %s", result->suite);
+    text_put(&text, ": ");
     put_verdict(&text, result);
-    if (!out_is(result, "version", ""))
-        text_put(&text, ", for %s (%s)", out_text_in(result, "version"),
-                 out_is(result, "artifact", "")       ? "the same artifact"
-                 : out_is(result, "artifact", "copy") ? "a copy with the same behaviour"
-                                                      : "the same weights, or a source");
-    text_put(&text, ", by %s at %s", out_text_in(result, "by"), out_text_in(result, "time"));
-    json_object_foreach((json_t *)metrics, name, value)
-    {
-        text_put(&text, "; %s %s", name, json_string_value(value));
+    if (result->version != NULL)
+        text_put(&text, ", for %s (%s)", result->version, relation_of(result));
+    text_put(&text, ", by %s at %s", result->act.by, OUT_TIME_MS(result->act.time_ms));
+    if (with_metrics) put_metrics(&text, result);
+    out_line(output, label, "%s", line);
+
+    if (result->samples > 0)
+        out_line(output, "", "samples: %llu", (unsigned long long)result->samples);
+    if (result->measured_model != NULL)
+        out_line(output, "", "measured model: %s", result->measured_model);
+    if (result->note != NULL) out_line(output, "", "%s", result->note);
+    dossier_print_documents(output, CONTINUED, &result->documents);
+}
+
+static bool is_same_act(const struct dossier_act *a, const struct dossier_act *b)
+{
+    return hash_equal(&a->event, &b->event);
+}
+
+static bool is_among_runs(const struct dossier_history *history,
+                          const struct dossier_result *result)
+{
+    for (size_t i = 0; i < history->suites_count; i++) {
+        const struct dossier_suite *suite = &history->suites[i];
+
+        for (size_t k = 0; k < suite->runs_count; k++)
+            if (is_same_act(&suite->runs[k].result.act, &result->act)) return true;
     }
-    out_line(output, out_true_in(result, "blocks") ? "  failure" : label, "%s", line);
-    DOSSIER_RESULT_DETAILS(PRINT_DETAIL);
-    if (out_text_in(result, "note")[0] != '\0')
-        out_line(output, "", "%s", out_text_in(result, "note"));
-    dossier_print_documents(output, CONTINUED, result);
-}
-
-static bool has_event(const json_t *list, const json_t *result)
-{
-    return out_find(list, "event", out_text_in(result, "event")) != NULL;
-}
-
-static bool is_among_runs(const json_t *facts, const json_t *result)
-{
-    JSON_EACH (json_object_get(facts, "runs"), suite)
-        if (has_event(json_object_get(suite, "runs"), result)) return true;
     return false;
 }
 
-void dossier_print_results(struct output *output, const json_t *facts, bool has_table)
+void dossier_print_results(struct output *output, const struct dossier *dossier, bool has_table)
 {
-    const json_t *results = json_object_get(facts, "results");
-    const json_int_t omitted = out_number_in(facts, "results_omitted");
+    const size_t omitted = dossier->results_omitted;
 
-    if (json_array_size(results) == 0) out_line(output, "  result", "no result is recorded");
-    JSON_EACH (results, result) print_result(output, "  result", result, has_table);
-    JSON_EACH (json_object_get(facts, "other_results"), other) {
-        if (out_true_in(other, "blocks") || !is_among_runs(facts, other))
-            print_result(output, "  also", other, false);
+    if (dossier->results.count == 0) out_line(output, "  result", "no result is recorded");
+    for (size_t i = 0; i < dossier->results.count; i++) {
+        const struct dossier_result *result = &dossier->results.items[i];
+
+        print_result(output, result->blocks ? "  failure" : "  result", result, !has_table);
+    }
+    for (size_t i = 0; i < dossier->other_results.count; i++) {
+        const struct dossier_result *other = &dossier->other_results.items[i];
+
+        if (other->blocks)
+            print_result(output, "  failure", other, true);
+        else if (!is_among_runs(&dossier->history, other))
+            print_result(output, "  also", other, true);
     }
     if (omitted > 0)
-        out_line(output, "  also", "%lld older %s not shown here; see 'tally log'",
-                 (long long)omitted, omitted == 1 ? "result is" : "results are");
+        out_line(output, "  also", "%zu older %s not shown here; see 'tally log'", omitted,
+                 omitted == 1 ? "result is" : "results are");
 }
 
-/* ---- history ------------------------------------------------------------------------- */
+/* ---- history ----------------------------------------------------------------------------- */
 
-static void print_attempt(struct output *output, const json_t *run, const json_t *newest)
+static void print_run(struct output *output, const struct dossier_run *run,
+                      const struct dossier_run *newest)
 {
-    const json_t *retracted = json_object_get(run, "retracted");
-    json_t *plain = json_copy((json_t *)run);
+    const struct dossier_decision *retraction = &run->retraction;
 
-    (void)json_object_del(plain, "blocks"); /* the results have a line for that */
-    print_result(output, "  run", plain, false);
-    json_decref(plain);
-    if (!out_is(run, "missed", ""))
-        out_line(output, "", "a miss: %s", out_text_in(run, "missed"));
-    if (!out_is(run, "suite_digest", out_text_in(newest, "suite_digest")))
+    print_result(output, "  run", &run->result, true);
+    if (run->missed != NULL) out_line(output, "", "a miss: %s", run->missed);
+    if (!hash_equal(&run->result.suite_digest, &newest->result.suite_digest))
         out_line(output, "", "its tests differ from those of the newest run");
-    if (retracted != NULL)
-        out_line(output, "", "retracted by %s at %s: %s", out_text_in(retracted, "by"),
-                 out_text_in(retracted, "time"), out_text_in(retracted, "cause"));
+    if (run->is_retracted)
+        out_line(output, "", "retracted by %s at %s: %s", retraction->act.by,
+                 OUT_TIME_MS(retraction->act.time_ms),
+                 retraction->cause == NULL ? "" : retraction->cause);
 }
 
-/* A suite's only run is not repeated if the results have said everything about it. */
-static void print_suite(struct output *output, const json_t *facts, const json_t *suite)
+/* Does the suite have a single run, about which the results have said everything? */
+static bool repeats_result(const struct dossier *dossier, const struct dossier_suite *suite)
 {
-    const json_t *runs = json_object_get(suite, "runs");
-    const size_t count = json_array_size(runs);
-    const json_t *newest = json_array_get(runs, count - 1);
-    const long long omitted = out_number_in(suite, "omitted"),
-                    misses = out_number_in(suite, "misses");
+    const struct dossier_result *shown = dossier_result_find(dossier, suite->kind, suite->name);
+    const struct dossier_run *run = &suite->runs[0];
 
-    if (count == 1 && has_event(json_object_get(facts, "results"), newest) &&
-        json_object_get(newest, "retracted") == NULL &&
-        (misses == 0 || out_is(newest, "outcome", "failed") ||
-         out_is(newest, "result", "failed")))
-        return;
-    out_line(output, "  history", "%s %s: %lld run%s, %lld miss%s%s",
-             out_text_in(suite, "kind"), out_text_in(suite, "suite"),
-             (long long)count + omitted, count == 1 ? "" : "s", misses, misses == 1 ? "" : "es",
-             out_true_in(suite, "partial") ? ", apart from older runs that were not searched"
-                                           : "");
-    if (omitted > 0)
-        out_line(output, "", "%lld older %s not shown; see 'tally log'", omitted,
-                 omitted == 1 ? "run is" : "runs are");
-    for (size_t i = 0; i < count; i++) print_attempt(output, json_array_get(runs, i), newest);
+    if (suite->runs_count > 1 || run->is_retracted) return false;
+    if (shown == NULL || !is_same_act(&shown->act, &run->result.act)) return false;
+    if (run->missed == NULL) return true;
+    /* The results show a miss only if it is a failure. */
+    return text_same(run->result.outcome, "failed") ||
+           text_same(run->result.recorded, "failed");
 }
 
-static void print_setback(struct output *output, const json_t *setback)
+static void print_suite(struct output *output, const struct dossier_suite *suite)
 {
-    const char *what = out_is(setback, "type", "request_withdrawn") ? "a request was withdrawn"
-                       : out_is(setback, "type", "approval_withdrawn")
-                           ? "an approval was withdrawn"
-                           : out_text_in(setback, "type");
-    const json_t *released = json_object_get(setback, "released");
+    const struct dossier_run *newest = &suite->runs[suite->runs_count - 1];
+    const size_t total = suite->runs_count + suite->omitted;
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    if (!out_is(setback, "version", ""))
-        text_put(&text, "%s, with the same weights: ", out_text_in(setback, "version"));
-    text_put(&text, "%s", what);
-    if (!out_is(setback, "environment", ""))
-        text_put(&text, " for %s", out_text_in(setback, "environment"));
-    text_put(&text, " by %s at %s", out_text_in(setback, "by"), out_text_in(setback, "time"));
-    if (!out_is(setback, "cause", "")) text_put(&text, ": %s", out_text_in(setback, "cause"));
-    if (released != NULL)
-        text_put(&text, "; released by %s at %s", out_text_in(released, "by"),
-                 out_text_in(released, "time"));
+    text_put(&text, "%zu %s", total, total == 1 ? "run" : "runs");
+    text_put(&text, ", %zu %s", suite->misses, suite->misses == 1 ? "miss" : "misses");
+    if (suite->is_partial) text_put(&text, ", apart from older runs that were not searched");
+    out_line(output, "  history", "%s %s: %s", suite->kind, suite->name, line);
+    if (suite->omitted > 0)
+        out_line(output, "", "%zu older %s not shown; see 'tally log'", suite->omitted,
+                 suite->omitted == 1 ? "run is" : "runs are");
+    for (size_t i = 0; i < suite->runs_count; i++) print_run(output, &suite->runs[i], newest);
+}
+
+static void print_setback(struct output *output, const struct dossier_setback *setback)
+{
+    static const char *const phrases[] = {
+        [DOSSIER_REJECTED] = "rejected",
+        [DOSSIER_REQUEST_WITHDRAWN] = "a request was withdrawn",
+        [DOSSIER_APPROVAL_WITHDRAWN] = "an approval was withdrawn",
+        [DOSSIER_QUARANTINED] = "quarantined",
+        [DOSSIER_REVOKED] = "revoked",
+    };
+    const struct dossier_decision *decision = &setback->decision;
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (setback->version != NULL)
+        text_put(&text, "%s, with the same weights: ", setback->version);
+    text_put(&text, "%s", phrases[setback->type]);
+    if (setback->environment != NULL) text_put(&text, " for %s", setback->environment);
+    text_put(&text, " by %s at %s", decision->act.by, OUT_TIME_MS(decision->act.time_ms));
+    if (decision->cause != NULL) text_put(&text, ": %s", decision->cause);
+    if (setback->is_released)
+        text_put(&text, "; released by %s at %s", setback->release.by,
+                 OUT_TIME_MS(setback->release.time_ms));
     out_line(output, "  earlier", "%s", line);
 }
 
-void dossier_print_history(struct output *output, const json_t *facts)
+static bool is_own_rejection(const struct dossier_setback *setback)
 {
-    JSON_EACH (json_object_get(facts, "runs"), suite) print_suite(output, facts, suite);
-    JSON_EACH (json_object_get(facts, "setbacks"), each)
-        if (!has_event(json_object_get(facts, "rejections"), each)) print_setback(output, each);
-    JSON_EACH (json_object_get(facts, "limits"), item)
-        out_line(output, "  note", "%s", json_string_value(item));
+    return setback->type == DOSSIER_REJECTED && setback->version == NULL;
+}
+
+void dossier_print_history(struct output *output, const struct dossier *dossier)
+{
+    const struct dossier_history *history = &dossier->history;
+
+    for (size_t i = 0; i < history->suites_count; i++)
+        if (!repeats_result(dossier, &history->suites[i]))
+            print_suite(output, &history->suites[i]);
+    for (size_t i = 0; i < history->setbacks_count; i++)
+        if (!is_own_rejection(&history->setbacks[i]))
+            print_setback(output, &history->setbacks[i]);
+    for (size_t i = 0; i < dossier->limits.count; i++)
+        out_line(output, "  note", "%s", dossier->limits.items[i]);
 }

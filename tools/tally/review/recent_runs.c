@@ -2,11 +2,8 @@
  *
  * Nightly tests add runs without end, so their number is bounded. Passes must not displace the
  * runs that an approver looks for, so those have searches of their own. */
-#include <jansson.h>
 #include <string.h>
 
-#include "base/text/out_values.h"
-#include "output/out.h"
 #include "review/dossier_work.h"
 
 enum { OF_EACH_KIND_MAX = 32 }; /* runs of a suite, failures, and retracted runs */
@@ -32,8 +29,9 @@ static enum tally_err add_suite(struct records records, struct history_search ol
         records_add(records, &older, count < OF_EACH_KIND_MAX ? OF_EACH_KIND_MAX - count : 0,
                     &runs->history, &cut);
 
-    if (!cut) out_put(runs->complete, suite, json_true());
-    return err;
+    if (err != TALLY_OK || cut) return err;
+    return MAP_PUT(records.arena, &runs->complete, suite) == NULL ? TALLY_E_NO_MEMORY
+                                                                  : TALLY_OK;
 }
 
 static enum tally_err add_retracted(struct records records, const struct history *events,
@@ -70,26 +68,27 @@ static enum tally_err add_judged(struct records records, struct history_search o
     return err;
 }
 
-enum tally_err recent_runs_read(struct dossier_work *work, const struct dossier_name *name,
-                                const struct tally_approvals_result *known, uint32_t most,
+enum tally_err recent_runs_read(const struct dossier_work *work,
+                                const struct dossier_name *name, uint32_t most,
                                 struct recent_runs *ret_runs)
 {
     struct history_search search = {.subject = name->registered->subject,
                                     .types = SEARCH_TYPES(EVENT_EVALUATION_RECORDED)};
     struct history *history = &ret_runs->history;
 
-    *ret_runs = (struct recent_runs){.complete = json_object()};
+    *ret_runs = (struct recent_runs){0};
     enum tally_err err = records_add(work->records, &search, most, history, &ret_runs->cut);
 
     if (err != TALLY_OK || !ret_runs->cut) return err;
     search.to = history->events[0].index;
-    JSON_EACH (json_object_get(work->dossier, "results"), result)
-        if (err == TALLY_OK && !out_is(result, "suite", ""))
-            err = add_suite(work->records, search, out_text_in(result, "suite"), ret_runs);
-    if (err == TALLY_OK) err = add_judged(work->records, search, known, history);
+    for (size_t i = 0; i < work->dossier->results.count && err == TALLY_OK; i++) {
+        const char *suite = work->dossier->results.items[i].suite;
+
+        if (suite != NULL) err = add_suite(work->records, search, suite, ret_runs);
+    }
+    if (err == TALLY_OK) err = add_judged(work->records, search, work->known, history);
     if (err == TALLY_OK) err = add_retracted(work->records, &name->history, history);
+    if (err != TALLY_OK) return err;
     search.terms = SEARCH_TERM(term_of_text(TERM_FAILED));
-    return err == TALLY_OK
-               ? records_add(work->records, &search, OF_EACH_KIND_MAX, history, NULL)
-               : err;
+    return records_add(work->records, &search, OF_EACH_KIND_MAX, history, NULL);
 }

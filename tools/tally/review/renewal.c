@@ -1,357 +1,481 @@
-/* Describes the last approval of a requested version in the request's environment,
- * and what has been recorded since.
+/* Searches for the records since an approval.
  *
- * A renewal is `unchanged` only if the approval was not withdrawn, does not depend on a
- * compromised key, and no other version has taken the version's place. An expired approval is
- * still about the same files.
- *
- * Monitoring and nightly evaluations repeat, so records that say the same about one subject
- * share an entry. A single breach therefore stays visible among a year of ordinary reports.
  * Each search is bounded and begins at the newest record. If it is cut, the older records are
- * still searched for those that speak against the version. */
+ * still searched for those that count against the version. The view incident_scope.h decides
+ * which endpoints and incidents concern the version. */
+#include "review/renewal.h"
 
-#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
-#include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "formats/event/outcome.h"
 #include "governance/state/subject.h"
-#include "output/out.h"
-#include "review/dossier_work.h"
+#include "ledger/views/incident_scope.h"
+#include "review/dossier_usage.h"
 
-enum { ENTRIES_MAX = 64, TEXT_SIZE = 1024 };
+enum { ENTRIES_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 1024 };
 
 struct search {
     struct records records;
-    struct arena *scratch; /* for one record */
-    const json_t *facts;
+    struct region *region;  /* for the renewal */
+    struct region *scratch; /* for one record */
+    const struct dossier *facts;
     const struct tally_answer *answer; /* whether the version may run there now */
-    json_t *approval;
-    json_t *subjects; /* the set of those whose incidents concern the version */
-    json_t *entries;  /* by what they say */
-    json_t *adverse;  /* the set of the keys of those that speak against the version */
-    uint64_t from;    /* the index that follows the approval */
-    uint64_t oldest;  /* the index of the last record that the current search has read */
+    struct renewal *renewal;
+    struct incident_scope scope; /* its `added` has the subjects that concern the version */
+    MAP_OF(struct renewal_entry) entries; /* by their texts */
+    uint64_t from;                        /* the index that follows the approval */
+    uint64_t oldest; /* the index of the last record that the current search has read */
 };
+
+/* ---- the entry of a record ---- */
 
 static bool is_alert(const struct event *event)
 {
-    return event->type == EVENT_MONITORING_REPORTED &&
-           (event->monitoring.outcome == OUTCOME_WARNING ||
-            event->monitoring.outcome == OUTCOME_BREACH);
+    if (event->type != EVENT_MONITORING_REPORTED) return false;
+    return event->monitoring.outcome == OUTCOME_WARNING ||
+           event->monitoring.outcome == OUTCOME_BREACH;
 }
 
 static bool is_adverse(struct event event)
 {
     event.metrics.count = 0; /* the recorded verdict decides */
-    return is_alert(&event) || (event_is_stop(&event) &&
-                                (event.type != EVENT_VERSION_RETIRED || event_retires(&event)));
+    if (is_alert(&event)) return true;
+    if (event.type == EVENT_VERSION_RETIRED && !event_retires(&event)) return false;
+    return event_is_stop(&event);
 }
 
-/* The records of one entry arrive newest first. */
-static enum tally_err add_entry(struct search *search, const struct history_event *item)
+static bool warns_of_breach(const struct tally_warning *warning)
+{
+    return strcmp(warning->type, "monitoring_breach") == 0;
+}
+
+/* Only the node knows, because a report without a verdict is a breach if it misses a threshold
+ * of the policy. */
+static bool is_open_breach(const struct tally_answer *answer, uint64_t index)
+{
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        if (answer->warnings[i].index == index && warns_of_breach(&answer->warnings[i]))
+            return true;
+    return false;
+}
+
+/* Writes what an event says, without the values that differ each time. */
+static enum tally_err describe(const struct search *search, const struct event *event,
+                               struct text *text)
 {
     static const char *const fields[] = {"category", "suite",     "kind",    "result",
                                          "outcome",  "severity",  "status",  "cause",
                                          "tier",     "risk_tier", "field",   "resolution",
                                          "about",    "owner",     "verdict", "environment"};
-    const char *type = event_type_name(item->event.type);
-    struct event_value values[32];
+    struct event_value values[VALUES_MAX];
     uint32_t count = 0;
-    bool breach = false;
-    char line[TEXT_SIZE];
-    struct text text = text_begin(line, sizeof line);
 
-    arena_reset(search->scratch);
+    region_reset(search->scratch);
     const enum tally_err err =
-        event_values(item->event.bytes, search->scratch, values, COUNT(values), &count);
+        event_values(event->bytes, region_arena(search->scratch), values, VALUES_MAX, &count);
 
-    if (err != TALLY_OK || item->index < search->from) return err;
-    text_put(&text, "%s of %s", type, item->event.subject);
+    if (err != TALLY_OK) return err;
+    text_put(text, "%s of %s", event_type_name(event->type), event->subject);
     for (uint32_t i = 0; i < count; i++)
         if (values[i].text != NULL && text_among(values[i].name, fields, COUNT(fields)))
-            text_put(&text, ", %s %s", values[i].name, values[i].text);
-    /* A report without a verdict is a breach if it misses a threshold of the policy. */
-    for (size_t i = 0; i < search->answer->warnings_count; i++)
-        breach |= search->answer->warnings[i].index == item->index &&
-                  strcmp(search->answer->warnings[i].type, "monitoring_breach") == 0;
-    if (breach) text_put(&text, ", a breach that has not ended");
-    json_t *repeats = json_object_get(json_object_get(search->entries, line), "count");
-
-    if (repeats != NULL) {
-        (void)json_integer_set(repeats, json_integer_value(repeats) + 1);
-        return TALLY_OK;
-    }
-    if (breach || is_adverse(item->event)) out_put(search->adverse, line, json_true());
-    json_t *entry = dossier_act(item);
-    const int status = json_object_update_new(
-        entry, json_pack("{s:s, s:s, s:s, s:I, s:I, s:b}", "type", type, "subject",
-                         item->event.subject, "text", line, "index", (json_int_t)item->index,
-                         "count", (json_int_t)1, "breach", breach));
-
-    return (status | json_object_set_new(search->entries, line, entry)) == 0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+            text_put(text, ", %s %s", values[i].name, values[i].text);
+    return TALLY_OK;
 }
 
-static bool concerns(const struct search *search, const struct event *event)
+static enum tally_err add_entry(struct search *search, const struct history_event *item)
 {
-    const bool is_report = event->type == EVENT_MONITORING_REPORTED;
+    const bool is_breach = is_open_breach(search->answer, item->index);
+    char line[TEXT_SIZE];
+    struct text text = text_begin(line, sizeof line);
+    const enum tally_err err = describe(search, &item->event, &text);
 
-    if (event->type == EVENT_DEPLOYMENT_STARTED)
-        return out_is(search->facts, "version", event->deployment.version);
-    if (event->type == EVENT_INCIDENT_OPENED)
-        return json_object_get(search->subjects, event->incident.about) != NULL;
-    if (!is_report && event->type != EVENT_DEPLOYMENT_ROLLED_BACK)
-        return json_object_get(search->subjects, event->subject) != NULL;
-    const char *root = OUT_HEX(
-        (is_report ? &event->monitoring.manifest_root : &event->deployment.manifest_root)
-            ->bytes);
+    if (err != TALLY_OK) return err;
+    if (is_breach) text_put(&text, ", a breach that has not ended");
+    struct renewal_entry *entry = REGION_MAP_PUT(search->region, &search->entries, line);
 
-    return out_is(search->facts, "manifest_root", root) ||
-           out_find(json_object_get(search->facts, "same_weights"), "manifest_root", root) !=
-               NULL;
+    /* The records of one entry arrive newest first. */
+    if (entry->count == 0)
+        *entry = (struct renewal_entry){
+            .type = item->event.type,
+            .subject = region_strdup(search->region, item->event.subject),
+            .text = map_key(entry),
+            .act = dossier_act_of(item, search->region),
+            .index = item->index,
+            .is_open_breach = is_breach,
+            .is_adverse = is_breach || is_adverse(item->event),
+        };
+    entry->count++;
+    return TALLY_OK;
+}
+
+/* ---- which records concern the version ---- */
+
+/* Is this the root of the version's artifact, or of another with its weights? */
+static bool has_root(const struct dossier *facts, const struct tally_hash *root)
+{
+    for (size_t i = 0; i < facts->history.same_weights_count; i++)
+        if (hash_equal(&facts->history.same_weights[i].manifest_root, root)) return true;
+    return hash_equal(&facts->manifest_root, root);
+}
+
+static bool is_in_scope(const struct search *search, const char *subject)
+{
+    return MAP_GET(&search->scope.added, subject) != NULL;
+}
+
+/* A search by terms can also find other events, because terms are hashes. */
+static bool concerns_version(const struct search *search, const struct event *event)
+{
+    if (event->type == EVENT_MONITORING_REPORTED)
+        return has_root(search->facts, &event->monitoring.manifest_root);
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        return has_root(search->facts, &event->deployment.manifest_root);
+    if (incident_scope_find(&search->scope, event->subject) != NULL) return true;
+    return is_in_scope(search, event->subject);
+}
+
+/* The review has sections of their own for these events. */
+static bool is_step_of_request(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED ||
+           event->type == EVENT_APPROVAL_COMMENTED;
 }
 
 static enum tally_err take(void *context, const struct history_event *item)
 {
     struct search *search = context;
-    const struct event *event = &item->event;
 
     search->oldest = item->index;
-    if (!concerns(search, event)) return TALLY_OK;
-    out_put(search->subjects, event->subject, json_true());
-    /* The review has sections of their own for the steps of a request. */
-    if (event->type == EVENT_DEPLOYMENT_STARTED || event->type == EVENT_APPROVAL_REQUESTED ||
-        event->type == EVENT_APPROVAL_GRANTED || event->type == EVENT_APPROVAL_COMMENTED)
-        return TALLY_OK;
+    if (!concerns_version(search, &item->event)) return TALLY_OK;
+    const enum tally_err err = incident_scope_add(&search->scope, item->event.subject);
+
+    if (err != TALLY_OK) return err;
+    if (item->index < search->from || is_step_of_request(&item->event)) return TALLY_OK;
     return add_entry(search, item);
 }
 
+/* The start of a rollout is not listed, but brings its endpoint into the scope. */
+static enum tally_err take_start(void *context, const struct history_event *item)
+{
+    struct search *search = context;
+
+    return incident_scope_learn(&search->scope, &item->event);
+}
+
+static enum tally_err take_opening(void *context, const struct history_event *item)
+{
+    struct search *search = context;
+    const enum tally_err err = incident_scope_learn(&search->scope, &item->event);
+
+    return err == TALLY_OK ? take(search, item) : err;
+}
+
+/* ---- the searches ---- */
+
 /* `what` names the records for a reader. */
-static enum tally_err scan(struct search *search, struct history_search query, const char *what)
+static enum tally_err scan(struct search *search, struct history_search query,
+                           history_visit *visit, const char *what)
 {
     bool cut = false;
-    const enum tally_err err = records_scan(search->records, query, take, search, &cut);
+    const enum tally_err err = records_scan(search->records, query, visit, search, &cut);
 
     if (cut)
-        dossier_limit(search->approval,
-                      "only the newest %d records of %s were searched; see 'tally log'",
-                      RECORDS_SCAN_MAX, what);
+        dossier_texts_add(&search->renewal->limits, search->region,
+                          "only the newest %d records of %s were searched; see 'tally log'",
+                          RECORDS_SCAN_MAX, what);
     return err;
 }
 
-static enum tally_err scan_type(struct search *search, enum event_type type,
-                                struct event_terms terms, uint64_t from)
+static enum tally_err scan_since_approval(struct search *search, enum event_type type,
+                                          struct event_terms terms)
 {
     const struct history_search query = {
-        .types = SEARCH_TYPES(type), .terms = &terms, .from = from};
+        .types = SEARCH_TYPES(type), .terms = &terms, .from = search->from};
 
-    return scan(search, query, event_type_name(type));
+    return scan(search, query, take, event_type_name(type));
+}
+
+static enum tally_err scan_all_time(struct search *search, enum event_type type,
+                                    struct event_terms terms, history_visit *visit)
+{
+    const struct history_search query = {.types = SEARCH_TYPES(type), .terms = &terms};
+
+    return scan(search, query, visit, event_type_name(type));
+}
+
+/* Continues a search of a subject that was cut, without the passed and measured results. */
+static enum tally_err scan_older_records(struct search *search, const char *subject)
+{
+    uint32_t verdicts[] = {term_of_text(TERM_FAILED), term_of_text(TERM_INCONCLUSIVE)};
+    const struct history_search all_but_results = {
+        .subject = subject,
+        .types = SEARCH_RESULTS,
+        .other_types = true,
+        .from = search->from,
+        .to = search->oldest,
+    };
+    const struct history_search bad_results = {
+        .subject = subject,
+        .types = SEARCH_RESULTS,
+        .terms = &(struct event_terms){.count = COUNT(verdicts), .items = verdicts},
+        .from = search->from,
+        .to = search->oldest,
+    };
+
+    dossier_texts_add(&search->renewal->limits, search->region,
+                      "passed and measured results of %s before record %llu were not searched; "
+                      "see 'tally log'",
+                      subject, (unsigned long long)search->oldest);
+    const enum tally_err err = scan(search, all_but_results, take, subject);
+
+    if (err != TALLY_OK) return err;
+    return scan(search, bad_results, take, "failed or inconclusive results");
 }
 
 static enum tally_err scan_subject(struct search *search, const char *subject)
 {
-    uint32_t verdicts[] = {term_of_text(TERM_FAILED), term_of_text(TERM_INCONCLUSIVE)};
-    struct history_search query = {.subject = subject, .from = search->from};
+    const struct history_search query = {.subject = subject, .from = search->from};
     bool cut = false;
 
-    if (subject[0] == '\0' || json_object_get(search->subjects, subject)) return TALLY_OK;
-    out_put(search->subjects, subject, json_true());
-    enum tally_err err = records_scan(search->records, query, take, search, &cut);
+    if (is_in_scope(search, subject)) return TALLY_OK; /* it was searched before */
+    enum tally_err err = incident_scope_add(&search->scope, subject);
 
-    if (err != TALLY_OK || !cut) return err;
-    dossier_limit(search->approval,
-                  "passed and measured results of %s before record %llu were not searched; see "
-                  "'tally log'",
-                  subject, (unsigned long long)search->oldest);
-    query.to = search->oldest;
-    query.types = SEARCH_RESULTS;
-    query.other_types = true;
-    err = scan(search, query, subject);
-    query.other_types = false;
-    query.terms = &(struct event_terms){.count = COUNT(verdicts), .items = verdicts};
-    return err == TALLY_OK ? scan(search, query, "failed or inconclusive results") : err;
+    if (err == TALLY_OK) err = records_scan(search->records, query, take, search, &cut);
+    if (err == TALLY_OK && cut) err = scan_older_records(search, subject);
+    return err;
+}
+
+/* Searches the version, its other names, and its inputs. */
+static enum tally_err scan_lineage(struct search *search)
+{
+    const struct dossier *facts = search->facts;
+    enum tally_err err = scan_subject(search, facts->version);
+
+    if (err == TALLY_OK && facts->base != NULL)
+        err = scan_subject(search, facts->base->subject);
+    for (size_t i = 0; i < facts->history.same_weights_count && err == TALLY_OK; i++)
+        err = scan_subject(search, facts->history.same_weights[i].version);
+    for (size_t i = 0; i < facts->sources.count && err == TALLY_OK; i++)
+        err = scan_subject(search, facts->sources.items[i].subject);
+    for (size_t i = 0; i < facts->data.count && err == TALLY_OK; i++)
+        err = scan_subject(search, facts->data.items[i].subject);
+    return err;
 }
 
 /* Takes the open breaches before this index that their reports do not state. */
-static enum tally_err add_unstated(struct search *search, uint64_t to)
+static enum tally_err add_unstated_breaches(struct search *search, uint64_t to)
 {
     const struct records records = search->records;
     struct history reports = {0};
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < search->answer->warnings_count && err == TALLY_OK; i++)
-        if (strcmp(search->answer->warnings[i].type, "monitoring_breach") == 0 &&
-            search->answer->warnings[i].index < to)
-            err = search_add_record(records.cluster, search->answer->warnings[i].index,
-                                    records.arena, &reports, records.diag);
+    for (size_t i = 0; i < search->answer->warnings_count && err == TALLY_OK; i++) {
+        const struct tally_warning *warning = &search->answer->warnings[i];
+
+        if (warns_of_breach(warning) && warning->index < to)
+            err = search_add_record(records.cluster, warning->index, records.arena, &reports,
+                                    records.diag);
+    }
     for (uint32_t i = reports.count; i > 0 && err == TALLY_OK; i--)
         if (!is_alert(&reports.events[i - 1].event)) err = take(search, &reports.events[i - 1]);
     return err;
 }
 
+/* Returns a term for each root of has_root(). */
+static struct event_terms root_terms(const struct search *search,
+                                     uint32_t (*term_of)(const struct tally_hash *))
+{
+    const struct dossier_history *history = &search->facts->history;
+    struct arena *arena = search->records.arena;
+    struct event_terms terms = {0};
+
+    event_terms_add(&terms, arena, term_of(&search->facts->manifest_root));
+    for (size_t i = 0; i < history->same_weights_count; i++)
+        event_terms_add(&terms, arena, term_of(&history->same_weights[i].manifest_root));
+    return terms;
+}
+
 static enum tally_err scan_reports(struct search *search)
 {
-    struct event_terms terms =
-        records_root_terms(search->records, search->facts, term_of_digest);
+    const struct event_terms reports = root_terms(search, term_of_digest);
+    const struct event_terms alerts = root_terms(search, term_of_alert);
     struct history_search query = {.types = SEARCH_TYPES(EVENT_MONITORING_REPORTED),
-                                   .terms = &terms,
+                                   .terms = &reports,
                                    .from = search->from};
     bool cut = false;
     enum tally_err err = records_scan(search->records, query, take, search, &cut);
 
     if (err != TALLY_OK || !cut) return err;
-    dossier_limit(search->approval,
-                  "monitoring reports before record %llu were searched only for stated "
-                  "warnings and breaches, and for open breaches; see 'tally log'",
-                  (unsigned long long)search->oldest);
+    dossier_texts_add(&search->renewal->limits, search->region,
+                      "monitoring reports before record %llu were searched only for stated "
+                      "warnings and breaches, and for open breaches; see 'tally log'",
+                      (unsigned long long)search->oldest);
     query.to = search->oldest;
-    terms = records_root_terms(search->records, search->facts, term_of_alert);
-    err = scan(search, query, "monitoring warnings and breaches");
-    return err == TALLY_OK ? add_unstated(search, query.to) : err;
+    query.terms = &alerts;
+    err = scan(search, query, take, "monitoring warnings and breaches");
+    return err == TALLY_OK ? add_unstated_breaches(search, query.to) : err;
 }
 
-static struct event_terms subject_terms(const struct search *search)
+/* Returns a term for each subject that is in the scope now. */
+static struct event_terms scope_terms(const struct search *search)
 {
     struct event_terms terms = {0};
-    const char *subject = NULL;
-    json_t *unused = NULL;
 
-    json_object_foreach(search->subjects, subject, unused)
-    {
-        event_terms_add(&terms, search->records.arena, term_of_text(subject));
-    }
+    MAP_EACH (&search->scope.added, subject)
+        event_terms_add(&terms, search->records.arena, term_of_text(map_key(subject)));
     return terms;
 }
 
-/* The order of the types matters, because a deployment adds its endpoint to the subjects, and
+/* The order of the types matters, because a deployment adds its endpoint to the scope, and
  * the opening of an incident adds that incident. Both can precede the approval. */
-static enum tally_err scan_operation(struct search *search, const char *version)
+static enum tally_err scan_operation(struct search *search)
 {
-    enum tally_err err =
-        scan_type(search, EVENT_DEPLOYMENT_STARTED, *SEARCH_TERM(term_of_text(version)), 0);
+    const struct event_terms *version = SEARCH_TERM(term_of_text(search->facts->version));
+    enum tally_err err = scan_all_time(search, EVENT_DEPLOYMENT_STARTED, *version, take_start);
 
     if (err == TALLY_OK) err = scan_reports(search);
     if (err == TALLY_OK)
-        err = scan_type(search, EVENT_DEPLOYMENT_ROLLED_BACK,
-                        records_root_terms(search->records, search->facts, term_of_digest),
-                        search->from);
+        err = scan_since_approval(search, EVENT_DEPLOYMENT_ROLLED_BACK,
+                                  root_terms(search, term_of_digest));
     if (err == TALLY_OK)
-        err = scan_type(search, EVENT_INCIDENT_OPENED, subject_terms(search), 0);
+        err = scan_all_time(search, EVENT_INCIDENT_OPENED, scope_terms(search), take_opening);
     if (err == TALLY_OK)
-        err = scan_type(search, EVENT_INCIDENT_UPDATED, subject_terms(search), search->from);
+        err = scan_since_approval(search, EVENT_INCIDENT_UPDATED, scope_terms(search));
     if (err == TALLY_OK)
-        err = scan_type(search, EVENT_INCIDENT_CLOSED, subject_terms(search), search->from);
+        err = scan_since_approval(search, EVENT_INCIDENT_CLOSED, scope_terms(search));
     return err;
 }
 
-static enum tally_err scan_all(struct search *search, const char *environment)
+static enum tally_err find_entries(struct search *search, const char *environment)
 {
-    static const char *const lists[][2] = {
-        {"same_weights", "version"}, {"sources", "subject"}, {"data", "subject"}};
-    const char *version = out_text_in(search->facts, "version"),
-               *base = out_text_in(json_object_get(search->facts, "base"), "subject"),
-               *place = arena_printf(search->records.arena, "environment/%s", environment);
-    const struct history_search model = {
-        .subject = SUBJECT_TOP(version),
+    const char *model = SUBJECT_TOP(search->facts->version);
+    const char *environment_subject =
+        region_printf(search->region, "environment/%s", environment);
+    const struct history_search model_changes = {
+        .subject = model,
         .types = SEARCH_TYPES(EVENT_MODEL_UPDATED, EVENT_MODEL_ARCHIVED),
-        .from = search->from};
-    enum tally_err err = scan_subject(search, version);
+        .from = search->from,
+    };
+    enum tally_err err = scan_lineage(search);
 
-    if (err == TALLY_OK) err = scan_subject(search, base);
-    for (size_t i = 0; i < COUNT(lists); i++)
-        JSON_EACH (json_object_get(search->facts, lists[i][0]), item)
-            if (err == TALLY_OK) err = scan_subject(search, out_text_in(item, lists[i][1]));
-    if (json_object_set_new(search->subjects, model.subject, json_true()) != 0 ||
-        json_object_set_new(search->subjects, place, json_true()) != 0)
-        return TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = scan_operation(search, version);
-    return err == TALLY_OK ? scan(search, model, model.subject) : err;
-}
-
-/* Returns the newest adverse entry, or else the newest one. */
-static json_t *next_entry(const struct search *search)
-{
-    json_t *keys = json_object_size(search->adverse) > 0 ? search->adverse : search->entries;
-    json_t *newest = NULL, *unused = NULL;
-    const char *key = NULL;
-
-    json_object_foreach(keys, key, unused)
-    {
-        json_t *entry = json_object_get(search->entries, key);
-
-        if (out_number_in(entry, "index") > out_number_in(newest, "index")) newest = entry;
-    }
-    return newest;
-}
-
-/* Sets `since`, oldest first. */
-static void add_since(struct search *search)
-{
-    json_t *since = json_array(), *entries = search->entries;
-
-    while (json_object_size(entries) > 0 && json_array_size(since) < ENTRIES_MAX) {
-        json_t *entry = next_entry(search);
-        size_t at = 0;
-
-        JSON_EACH (since, listed)
-            at += out_number_in(listed, "index") < out_number_in(entry, "index");
-        if (json_array_insert(since, at, entry) != 0) break;
-        (void)json_object_del(search->adverse, out_text_in(entry, "text"));
-        (void)json_object_del(entries, out_text_in(entry, "text"));
-    }
-    if (json_object_size(entries) > 0)
-        dossier_limit(search->approval, "%zu further entries are not listed; see 'tally log'",
-                      json_object_size(entries));
-    out_put(search->approval, "since", since);
-}
-
-static bool is_for_environment(void *request, const struct history_event *item)
-{
-    return out_is(request, "environment", item->event.environment);
-}
-
-enum tally_err renewal_add(struct records records, bool in_use, struct json_t *request)
-{
-    const char *environment = out_text_in(request, "environment");
-    const struct history_event *last = NULL;
-    const struct tally_answer *answer = NULL;
-    const struct history_search approvals = {.subject = out_text_in(request, "version"),
-                                             .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
-                                             .accept = is_for_environment,
-                                             .context = request};
-    enum tally_err err =
-        search_first(records.cluster, &approvals, records.arena, &last, records.diag);
-
-    if (err == TALLY_OK && last != NULL) err = dossier_check(records, &last->event, &answer);
-    if (last == NULL || err != TALLY_OK) return err;
-    const bool unchanged =
-        in_use && out_true_in(request, "renewal") && answer->check.answer != TALLY_E_IN_DOUBT;
-    struct search search = {.records = records,
-                            .facts = json_object_get(request, "facts"),
-                            .answer = answer,
-                            .approval = dossier_act(last),
-                            .subjects = json_object(),
-                            .entries = json_object(),
-                            .adverse = json_object(),
-                            .from = last->index + 1};
-
-    out_set_text(search.approval, "recipe", last->event.transition.recipe);
-    if (answer->check.answer != TALLY_OK)
-        out_set_text(search.approval, "stopped", answer->check.why);
-    out_put(search.approval, "unchanged", json_boolean(unchanged));
-    err = arena_open(0, &search.scratch);
-    if (err == TALLY_OK) err = scan_all(&search, environment);
-    arena_close(search.scratch);
-    records.cluster.calls->free_result(answer);
-    add_since(&search);
-    json_decref(search.subjects);
-    json_decref(search.entries);
-    json_decref(search.adverse);
-    out_put(request, "last_approval", search.approval);
+    if (err == TALLY_OK) err = incident_scope_add(&search->scope, model);
+    if (err == TALLY_OK) err = incident_scope_add(&search->scope, environment_subject);
+    if (err == TALLY_OK) err = scan_operation(search);
+    if (err == TALLY_OK) err = scan(search, model_changes, take, model);
     return err;
+}
+
+/* ---- the renewal ---- */
+
+static int oldest_first(const void *a, const void *b)
+{
+    const struct renewal_entry *left = a, *right = b;
+
+    return (left->index > right->index) - (left->index < right->index);
+}
+
+static int adverse_then_newest_first(const void *a, const void *b)
+{
+    const struct renewal_entry *left = a, *right = b;
+
+    if (left->is_adverse != right->is_adverse) return left->is_adverse ? -1 : 1;
+    return oldest_first(right, left);
+}
+
+/* Sets `since` to the entries, or to the most important ones if there are too many. */
+static void list_entries(const struct search *search)
+{
+    struct renewal *renewal = search->renewal;
+    struct renewal_entry *entries =
+        region_zalloc(search->region, search->entries.map.count, sizeof *entries);
+    size_t count = 0;
+
+    MAP_EACH (&search->entries, entry) entries[count++] = *entry;
+    if (count > ENTRIES_MAX) {
+        dossier_texts_add(&renewal->limits, search->region,
+                          "%zu further entries are not listed; see 'tally log'",
+                          count - ENTRIES_MAX);
+        qsort(entries, count, sizeof *entries, adverse_then_newest_first);
+        count = ENTRIES_MAX;
+    }
+    qsort(entries, count, sizeof *entries, oldest_first);
+    renewal->since = entries;
+    renewal->since_count = count;
+}
+
+static bool is_for_environment(void *context, const struct history_event *item)
+{
+    const char *const *environment = context;
+
+    return strcmp(item->event.environment, *environment) == 0;
+}
+
+static enum tally_err find_approval(struct records records, const char *version,
+                                    const char *environment,
+                                    const struct history_event **ret_approval)
+{
+    const struct history_search approvals = {
+        .subject = version,
+        .types = SEARCH_TYPES(EVENT_STAGE_TRANSITIONED),
+        .accept = is_for_environment,
+        .context = &environment,
+    };
+
+    return search_first(records.cluster, &approvals, records.arena, ret_approval, records.diag);
+}
+
+/* Returns a renewal that has no entries yet. */
+static struct renewal *renewal_of(const struct renewal_query *query,
+                                  const struct history_event *approval,
+                                  const struct tally_answer *answer, struct region *region)
+{
+    const char *recipe = text_or_null(approval->event.transition.recipe);
+    const char *why = text_or_null(answer->check.why);
+    const bool is_compromised = answer->check.answer == TALLY_E_IN_DOUBT;
+    struct renewal *renewal = region_zalloc(region, 1, sizeof *renewal);
+
+    renewal->approval = dossier_act_of(approval, region);
+    if (recipe != NULL) renewal->recipe = region_strdup(region, recipe);
+    if (answer->check.answer != TALLY_OK && why != NULL)
+        renewal->stopped = region_strdup(region, why);
+    renewal->is_unchanged = query->has_approval && query->is_in_use && !is_compromised;
+    return renewal;
+}
+
+enum tally_err renewal_read(struct records records, const struct renewal_query *query,
+                            struct region *region, const struct renewal **ret_renewal)
+{
+    const char *version = query->facts->version;
+    const struct history_event *approval = NULL;
+    const struct tally_answer *answer = NULL;
+
+    *ret_renewal = NULL;
+    enum tally_err err = find_approval(records, version, query->environment, &approval);
+
+    if (err != TALLY_OK || approval == NULL) return err;
+    err = dossier_check(records, &approval->event, &answer);
+    if (err != TALLY_OK) return err;
+    struct search search = {
+        .records = records,
+        .region = region,
+        .scratch = region_open(),
+        .facts = query->facts,
+        .answer = answer,
+        .renewal = renewal_of(query, approval, answer, region),
+        .scope = {.arena = records.arena, .subject = version},
+        .from = approval->index + 1,
+    };
+
+    err = find_entries(&search, query->environment);
+    region_close(search.scratch);
+    records.cluster.calls->free_result(answer);
+    if (err != TALLY_OK) return err;
+    list_entries(&search);
+    *ret_renewal = search.renewal;
+    return TALLY_OK;
 }

@@ -1,18 +1,12 @@
-/* Searches the revoked and the quarantined versions for the prompts of a
- * requested version. docs/reference/review.md describes the warning.
- *
- * The ledger attaches a finding to prompts only together with what they run on, so the same
- * prompts in another package are not stopped. This search compares single files by content,
- * whatever their names are, so that the approver at least learns of the finding. */
-#include "review/dossier_work.h"
+#include "review/stopped_prompts.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "artifact/texts.h"
+#include "base/map.h"
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -20,35 +14,52 @@
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "governance/state/subject.h"
-#include "output/out.h"
 #include "program/allocated.h"
 
-enum { VERSIONS_MAX = 256, WARNINGS_MAX = 5 };
+enum { VERSIONS_MAX = 256 };
 
-/* The files of a version or a base. A FILE is {path, sha256, key, prompt}, where `key` is the
- * hash of its text without white space, or its SHA-256 if the text is unavailable. */
-struct files {
-    struct arena *arena; /* of the history */
-    struct history history;
-    const struct event *registered;
-    json_t *list;    /* [FILE]; NULL if the file list is unavailable */
-    json_t *by_hash; /* each FILE under its `sha256` and its `key` */
-    bool has_prompts;
+struct file {
+    const char *path;
+    struct tally_hash sha256;
+    struct tally_hash
+        key; /* of its text without white space; `sha256` if that is unavailable */
+    bool is_prompt;
 };
 
-enum { OWN, BASE, IN_USE, STOPPED, SIDES };
+/* The files of a version or a base, except for empty ones. */
+struct files {
+    struct region *region; /* holds all of the following */
+    struct history history;
+    const struct event *registered; /* NULL if there is no such subject */
+    bool has_list;                  /* its file list is available */
+    bool has_prompts;
+    struct file *items;
+    size_t count;
+    MAP_OF(size_t) by_hash; /* the index of each file, under its `sha256` and its `key` */
+};
 
 struct search {
     struct records records;
     const struct documents *store;
-    json_t *request;
-    const char *subjects[STOPPED]; /* of the other sides; "" if there is none */
-    struct files sides[SIDES];
-    json_t *seen;     /* the set of the stopped versions so far */
-    json_t *released; /* the set of the hashes of released quarantines */
-    size_t found;     /* those that share a prompt */
-    size_t unknown;   /* those that could not be compared */
+    struct region *region; /* of the caller */
+    struct dossier *dossier;
+    const char *version_in_use; /* or NULL */
+    struct stopped_prompts *warnings;
+
+    struct files own, base, in_use;
+    MAP_OF(bool) released; /* the set of the hashes of released quarantines */
+    MAP_OF(bool) seen;     /* the set of the stopped versions so far */
+    size_t found;          /* those that share a prompt */
+    size_t unknown;        /* those that could not be compared */
 };
+
+/* ---- the files of one subject ------------------------------------------------------------ */
+
+static bool is_space_between_words(struct bytes text, size_t at)
+{
+    if (at == 0 || at + 1 >= text.size) return false;
+    return text.data[at] == ' ' && isalpha(text.data[at - 1]) && isalpha(text.data[at + 1]);
+}
 
 /* Hashes a text without its byte order mark and its white space. Returns whether it has two
  * consecutive words or any character beyond ASCII, which plain settings lack. */
@@ -62,8 +73,7 @@ static bool hash_text(struct bytes text, struct tally_hash *ret_hash)
     for (size_t i = start; i <= text.size; i++) {
         const uint8_t byte = i < text.size ? text.data[i] : '\n';
 
-        has_words |= byte >= 0x80 || (byte == ' ' && i > 0 && i + 1 < text.size &&
-                                      isalpha(text.data[i - 1]) && isalpha(text.data[i + 1]));
+        if (byte >= 0x80 || is_space_between_words(text, i)) has_words = true;
         if (byte > ' ') continue;
         hash_update(&state, text.data + start, i - start);
         start = i + 1;
@@ -72,35 +82,59 @@ static bool hash_text(struct bytes text, struct tally_hash *ret_hash)
     return has_words;
 }
 
-static json_t *file_of(const struct version_side *side, const struct tally_manifest_file *file)
+static struct file file_of(const struct version_side *side,
+                           const struct tally_manifest_file *listed, struct region *region)
 {
-    const enum text_rank rank = texts_rank(file->path);
+    const enum text_rank rank = texts_rank(listed->path);
     const bool is_application = side->is_prompts || side->hosted != NULL;
-    struct tally_hash key = file->digest;
+    struct file file = {
+        .path = region_strdup(region, listed->path),
+        .sha256 = listed->digest,
+        .key = listed->digest,
+    };
     struct bytes stored = {0};
-    const bool is_stored =
-        contents_bytes(side->contents, file->path, &stored) == CONTENT_PRESENT;
-    char *text = malloc(ENCODING_DECODED_SIZE(stored.size));
     bool has_words = is_application || rank == TEXT_OTHER; /* if the text is unavailable */
 
-    if (text == NULL) return NULL;
-    if (is_stored && encoding_decode(stored, text) != NULL)
-        has_words = hash_text(text_bytes(text), &key) || (is_application && rank == TEXT_OTHER);
-    free(text);
-    return json_pack("{s:s, s:s, s:s, s:b}", "path", file->path, "sha256",
-                     OUT_HEX(file->digest.bytes), "key", OUT_HEX(key.bytes), "prompt",
-                     rank == TEXT_PROMPT || (rank <= TEXT_OTHER && has_words));
+    if (contents_bytes(side->contents, listed->path, &stored) == CONTENT_PRESENT) {
+        char *text = allocated(malloc(ENCODING_DECODED_SIZE(stored.size)));
+
+        if (encoding_decode(stored, text) != NULL)
+            has_words = hash_text(text_bytes(text), &file.key);
+        free(text);
+    }
+    if (rank == TEXT_PROMPT || (is_application && rank == TEXT_OTHER))
+        file.is_prompt = true;
+    else
+        file.is_prompt = rank <= TEXT_OTHER && has_words;
+    return file;
 }
 
-/* `subject` may be "". The caller closes the files even after an error. */
-static enum tally_err open_files(struct records records, const struct documents *store,
-                                 const char *subject, struct files *files)
+static void add_files(struct files *files, const struct version_side *side)
 {
+    struct region *region = files->region;
+
+    files->has_list = side->files_state == CONTENT_PRESENT;
+    for (size_t i = 0; i < side->manifest.files_count; i++) {
+        if (side->manifest.files[i].size == 0) continue;
+        const struct file file = file_of(side, &side->manifest.files[i], region);
+
+        *REGION_MAP_PUT(region, &files->by_hash, OUT_HEX(file.sha256.bytes)) = files->count;
+        *REGION_MAP_PUT(region, &files->by_hash, OUT_HEX(file.key.bytes)) = files->count;
+        REGION_APPEND(region, files->items, files->count, file);
+        files->has_prompts |= file.is_prompt;
+    }
+}
+
+/* Fills zeroed files. The caller closes their region, even after an error. */
+static enum tally_err open_files(const struct search *search, const char *subject,
+                                 struct files *files)
+{
+    struct records records = search->records;
     struct erasure_index erasures = {0};
     struct version_side side = {0};
 
-    if (subject[0] == '\0') return TALLY_OK;
-    records.arena = files->arena = arena_or_stop();
+    files->region = region_open();
+    records.arena = region_arena(files->region);
     enum tally_err err =
         records_of_subject(records, subject, &files->history, &files->registered);
 
@@ -108,42 +142,29 @@ static enum tally_err open_files(struct records records, const struct documents 
     for (uint32_t i = 0; err == TALLY_OK && i < files->history.count; i++)
         err = erasure_index_add(&erasures, files->history.events[i].index,
                                 &files->history.events[i].event);
-    if (err == TALLY_OK) err = versions_open_side(files->registered, store, &erasures, &side);
-    files->list = side.files_state == CONTENT_PRESENT ? json_array() : NULL;
-    files->by_hash = json_object();
-    for (size_t i = 0; err == TALLY_OK && i < side.manifest.files_count; i++) {
-        if (side.manifest.files[i].size == 0) continue;
-        json_t *file = file_of(&side, &side.manifest.files[i]);
-
-        files->has_prompts |= out_true_in(file, "prompt");
-        if (json_array_append_new(files->list, file) != 0 ||
-            json_object_set(files->by_hash, out_text_in(file, "sha256"), file) != 0 ||
-            json_object_set(files->by_hash, out_text_in(file, "key"), file) != 0)
-            err = TALLY_E_NO_MEMORY;
-    }
+    if (err == TALLY_OK)
+        err = versions_open_side(files->registered, search->store, &erasures, &side);
+    if (err == TALLY_OK) add_files(files, &side);
     contents_close(side.contents);
     erasure_index_free(&erasures);
     return err;
 }
 
-static void close_files(struct files *files)
+/* Returns a file with the same bytes, or else one with the same text, or NULL. */
+static const struct file *find_file(const struct files *files, const struct file *file)
 {
-    arena_close(files->arena);
-    json_decref(files->list);
-    json_decref(files->by_hash);
+    const size_t *index = MAP_GET(&files->by_hash, OUT_HEX(file->sha256.bytes));
+
+    if (index == NULL) index = MAP_GET(&files->by_hash, OUT_HEX(file->key.bytes));
+    return index == NULL ? NULL : &files->items[*index];
 }
 
-static const json_t *find_file(const struct files *files, const json_t *file)
-{
-    const json_t *same = json_object_get(files->by_hash, out_text_in(file, "sha256"));
-
-    return same != NULL ? same : json_object_get(files->by_hash, out_text_in(file, "key"));
-}
+/* ---- the comparison with one stopped version --------------------------------------------- */
 
 /* Is it a file that fine-tunes usually copy from their base? */
-static bool is_stock(const json_t *file)
+static bool is_stock(const struct file *file)
 {
-    const char *name = text_last_segment(out_text_in(file, "path"));
+    const char *name = text_last_segment(file->path);
 
     return fnmatch("chat_template*", name, 0) == 0 || fnmatch("*config*.json", name, 0) == 0 ||
            fnmatch("*.py", name, 0) == 0 || strcmp(name, "template.txt") == 0 ||
@@ -151,32 +172,45 @@ static bool is_stock(const json_t *file)
            strcmp(name, "added_tokens.json") == 0;
 }
 
-/* Returns the paths of the version's files that are prompts of the stopped one. A file that the
- * version in use has too is listed only if the version has all of those prompts. */
-static json_t *shared_paths(const struct files sides[SIDES])
+/* A set of paths. */
+struct paths {
+    MAP_OF(bool) set;
+    const char *first; /* in sorted order; NULL if the set is empty */
+};
+
+static void add_path(struct paths *paths, const char *path, struct region *region)
 {
-    const bool serves =
-        sides[IN_USE].registered != NULL &&
-        text_same(sides[IN_USE].registered->subject, sides[STOPPED].registered->subject);
-    json_t *paths = json_array(), *in_use = json_array();
+    *REGION_MAP_PUT(region, &paths->set, path) = true;
+    if (paths->first == NULL || strcmp(path, paths->first) < 0) paths->first = path;
+}
+
+/* Counts the version's files that are prompts of the stopped one, and names one of them. A file
+ * that the version in use has too counts only if the version has all of those prompts. */
+static size_t count_shared(const struct search *search, const struct files *stopped,
+                           const char **ret_example)
+{
+    const bool stopped_is_in_use =
+        text_same(search->version_in_use, stopped->registered->subject);
+    struct paths shared = {0}, also_in_use = {0};
     bool has_all = true;
 
-    JSON_EACH (sides[STOPPED].list, file) {
-        const json_t *own = find_file(&sides[OWN], file);
+    for (size_t i = 0; i < stopped->count; i++) {
+        const struct file *file = &stopped->items[i];
+        const struct file *own = find_file(&search->own, file);
+        const bool is_prompt = file->is_prompt || (own != NULL && own->is_prompt);
 
-        if ((!out_true_in(file, "prompt") && !out_true_in(own, "prompt")) ||
-            find_file(&sides[BASE], file) != NULL)
-            continue;
+        if (!is_prompt || find_file(&search->base, file) != NULL) continue;
         if (own == NULL)
             has_all &= is_stock(file);
-        else if (serves || find_file(&sides[IN_USE], file) == NULL)
-            (void)out_insert_sorted(paths, out_text_in(own, "path"));
+        else if (stopped_is_in_use || find_file(&search->in_use, file) == NULL)
+            add_path(&shared, own->path, stopped->region);
         else if (!is_stock(file))
-            (void)out_insert_sorted(in_use, out_text_in(own, "path"));
+            add_path(&also_in_use, own->path, stopped->region);
     }
-    if (has_all) (void)json_array_extend(paths, in_use);
-    json_decref(in_use);
-    return paths;
+    *ret_example = shared.first;
+    if (!has_all) return shared.set.map.count;
+    if (shared.first == NULL) *ret_example = also_in_use.first;
+    return shared.set.map.count + also_in_use.set.map.count;
 }
 
 /* Returns the revocation, or else the newest quarantine that was not released, or NULL. */
@@ -194,120 +228,168 @@ static const struct history_event *stop_of(const struct history *history)
     return stop;
 }
 
-/* Compares the open sides. Without file lists, the registrations of two versions that have no
- * weights still show whether all their files are equal. */
-static void compare(struct search *search, const struct history_event *stop)
+/* Without file lists, the registrations of two versions that have no weights still show whether
+ * all their files are equal. */
+static bool have_same_files(const struct files *a, const struct files *b)
 {
-    const struct files *own = &search->sides[OWN], *stopped = &search->sides[STOPPED];
-    const struct tally_hash *root = &own->registered->files_root;
-    const char *cause = event_value_text(stop->event.bytes, "cause", stopped->arena);
-    json_t *paths = shared_paths(search->sides);
-    const size_t count = json_array_size(paths);
-    char line[1024];
-    struct text text = text_begin(line, sizeof line);
+    const struct tally_hash *root = &a->registered->files_root;
 
-    text_put(&text, "this version has prompts of %s, which was %s at %s with the cause %s",
-             stop->event.subject,
-             stop->event.type == EVENT_VERSION_REVOKED ? "revoked" : "quarantined",
-             OUT_TIME_MS(stop->time_ms), cause == NULL ? "other" : cause);
-    if (count > 1) text_put(&text, "; they are in %zu files, such as ", count);
-    if (count == 1) text_put(&text, "; they are in ");
-    if (count == 0 &&
-        (hash_is_zero(root) || !hash_equal(root, &stopped->registered->files_root)))
-        search->unknown += own->list == NULL || (stopped->list == NULL && own->has_prompts);
-    else if (++search->found <= WARNINGS_MAX)
-        out_append(search->request, "warnings",
-                   json_pack("{s:s, s:s+, s:I}", "type", "stopped_prompts", "text", line,
-                             count > 0 ? json_string_value(json_array_get(paths, 0)) : "",
-                             "index", (json_int_t)stop->index));
-    json_decref(paths);
+    return !hash_is_zero(root) && hash_equal(root, &b->registered->files_root);
 }
+
+/* Do the available file lists suffice to tell that no prompt is shared? */
+static bool can_compare(const struct files *own, const struct files *stopped)
+{
+    if (!own->has_list) return false;
+    return stopped->has_list || !own->has_prompts;
+}
+
+static const char *warning_of(const struct history_event *stop, size_t files_count,
+                              const char *example, struct region *region)
+{
+    const char *how = stop->event.type == EVENT_VERSION_REVOKED ? "revoked" : "quarantined";
+    const char *cause = event_value_text(stop->event.bytes, "cause", region_arena(region));
+    const char *text = region_printf(
+        region, "this version has prompts of %s, which was %s at %s with the cause %s",
+        stop->event.subject, how, OUT_TIME_MS(stop->time_ms), cause == NULL ? "other" : cause);
+
+    if (files_count == 0) return text;
+    if (files_count == 1) return region_printf(region, "%s; they are in %s", text, example);
+    return region_printf(region, "%s; they are in %zu files, such as %s", text, files_count,
+                         example);
+}
+
+static void compare(struct search *search, const struct files *stopped)
+{
+    const struct history_event *stop = stop_of(&stopped->history);
+    struct stopped_prompts *warnings = search->warnings;
+    const char *example = NULL;
+
+    if (stop == NULL || stopped->registered == NULL || search->own.registered == NULL) return;
+    const size_t count = count_shared(search, stopped, &example);
+
+    if (count == 0 && !have_same_files(&search->own, stopped)) {
+        if (!can_compare(&search->own, stopped)) search->unknown++;
+        return;
+    }
+    search->found++;
+    if (warnings->count == STOPPED_PROMPTS_MAX) return;
+    warnings->items[warnings->count++] = (struct stopped_prompt){
+        .text = warning_of(stop, count, example, search->region),
+        .index = stop->index,
+    };
+}
+
+/* ---- the search -------------------------------------------------------------------------- */
 
 static enum tally_err take_release(void *context, const struct history_event *item)
 {
-    const struct search *search = context;
+    struct search *search = context;
+    const char *quarantine = OUT_HEX(history_answered(&item->event)->bytes);
 
-    out_put(search->released, OUT_HEX(history_answered(&item->event)->bytes), json_true());
+    if (MAP_PUT(search->records.arena, &search->released, quarantine) == NULL)
+        return TALLY_E_NO_MEMORY;
     return TALLY_OK;
 }
 
-/* The other sides are opened at the first stop, because many ledgers have none. */
-static enum tally_err take_stop(void *context, const struct history_event *item)
+/* Opens the files that every comparison needs. */
+static enum tally_err open_common_files(struct search *search)
 {
-    struct search *search = context;
-    struct files *stopped = &search->sides[STOPPED];
-    const char *subject = item->event.subject;
-    enum tally_err err = TALLY_OK;
+    const struct dossier *dossier = search->dossier;
+    enum tally_err err = open_files(search, dossier->version, &search->own);
 
-    if (text_same(subject, search->subjects[OWN]) || json_object_get(search->seen, subject) ||
-        json_object_get(search->released, OUT_HEX(item->event.hash.bytes)))
-        return TALLY_OK;
-    if (json_object_set_new(search->seen, subject, json_true()) != 0) return TALLY_E_NO_MEMORY;
-    if (json_object_size(search->seen) > VERSIONS_MAX) return TALLY_OK;
-    for (int i = OWN; i < STOPPED && err == TALLY_OK && json_object_size(search->seen) == 1;
-         i++)
-        err =
-            open_files(search->records, search->store, search->subjects[i], &search->sides[i]);
-    *stopped = (struct files){0};
-    if (err == TALLY_OK) err = open_files(search->records, search->store, subject, stopped);
-    if (err == TALLY_OK && stopped->registered != NULL &&
-        search->sides[OWN].registered != NULL && stop_of(&stopped->history) != NULL)
-        compare(search, stop_of(&stopped->history));
-    close_files(stopped);
+    if (err == TALLY_OK && dossier->base != NULL)
+        err = open_files(search, dossier->base->subject, &search->base);
+    if (err == TALLY_OK && search->version_in_use != NULL)
+        err = open_files(search, search->version_in_use, &search->in_use);
     return err;
 }
 
-static void add_limits(const struct search *search, bool cut, json_t *facts)
+static enum tally_err take_stop(void *context, const struct history_event *item)
 {
-    if (search->found > WARNINGS_MAX)
-        dossier_limit(facts,
-                      "only %d of the %zu revoked or quarantined versions with these "
-                      "prompts are named",
-                      WARNINGS_MAX, search->found);
-    if (search->unknown > 0)
-        dossier_limit(facts,
-                      "the prompts could not be compared with those of %zu revoked or "
-                      "quarantined version%s, because a file list is unavailable",
-                      search->unknown, search->unknown == 1 ? "" : "s");
-    if (cut || json_object_size(search->seen) > VERSIONS_MAX)
-        dossier_limit(facts,
-                      "the prompts were compared with at most %d revoked or "
-                      "quarantined versions, and the ledger may have more",
-                      VERSIONS_MAX);
+    struct search *search = context;
+    const char *version = item->event.subject;
+    struct files stopped = {0};
+    enum tally_err err = TALLY_OK;
+
+    if (text_same(version, search->dossier->version)) return TALLY_OK;
+    if (MAP_GET(&search->released, OUT_HEX(item->event.hash.bytes)) != NULL) return TALLY_OK;
+    if (MAP_GET(&search->seen, version) != NULL) return TALLY_OK;
+    if (MAP_PUT(search->records.arena, &search->seen, version) == NULL)
+        return TALLY_E_NO_MEMORY;
+    if (search->seen.map.count > VERSIONS_MAX) return TALLY_OK;
+
+    /* No file is read before the first stop, because many ledgers have none. */
+    if (search->seen.map.count == 1) err = open_common_files(search);
+    if (err == TALLY_OK) err = open_files(search, version, &stopped);
+    if (err == TALLY_OK) compare(search, &stopped);
+    region_close(stopped.region);
+    return err;
 }
 
-enum tally_err stopped_prompts_warn(struct records records, const struct documents *store,
-                                    struct json_t *request)
+/* Compares the stopped versions of a model, or of all models if `model` is NULL. */
+static enum tally_err scan_stops(struct search *search, const char *model, bool *ret_cut)
 {
-    json_t *facts = json_object_get(request, "facts");
-    const bool renews = out_true_in(json_object_get(request, "last_approval"), "unchanged");
-    const char *version = out_text_in(request, "version"),
-               *base = out_text_in(json_object_get(facts, "base"), "subject"),
-               *active = out_text_in(json_object_get(request, "active"), "version");
+    const struct history_search revocations = {model,
+                                               .types = SEARCH_TYPES(EVENT_VERSION_REVOKED)};
+    const struct history_search quarantines = {
+        model, .types = SEARCH_TYPES(EVENT_VERSION_QUARANTINED)};
+    bool more_revocations = false, more_quarantines = false;
+    enum tally_err err =
+        records_scan(search->records, revocations, take_stop, search, &more_revocations);
+
+    if (err == TALLY_OK)
+        err = records_scan(search->records, quarantines, take_stop, search, &more_quarantines);
+    *ret_cut = more_revocations || more_quarantines;
+    return err;
+}
+
+static void add_limits(const struct search *search, bool cut)
+{
+    struct dossier_texts *limits = &search->dossier->limits;
+
+    if (search->found > STOPPED_PROMPTS_MAX)
+        dossier_texts_add(limits, search->region,
+                          "only %d of the %zu revoked or quarantined versions with these "
+                          "prompts are named",
+                          STOPPED_PROMPTS_MAX, search->found);
+    if (search->unknown > 0)
+        dossier_texts_add(limits, search->region,
+                          "the prompts could not be compared with those of %zu revoked or "
+                          "quarantined version%s, because a file list is unavailable",
+                          search->unknown, search->unknown == 1 ? "" : "s");
+    if (cut || search->seen.map.count > VERSIONS_MAX)
+        dossier_texts_add(limits, search->region,
+                          "the prompts were compared with at most %d revoked or "
+                          "quarantined versions, and the ledger may have more",
+                          VERSIONS_MAX);
+}
+
+enum tally_err stopped_prompts_find(struct records records, const struct documents *store,
+                                    struct dossier *dossier, const char *in_use,
+                                    struct region *region, struct stopped_prompts *ret_found)
+{
     struct search search = {
         .records = records,
         .store = store,
-        .request = request,
-        .subjects = {[OWN] = version, [BASE] = base, [IN_USE] = renews ? version : active},
-        .seen = json_object(),
-        .released = json_object()};
-    const char *model = SUBJECT_TOP(version);
+        .region = region,
+        .dossier = dossier,
+        .version_in_use = text_or_null(in_use),
+        .warnings = ret_found,
+    };
+    bool cut = false;
+
+    *ret_found = (struct stopped_prompts){0};
     enum tally_err err = history_scan_type(records.cluster, EVENT_VERSION_RELEASED,
                                            take_release, &search, records.diag);
-    bool cut[4] = {false};
 
-    /* The versions of the same model come first, so that a limit affects them last. */
-    for (int i = 0; i < 4 && err == TALLY_OK; i++) {
-        const struct history_search stops = {
-            .subject = i < 2 ? model : NULL,
-            .types =
-                SEARCH_TYPES(i % 2 == 0 ? EVENT_VERSION_REVOKED : EVENT_VERSION_QUARANTINED)};
-
-        err = records_scan(records, stops, take_stop, &search, &cut[i]);
-    }
-    add_limits(&search, cut[2] || cut[3], facts); /* these two searches include the others */
-    for (int i = OWN; i < STOPPED; i++) close_files(&search.sides[i]);
-    json_decref(search.seen);
-    json_decref(search.released);
+    /* The versions of the same model come first, so that a limit affects them last. The second
+     * scan includes the first, and so decides whether the search was cut. */
+    if (err == TALLY_OK) err = scan_stops(&search, SUBJECT_TOP(dossier->version), &cut);
+    if (err == TALLY_OK) err = scan_stops(&search, NULL, &cut);
+    add_limits(&search, cut);
+    region_close(search.own.region);
+    region_close(search.base.region);
+    region_close(search.in_use.region);
     return err;
 }

@@ -56,13 +56,19 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
     if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
         event->type != EVENT_STAGE_TRANSITIONED)
         return NULL;
-    json_t *warnings = failure != NULL ? concerns_unknown(failure)
-                                       : concerns_now(client, event, documents, remote);
+    struct region *region = region_open();
+    struct dossier_texts warnings;
 
-    if (warnings == NULL)
-        output_note(output, "warning: no memory is left to read the warnings");
-    JSON_EACH (warnings, text) output_note(output, "warning: %s", json_string_value(text));
-    return warnings;
+    if (failure != NULL)
+        warnings = concerns_unknown(failure, region);
+    else
+        warnings = concerns_now(client, event, documents, remote, region);
+    for (size_t i = 0; i < warnings.count; i++)
+        output_note(output, "warning: %s", warnings.items[i]);
+    json_t *list = out_json_texts(warnings.items, warnings.count);
+
+    region_close(region);
+    return list;
 }
 
 json_t *preview_json(const struct preview *preview)

@@ -5,7 +5,7 @@
 #include "command/options.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"
-#include "review/dossier.h"
+#include "review/dossier_compare.h"
 
 static enum tally_err run(struct cli *cli)
 {

@@ -17,8 +17,7 @@
 #include "governance/rule_table/rules.h"
 #include "log/confirm.h"
 #include "log/recoveries.h"
-#include "program/allocated.h"
-#include "review/dossier.h"
+#include "review/subject_state.h"
 #include "status/answer.h"
 #include "status/denial.h"
 
@@ -133,14 +132,13 @@ static enum tally_err print_subject(struct record_reader *reader, const char *su
                                     const struct tally_subject_result *result)
 {
     struct cli *cli = reader->cli;
-    json_t *object = out_json_subject(subject, result);
+    const struct records records = {.cluster = cluster_of(reader->client), .arena = cli->arena};
+    const struct dossier_texts states = subject_states(records, subject, cli->region);
 
-    dossier_add_state(reader->client, cli->arena, object);
-    if (cli_flag(cli, "json")) return out_json(cli->output, object);
+    if (cli_flag(cli, "json"))
+        return out_json(cli->output, subject_states_json(subject, result, &states));
     cli_line(cli, "subject", "%s", subject);
-    JSON_EACH (json_object_get(object, "state"), each)
-        cli_line(cli, "state", "%s", json_string_value(each));
-    json_decref(object);
+    for (size_t i = 0; i < states.count; i++) cli_line(cli, "state", "%s", states.items[i]);
     cli_line(cli, "event", "%s registered it", OUT_HEX(result->registered));
     cli_line(cli, "head", "%s, record %llu", OUT_HEX(result->head),
              (unsigned long long)result->index);

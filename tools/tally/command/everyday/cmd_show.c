@@ -13,7 +13,7 @@
 #include "command/options.h"
 #include "diff/diff.h"
 #include "governance/eligibility/provenance.h"
-#include "review/dossier.h"
+#include "review/dossier_json.h"
 #include "review/dossier_print.h"
 #include "review/retractions.h"
 #include "status/answer.h"
@@ -26,6 +26,7 @@ struct show {
     struct tally_diag diag;
     char version[LIMIT_SUBJECT_SIZE + 1];
     json_t *model;
+    struct dossier *dossier;
     uint32_t inputs_count; /* the declared inputs of the version */
     bool is_retracted;
 };
@@ -84,24 +85,24 @@ static enum tally_err add_lineage_warning(struct show *show, json_t *row)
 }
 
 /* The command works without the document store, and then prints the digest of each reason. */
-static enum tally_err add_reasons(struct cli *cli, struct show *show, json_t *facts)
+static enum tally_err add_reasons(struct cli *cli, struct show *show)
 {
     const struct records records = {cli->cluster, cli->arena, &show->diag};
     const struct documents *store = NULL;
     struct tally_diag diag = {""};
     struct documents chosen;
 
-    if (json_object_get(facts, "retractions") == NULL) return TALLY_OK;
+    if (show->dossier->retractions_count == 0) return TALLY_OK;
     if (diff_choose_store(cli->cluster.client, cli->context.documents,
                           cli_text(cli, "documents"), &chosen, &store, &diag) == TALLY_OK)
-        return dossier_retractions_explain(records, store, facts);
+        return dossier_retractions_explain(records, store, show->dossier, cli->region);
     cli_note(cli, "cannot read the reasons for the retractions: %s", diag.text);
     return TALLY_OK;
 }
 
 static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
 {
-    json_t *list = NULL, *facts = NULL, *state = NULL;
+    json_t *list = NULL, *state = NULL;
     const char *environment = workflow_environment(&cli->context);
     enum tally_err err =
         catalog_read(cli->cluster, show->version, environment, true, &list, &show->diag);
@@ -109,11 +110,12 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     if (err != TALLY_OK) return err;
     *ret_row = json_array_get(json_object_get(cli_keep(cli, list), "versions"), 0);
     show->model = json_array_get(json_object_get(list, "models"), 0);
-    err = dossier_read(cli->cluster.client, show->version, NULL, false, cli->arena, &facts,
-                       &show->diag);
-    show->is_retracted =
-        out_find(json_object_get(facts, "retractions"), "subject", show->version) != NULL;
-    if (err == TALLY_OK) err = add_reasons(cli, show, facts);
+    err = dossier_read((struct records){cli->cluster, cli->arena, &show->diag}, show->version,
+                       NULL, false, cli->region, &show->dossier);
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < show->dossier->retractions_count; i++)
+        show->is_retracted |= text_same(show->dossier->retractions[i].subject, show->version);
+    err = add_reasons(cli, show);
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
     json_object_foreach(json_object_get(*ret_row, "environments"), environment, state)
@@ -123,7 +125,7 @@ static enum tally_err read_version(struct cli *cli, struct show *show, json_t **
     (void)json_object_del(show->model, "environments"); /* these two count only this version */
     (void)json_object_del(show->model, "versions");
     (void)json_object_set(*ret_row, "model", show->model);
-    out_put(*ret_row, "facts", facts);
+    out_put(*ret_row, "facts", dossier_json(show->dossier));
     return err == TALLY_OK ? add_lineage_warning(show, *ret_row) : err;
 }
 
@@ -159,9 +161,9 @@ static void print_state(struct output *output, const char *environment, const js
     next_steps_print(output, state);
 }
 
-static void print(struct cli *cli, const json_t *row)
+static void print(struct cli *cli, const struct dossier *facts, const json_t *row)
 {
-    const json_t *model = json_object_get(row, "model"), *facts = json_object_get(row, "facts");
+    const json_t *model = json_object_get(row, "model");
     json_t *states = json_object_get(row, "environments"), *state = NULL;
     const char *version = out_text_in(row, "version"), *environment = NULL;
 
@@ -199,7 +201,7 @@ static enum tally_err run(struct cli *cli)
     err = read_version(cli, &show, &row);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &show.diag);
     if (cli_flag(cli, "json")) return out_json(cli->output, json_incref(row));
-    print(cli, row);
+    print(cli, show.dossier, row);
     return TALLY_OK;
 }
 

@@ -1,6 +1,5 @@
 /* The schemas of the JSON that tools/tally/review builds: the facts about a version, how two
  * versions differ in them, and the open requests. */
-#include "review/dossier.h"
 #include "server/api/schemas.h"
 
 #define ACT_FIELDS                                                                             \
@@ -43,8 +42,6 @@ SCHEMA(input_class, "FactClass", "The data class of an input.",
 
 /* ---- results ---- */
 
-#define DETAIL_FIELD(type, key, label, text) type(key, text, MAYBE)
-
 SCHEMA(act, "FactDecision", "A rejection or a retraction.", ACT_FIELDS, CAUSE);
 SCHEMA(result, "FactResult", "An evaluation, an attestation or a risk assessment.", ACT_FIELDS,
        TEXT("kind", "The category of an evaluation, the kind of an attestation, or risk.",
@@ -53,7 +50,8 @@ SCHEMA(result, "FactResult", "An evaluation, an attestation or a risk assessment
        HASH("suite_digest", "The digest of an evaluation's tests.", MAYBE),
        TEXT("result", "The recorded verdict, or the assessed tier.", MAYBE),
        {"metrics", API_TEXTS, .text = "The overall values as decimal numbers, by metric."},
-       DOSSIER_RESULT_DETAILS(DETAIL_FIELD),
+       NUMBER("samples", "The number of samples.", MAYBE),
+       TEXT("measured_model", "The model that the result file names.", MAYBE),
        TEXT("version", "The version that it was recorded for, if that is another one.", MAYBE),
        TEXT("artifact", "How the measured artifact relates to this one.", MAYBE),
        TEXT("note", "The node's remark, for people.", MAYBE),

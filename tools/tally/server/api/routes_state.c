@@ -3,8 +3,8 @@
 
 #include "log/cluster.h"
 #include "output/out.h"
-#include "review/dossier.h"
-#include "review/review.h"
+#include "review/review_json.h"
+#include "review/subject_state.h"
 #include "server/api/diff_turns.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
@@ -99,14 +99,17 @@ READ_ROUTE(route_live, reads_status, "/v1/live", "getLive", "List what is servin
 
 enum tally_err reads_review(struct call *call, struct review_query query)
 {
-    json_t *review = NULL;
+    struct review *review = NULL;
+    json_t *json = NULL;
     enum tally_err err = call_environment(call, &query.environment);
 
     if (err == TALLY_OK)
         err = call_subject(call, "principal", SUBJECT_PRINCIPAL, &query.person);
     if (err == TALLY_OK) err = call_subject(call, "version", SUBJECT_VERSION, &query.version);
     if (err == TALLY_OK) err = review_read(call->client, &query, &review, &call->diag);
-    return err == TALLY_OK ? call_json(call, review) : err;
+    if (err == TALLY_OK) err = review_json(review, &json, &call->diag);
+    review_close(review);
+    return err == TALLY_OK ? call_json(call, json) : err;
 }
 
 static enum tally_err answer_pending(struct call *call)
@@ -146,9 +149,10 @@ enum tally_err reads_subject(struct call *call, const char *subject)
     enum tally_err err = cluster_calls->subject(call->client, subject, &result, &call->diag);
 
     if (err != TALLY_OK) return err;
-    json_t *object = out_json_subject(subject, result);
+    const struct records records = {.cluster = cluster_of(call->client), .arena = call->arena};
+    const struct dossier_texts states = subject_states(records, subject, call->region);
+    json_t *object = subject_states_json(subject, result, &states);
 
-    dossier_add_state(call->client, call->arena, object);
     cluster_calls->free_result(result);
     return call_json(call, object);
 }

@@ -24,7 +24,7 @@
 #include "output/out.h"
 #include "program/allocated.h"
 #include "report/report.h"
-#include "review/dossier.h"
+#include "review/dossier_json.h"
 #include "server/api/api_mirror.h"
 #include "status/answer.h"
 
@@ -615,12 +615,13 @@ enum tally_err models_states(struct call *call)
 enum tally_err models_version(struct call *call)
 {
     const char *version = NULL;
-    json_t *facts = NULL;
+    const struct records records = {cluster_of(call->client), call->arena, &call->diag};
+    struct dossier *dossier = NULL;
     enum tally_err err = begin_version(call, &version);
 
     if (err == TALLY_OK)
-        err = dossier_read(call->client, version, NULL, true, call->arena, &facts, &call->diag);
-    return call_result(call, err, facts);
+        err = dossier_read(records, version, NULL, true, call->region, &dossier);
+    return call_result(call, err, dossier == NULL ? NULL : dossier_json(dossier));
 }
 
 enum tally_err models_inherited(struct call *call)

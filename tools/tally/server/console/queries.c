@@ -18,7 +18,7 @@
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
-#include "review/document_view.h"
+#include "review/people.h"
 #include "server/api/api_mirror.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
@@ -86,6 +86,11 @@ static enum tally_err answer_nodes(struct call *call)
     return err;
 }
 
+static enum tally_err add_naming(void *index, const struct history_event *item)
+{
+    return naming_add(index, item->index, &item->event);
+}
+
 /* Returns an object that maps principal/<id> to its name, for every principal that has one. */
 static enum tally_err answer_names(struct call *call)
 {
@@ -98,13 +103,13 @@ static enum tally_err answer_names(struct call *call)
 
     for (size_t i = 0; store != NULL && naming_types[i] != 0 && err == TALLY_OK; i++) {
         query.type = naming_types[i];
-        err = history_scan_query(cluster_of(call->client), &query, review_add_naming, &index,
+        err = history_scan_query(cluster_of(call->client), &query, add_naming, &index,
                                  &call->diag);
     }
     MAP_EACH (&index.subjects, facts) {
         const char *principal = map_key(facts);
 
-        if (strcmp(document_view_name(&index, store, principal, name), "present") == 0)
+        if (people_name_read(&index, store, principal, name) == PEOPLE_NAME_PRESENT)
             out_put(names, principal, json_string(name));
     }
     naming_free(&index);

@@ -1,0 +1,48 @@
+/* renewal - The last approval of a version in an environment, and what has been recorded since.
+ *
+ * The facts are unverified responses of a node, and live in the caller's region. One thread. */
+#ifndef REVIEW_RENEWAL_H
+#define REVIEW_RENEWAL_H
+
+#include "review/dossier.h"
+
+/* The records that say the same about one subject. Monitoring and nightly evaluations repeat, and
+ * a single breach must stay visible among a year of ordinary reports. */
+struct renewal_entry {
+    enum event_type type;   /* of their events */
+    const char *subject;    /* of their events */
+    const char *text;       /* what they say, for people */
+    size_t count;           /* of those that were found */
+    struct dossier_act act; /* the newest */
+    uint64_t index;         /* of the newest */
+    bool is_open_breach;    /* they report a breach that has not ended */
+    bool is_adverse;        /* they count against the version */
+};
+
+struct renewal {
+    struct dossier_act approval; /* the stage.transitioned event */
+    const char *recipe;          /* by which the version was approved, or NULL */
+    const char *stopped;         /* why the version may not run there now, or NULL */
+    /* The approval was not withdrawn, does not depend on a compromised key, and no other version
+     * has taken the version's place. An expired approval is still about the same files. */
+    bool is_unchanged;
+    struct renewal_entry *since; /* the oldest first */
+    size_t since_count;
+    struct dossier_texts limits; /* sentences that say why `since` may be incomplete */
+};
+
+struct renewal_query {
+    const struct dossier *facts; /* of the version, with its history */
+    const char *environment;     /* its name */
+    bool has_approval;           /* the version has an approval there that was not withdrawn */
+    bool is_in_use;              /* `itself` of struct dossier_usage */
+};
+
+/* *ret_renewal is NULL if the version was never approved there, and after an error.
+ * Errors: those of the client, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err renewal_read(struct records records,
+                                            const struct renewal_query *query,
+                                            struct region *region,
+                                            const struct renewal **ret_renewal);
+
+#endif

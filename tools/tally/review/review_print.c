@@ -1,0 +1,547 @@
+/* The functions here print a person as principal/<id>, and the output puts in the name. Documents
+ * and compared files are written to the stream itself, so their texts stay as they are. */
+#include "review/review_print.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/text.h"
+#include "client/documents/documents_client.h"
+#include "crypto/hash.h"
+#include "diff/diff_print.h"
+#include "formats/event/event_types.h"
+#include "output/out.h"
+#include "review/concerns.h"
+#include "review/dossier_print.h"
+#include "review/review_names.h"
+
+enum { LINE_SIZE = 4096, TEXT_LINES_MAX = 40 };
+
+static const char *text_or(const char *text, const char *absent)
+{
+    return text_or_null(text) == NULL ? absent : text;
+}
+
+/* Prints a document, which may be NULL, as the continuation of the previous line. */
+static void print_below(struct output *output, const struct document_view *view)
+{
+    if (view != NULL) document_view_show(output->out, "           ", view, TEXT_LINES_MAX);
+}
+
+/* ---- the request and its purpose ---- */
+
+static void print_heading(struct output *output, const struct review_heading *heading)
+{
+    const char *time = OUT_TIME_MS(heading->act.time_ms);
+
+    out_line(output, "request", "%s for %s", heading->version, heading->environment);
+    if (heading->expires_ms == 0)
+        out_line(output, "  asked", "by %s at %s", heading->act.by, time);
+    else
+        out_line(output, "  asked", "by %s at %s, until %s", heading->act.by, time,
+                 OUT_TIME_MS(heading->expires_ms));
+}
+
+static void print_warnings(struct output *output, const struct review_request *request)
+{
+    struct region *region = region_open();
+    const struct dossier_texts warnings = concerns_warnings(request, region);
+
+    for (size_t i = 0; i < warnings.count; i++)
+        out_line(output, "  warning", "%s", warnings.items[i]);
+    region_close(region);
+}
+
+static void print_purpose(struct output *output, const struct review_request *request)
+{
+    const struct review_change *change = request->documents->change;
+
+    if (request->reason == NULL)
+        out_line(output, "  reason", "the request gives none");
+    else
+        document_view_show(output->out, "  reason   ", request->reason, TEXT_LINES_MAX);
+    if (change != NULL) {
+        out_line(output, "  change", "%s: %s for %s, by %s at %s", change->subject,
+                 text_or(change->kind, ""), text_or(change->model, ""), change->act.by,
+                 OUT_TIME_MS(change->act.time_ms));
+        print_below(output, change->rationale);
+    }
+    dossier_print_documents(output, "  attached ", &request->documents->attached);
+}
+
+/* ---- the last approval, and the version in use ---- */
+
+static void print_approval(struct output *output, const struct review_request *request)
+{
+    const struct renewal *last = request->last_approval;
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (last->is_unchanged)
+        text_put(&text, "nothing has changed in its files since it was approved there");
+    else
+        text_put(&text, "the version was approved there");
+    text_put(&text, " at %s", OUT_TIME_MS(last->approval.time_ms));
+    if (last->recipe != NULL) text_put(&text, ", by the recipe %s", last->recipe);
+    if (request->is_renewal)
+        out_line(output, "  renewal", "%s; this replaces that approval", line);
+    else
+        out_line(output, "  earlier", "%s; that approval was withdrawn", line);
+}
+
+static void print_since(struct output *output, const struct renewal *last)
+{
+    if (last->since_count == 0 && last->limits.count == 0)
+        out_line(output, "  since",
+                 "no evaluation, monitoring report, incident or finding was found");
+    for (size_t i = 0; i < last->since_count; i++) {
+        const struct renewal_entry *entry = &last->since[i];
+
+        out_line(output, "  since", "%s, by %s at %s", entry->text, out_actor(entry->act.by),
+                 OUT_TIME_MS(entry->act.time_ms));
+        if (entry->count > 1)
+            out_line(output, "", "the newest of %zu such records", entry->count);
+    }
+    for (size_t i = 0; i < last->limits.count; i++)
+        out_line(output, "  note", "%s", last->limits.items[i]);
+}
+
+static void print_renewal(struct output *output, const struct review_request *request)
+{
+    const struct renewal *last = request->last_approval;
+    const struct review_active *active = request->active;
+
+    print_approval(output, request);
+    if (last->is_unchanged && request->facts->hosted != NULL)
+        out_line(output, "", "Tally cannot see whether the provider has changed the model");
+    if (last->stopped != NULL)
+        out_line(output, "", "it may not run there now: %s", last->stopped);
+    if (active != NULL && !last->is_unchanged)
+        out_line(output, "", "%s is in use there, and the changes below are those from it",
+                 active->facts->version);
+    else if (active != NULL && active->endpoint != NULL)
+        out_line(output, "", "%s is in use there too", active->facts->version);
+    print_since(output, last);
+}
+
+/* Prints the changes that the diff does not print itself. The list begins with its summary. */
+static void print_changes(struct output *output, const struct dossier_texts *changes,
+                          const json_t *diff)
+{
+    json_t *summary = diff_summary(diff);
+
+    for (size_t i = json_array_size(summary); i < changes->count; i++) {
+        json_t *change = json_string(changes->items[i]);
+
+        if (!diff_prints_change(diff, change))
+            out_line(output, "  changes", "%s", changes->items[i]);
+        json_decref(change);
+    }
+    json_decref(summary);
+}
+
+static void print_comparison(struct output *output, const struct review_request *request)
+{
+    const struct review_active *active = request->active;
+
+    if (active == NULL)
+        out_line(output, "  in use", "no other version");
+    else if (active->endpoint == NULL)
+        out_line(output, "  in use", "%s", active->facts->version);
+    else
+        out_line(output, "  in use", "%s at %s", active->facts->version, active->endpoint);
+    if (active != NULL) print_changes(output, &active->changes, request->diff);
+    diff_print(output->out, request->diff, DIFF_REVIEW);
+    diff_print_origins(output, request->diff);
+}
+
+/* ---- the model card and the licences ---- */
+
+static bool is_missing(const struct document_view *view)
+{
+    return view != NULL && view->state == DOCUMENT_VIEW_MISSING;
+}
+
+static void print_card(struct output *output, const struct review_request *request)
+{
+    const struct review_card *card = &request->documents->card;
+
+    if (card->view == NULL) {
+        out_line(output, "  card", "the registration names no model card");
+    } else if (card->view->state != DOCUMENT_VIEW_PRESENT) {
+        document_view_show(output->out, "  card     ", card->view, TEXT_LINES_MAX);
+    } else if (!card->is_proven) {
+        out_line(output, "  card",
+                 "named by the registration, but not verified as a file of the artifact");
+        print_below(output, card->view);
+    } else if (card->is_template) {
+        out_line(output, "  card", "README.md is a template with unfilled sections");
+    } else {
+        out_line(output, "  card", "README.md, verified as a file of the artifact");
+        print_below(output, card->view);
+    }
+    if (is_missing(request->reason) || is_missing(card->view))
+        out_line(output, "  note",
+                 "the author may use another document store; ask them to run 'tally documents "
+                 "upload', or name the team's store with --documents or " DOCUMENTS_VARIABLE);
+}
+
+static void print_licences(struct output *output, const struct dossier *facts)
+{
+    for (size_t i = 0; i < facts->licences_count; i++) {
+        const struct dossier_statement *licence = &facts->licences[i];
+
+        if (licence->value == NULL)
+            out_line(output, "  licence", "%s: none is recorded", licence->input);
+        else if (licence->stated_by == NULL || strcmp(licence->input, licence->stated_by) == 0)
+            out_line(output, "  licence", "%s: %s", licence->input, licence->value);
+        else
+            out_line(output, "  licence", "%s: %s, as stated for the same content in %s",
+                     licence->input, licence->value, licence->stated_by);
+    }
+}
+
+/* ---- the table of metrics ---- */
+
+/* Is the limit relative to a value that does not exist? */
+static bool has_nothing_to_compare(const struct tally_metric *metric)
+{
+    const bool is_relative = strcmp(metric->threshold, "max_drop") == 0 ||
+                             strcmp(metric->threshold, "max_rise") == 0;
+
+    return is_relative && metric->value_in_use[0] == '\0';
+}
+
+static const char *outcome_text(const struct tally_metric *metric)
+{
+    if (strcmp(metric->outcome, "too_few") == 0) return "TOO FEW";
+    if (strcmp(metric->outcome, "lacking") == 0) return "NOT MEASURED";
+    if (strcmp(metric->outcome, "no_baseline") == 0) return "NOTHING TO COMPARE WITH";
+    if (strcmp(metric->outcome, "met") != 0) return "MISSED";
+    if (has_nothing_to_compare(metric)) return "not judged (no version is in use)";
+    return "met";
+}
+
+static json_t *name_cell(const struct tally_metric *metric)
+{
+    if (strcmp(metric->threshold, "max_gap") == 0)
+        return json_sprintf("%s (gap)", metric->name);
+    if (metric->group[0] != '\0') return json_sprintf("%s (%s)", metric->name, metric->group);
+    return json_string(metric->name);
+}
+
+/* Returns a text such as "at least 0.9: met". */
+static json_t *threshold_cell(const struct tally_metric *metric)
+{
+    char cell[LINE_SIZE];
+
+    if (metric->threshold[0] == '\0') return json_string("-");
+    (void)snprintf(cell, sizeof cell, "%s %s: %s", metric->threshold, metric->limit,
+                   outcome_text(metric));
+    char *underscore = strchr(cell, '_');
+
+    if (underscore != NULL) *underscore = ' ';
+    return json_string(cell);
+}
+
+/* Returns a row for out_table(). */
+static json_t *cells_of(const struct tally_metric *metric)
+{
+    json_t *cells = json_array();
+
+    out_pushf(cells, "%s %s", metric->category, metric->suite);
+    out_push(cells, name_cell(metric));
+    out_push(cells, json_string(text_or(metric->value, "-")));
+    out_push(cells, json_string(text_or(metric->value_in_use, "-")));
+    out_push(cells, threshold_cell(metric));
+    return cells;
+}
+
+static void print_metrics(struct output *output, const struct review_metrics *metrics)
+{
+    json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
+
+    for (size_t i = 0; i < metrics->count; i++) out_push(table, cells_of(&metrics->items[i]));
+    out_table(output, "  metrics", table);
+    if (metrics->omitted > 0)
+        out_line(output, "", "up to %u more metrics are not shown; see the evaluation's report",
+                 metrics->omitted);
+    if (metrics->version_in_use != NULL)
+        out_line(output, "", "the values in use are those of %s", metrics->version_in_use);
+}
+
+/* ---- what other people decided and wrote ---- */
+
+/* Returns the comment on an event, or NULL. */
+static const struct document_view *comment_on(const struct review_request *request,
+                                              const struct tally_hash *event)
+{
+    const struct review_documents *documents = request->documents;
+
+    if (documents == NULL) return NULL;
+    for (size_t i = 0; i < documents->comments_count; i++)
+        if (hash_equal(&documents->comments[i].act.event, event))
+            return documents->comments[i].view;
+    return NULL;
+}
+
+static void print_decisions(struct output *output, const struct review_request *request)
+{
+    for (size_t i = 0; i < request->facts->rejections_count; i++) {
+        const struct dossier_decision *rejection = &request->facts->rejections[i];
+
+        out_line(output, "  rejected", "earlier by %s at %s: %s", rejection->act.by,
+                 OUT_TIME_MS(rejection->act.time_ms), text_or(rejection->cause, ""));
+        print_below(output, comment_on(request, &rejection->act.event));
+    }
+    for (size_t i = 0; i < request->heading.votes_count; i++) {
+        const struct review_vote *vote = &request->heading.votes[i];
+
+        out_line(output, "  approved", "by %s at %s", vote->act.by,
+                 OUT_TIME_MS(vote->act.time_ms));
+        print_below(output, comment_on(request, &vote->act.event));
+        if (vote->lost != NULL) out_line(output, "  lost", "%s", vote->lost);
+    }
+}
+
+/* Does print_decisions() print this event, and with it its comment? */
+static bool is_decision(const struct review_request *request, const struct tally_hash *event)
+{
+    for (size_t i = 0; i < request->facts->rejections_count; i++)
+        if (hash_equal(&request->facts->rejections[i].act.event, event)) return true;
+    for (size_t i = 0; i < request->heading.votes_count; i++)
+        if (hash_equal(&request->heading.votes[i].act.event, event)) return true;
+    return false;
+}
+
+static void print_other_comments(struct output *output, const struct review_request *request)
+{
+    for (size_t i = 0; i < request->documents->comments_count; i++) {
+        const struct review_comment *comment = &request->documents->comments[i];
+        const char *topic = event_type_name(comment->type);
+
+        if (is_decision(request, &comment->act.event)) continue;
+        if (comment->type == EVENT_APPROVAL_COMMENTED) topic = "another request";
+        out_line(output, "  comment", "on %s by %s at %s", topic, out_actor(comment->act.by),
+                 OUT_TIME_MS(comment->act.time_ms));
+        print_below(output, comment->view);
+    }
+}
+
+/* ---- questions and answers ---- */
+
+/* Returns the message to which an answer replies, or NULL. */
+static const struct review_message *question_of(const struct review_discussion *discussion,
+                                                const struct review_message *answer)
+{
+    for (size_t i = 0; i < discussion->count; i++)
+        if (hash_equal(&discussion->items[i].act.event, &answer->question))
+            return &discussion->items[i];
+    return NULL;
+}
+
+/* A question is known by the index of its record. */
+static void print_message(struct output *output, const struct review_discussion *discussion,
+                          const struct review_message *message)
+{
+    const bool is_answer = message->kind == REVIEW_ANSWER;
+    const struct review_message *question = question_of(discussion, message);
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (!is_answer)
+        text_put(&text, "%llu", (unsigned long long)message->index);
+    else if (question != NULL)
+        text_put(&text, "to %llu", (unsigned long long)question->index);
+    else
+        text_put(&text, "to an earlier comment");
+    if (message->kind == REVIEW_OPEN_QUESTION) text_put(&text, ", unanswered");
+    text_put(&text, ", by %s at %s", message->act.by, OUT_TIME_MS(message->act.time_ms));
+    if (message->file != NULL) text_put(&text, ", about the file %s", message->file);
+    out_line(output, is_answer ? "  reply" : "  question", "%s", line);
+    print_below(output, message->comment);
+}
+
+static void print_unanswered(struct output *output, const struct review_request *request)
+{
+    const size_t count = request->discussion.unanswered;
+    const char *questions_have = count == 1 ? "question has" : "questions have";
+
+    if (request->discussion.to_answer)
+        out_line(output, "  waiting", "%zu %s no answer yet: tally answer %s --comment=TEXT",
+                 count, questions_have, request->heading.arguments);
+    else if (count > 0)
+        out_line(output, "  waiting", "%zu %s no answer yet", count, questions_have);
+}
+
+static void print_discussion(struct output *output, const struct review_request *request)
+{
+    const struct review_discussion *discussion = &request->discussion;
+
+    for (size_t i = 0; i < discussion->count; i++)
+        print_message(output, discussion, &discussion->items[i]);
+    print_unanswered(output, request);
+}
+
+/* ---- the policy and the next steps ---- */
+
+static void print_policy(struct output *output, const struct review_request *request)
+{
+    if (request->tier != NULL)
+        out_line(output, "  tier", "%s: this risk tier selects the policy's requirements",
+                 request->tier);
+    for (size_t i = 0; i < request->demands_count; i++) {
+        const struct review_demand *demand = &request->demands[i];
+
+        if (demand->lacks == NULL)
+            out_line(output, "  policy", "requires %s", demand->text);
+        else
+            out_line(output, "  policy", "requires %s: %s", demand->text, demand->lacks);
+    }
+}
+
+static bool meets_policy(const struct review_request *request)
+{
+    for (size_t i = 0; i < request->demands_count; i++)
+        if (request->demands[i].lacks != NULL) return false;
+    return true;
+}
+
+static void print_next_steps(struct output *output, const struct review_request *request)
+{
+    const char *arguments = request->heading.arguments;
+    const char *condition =
+        meets_policy(request) ? "" : "; once the other requirements are met";
+
+    if (request->votes_missing == 0)
+        out_line(output, "  next", "no approval is missing%s: tally promote %s", condition,
+                 arguments);
+    if (request->turn == REVIEW_WAITS) {
+        out_line(output, "  answer", "tally approve %s", arguments);
+        out_line(output, "  or", "tally reject %s --cause=CAUSE", arguments);
+    } else {
+        out_line(output, "  note", "%s", review_turn_text(request->turn));
+    }
+}
+
+/* ---- the entries of a review ---- */
+
+static void print_page(struct output *output, const struct review_request *request)
+{
+    const bool has_documents = request->documents != NULL;
+    const bool has_table = request->metrics.count > 0;
+
+    print_heading(output, &request->heading);
+    print_warnings(output, request);
+    if (request->last_approval != NULL) print_renewal(output, request);
+    if (has_documents) print_purpose(output, request);
+    if (!review_is_unchanged(request)) print_comparison(output, request);
+
+    if (has_documents) print_card(output, request);
+    dossier_print_origin(output, request->facts);
+    print_licences(output, request->facts);
+    dossier_print_results(output, request->facts, has_table);
+    dossier_print_history(output, request->facts);
+    if (has_table) print_metrics(output, &request->metrics);
+
+    print_decisions(output, request);
+    if (has_documents) print_other_comments(output, request);
+    print_discussion(output, request);
+    print_policy(output, request);
+    print_next_steps(output, request);
+}
+
+static void print_brief(struct output *output, const struct review_request *request)
+{
+    print_heading(output, &request->heading);
+    print_warnings(output, request);
+    if (request->reason != NULL)
+        document_view_show(output->out, "  reason   ", request->reason, 1);
+    if (request->votes_missing == 0)
+        out_line(output, "  votes", "no approval is missing");
+    else if (request->votes_missing == 1)
+        out_line(output, "  votes", "1 approval is missing");
+    else
+        out_line(output, "  votes", "%u approvals are missing", request->votes_missing);
+    print_unanswered(output, request);
+    if (request->turn != REVIEW_WAITS)
+        out_line(output, "  note", "%s", review_turn_text(request->turn));
+    out_line(output, "  review", "tally pending %s", request->heading.arguments);
+}
+
+static void print_stuck(struct output *output, const struct review_stuck *stuck)
+{
+    const char *arguments = stuck->heading.arguments;
+
+    print_heading(output, &stuck->heading);
+    out_line(output, "  stuck", "%s; the request cannot be completed", stuck->why);
+    if (stuck->may_ask_again)
+        out_line(output, "  next", "request again: tally request %s", arguments);
+    else
+        out_line(output, "  next", "the requester can withdraw it: tally withdraw %s",
+                 arguments);
+}
+
+static void print_duty(struct output *output, const struct review_duty *duty)
+{
+    out_line(output, "due", "%s of %s by %s; respond by %s", event_type_name(duty->type),
+             duty->subject, out_actor(duty->by), OUT_TIME_MS(duty->due_ms));
+    out_line(output, "  answer", "%s", duty->command);
+}
+
+/* ---- the review ---- */
+
+/* A stuck request answers a question about its version, but is not pending for anybody. */
+static bool found_nothing(const struct review_query *query, const struct review *review)
+{
+    if (review->requests_count > 0) return false;
+    if (query->version != NULL) return review->stuck_count == 0;
+    return review->duties_count == 0;
+}
+
+static void print_nothing_found(struct output *output, const struct review_query *query)
+{
+    if (query->version == NULL)
+        out_line(output, NULL, "nothing is pending for %s", text_or(query->person, "anyone"));
+    else if (query->environment == NULL)
+        out_line(output, NULL, "%s has no open request", query->version);
+    else
+        out_line(output, NULL, "%s has no open request for %s", query->version,
+                 query->environment);
+}
+
+static void print_hidden(struct output *output, size_t count)
+{
+    if (count == 1)
+        out_line(output, NULL, "1 other request is not waiting for you; use --all to show it");
+    else if (count > 1)
+        out_line(output, NULL,
+                 "%zu other requests are not waiting for you; use --all to show them", count);
+}
+
+enum tally_err review_print(struct output *output, const struct review_query *query,
+                            const struct review *review, struct tally_diag *diag)
+{
+    struct output with_names = {.out = output->out};
+
+    if (review->names != NULL) {
+        with_names.rewrite = review_names_rewrite;
+        with_names.rewrite_context = review->names;
+    }
+    for (size_t i = 0; i < review->requests_count; i++) {
+        const struct review_request *request = &review->requests[i];
+
+        if (i > 0) out_line(output, NULL, "%s", "");
+        if (request->facts != NULL)
+            print_page(&with_names, request);
+        else
+            print_brief(&with_names, request);
+    }
+    for (size_t i = 0; i < review->duties_count; i++)
+        print_duty(&with_names, &review->duties[i]);
+    if (found_nothing(query, review)) print_nothing_found(output, query);
+    for (size_t i = 0; i < review->stuck_count; i++)
+        print_stuck(&with_names, &review->stuck[i]);
+    print_hidden(output, review->hidden);
+    return review_names_error(review->names, diag);
+}

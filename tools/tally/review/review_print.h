@@ -1,0 +1,18 @@
+/* review_print - Prints a review as the text of `tally pending`, which docs/reference/review.md
+ * describes. One thread. */
+#ifndef REVIEW_REVIEW_PRINT_H
+#define REVIEW_REVIEW_PRINT_H
+
+#include "review/review.h"
+
+struct output;
+
+/* Print a request that has `facts` as a review page, and any other as an entry of a list.
+ * `query` is the one that read the review. Errors: those of looking up people's names
+ * (review_names.h); the text is then complete, but shows ids in place of names. */
+TALLY_NODISCARD enum tally_err review_print(struct output *output,
+                                            const struct review_query *query,
+                                            const struct review *review,
+                                            struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,36 @@
+/* review_work - The steps of review_read(), and the state that they share.
+ *
+ * Errors: those of the client, TALLY_E_NO_MEMORY. One thread. */
+#ifndef REVIEW_REVIEW_WORK_H
+#define REVIEW_REVIEW_WORK_H
+
+#include "review/review.h"
+
+struct review_work {
+    const struct review_query *query;
+    struct tally_client *client;
+    struct records records;        /* its arena is reset before each step of each request */
+    struct region *region;         /* the review's, for all that must outlive a step */
+    const struct documents *store; /* NULL: every document is missing */
+    const char *me;                /* principal/<id> of the person who asks; "" for anyone */
+    uint32_t level;                /* the ledger's feature level; 0: not asked yet */
+};
+
+/* Fill in the lists of a review from the node's list of requests (review_list.c). */
+TALLY_NODISCARD enum tally_err review_list(struct review_work *work, struct review *review);
+/* Add `facts`, `last_approval`, `active` and `diff` to a request, with the warnings that follow
+ * from them (review_facts.c). */
+TALLY_NODISCARD enum tally_err review_add_facts(const struct review_work *work,
+                                                struct review_request *request);
+/* Add the `reason` to a request. If it has `facts`, also add its `documents`, and those of its
+ * discussion, its results and its retractions (review_documents.c). */
+TALLY_NODISCARD enum tally_err review_add_documents(const struct review_work *work,
+                                                    struct review_request *request);
+
+/* Append a warning, whose texts must live as long as the review. */
+void review_warn(const struct review_work *work, struct review_request *request,
+                 struct review_warning warning);
+/* Copy a text into the review. Returns NULL if it is NULL or empty. */
+const char *review_optional_text(const struct review_work *work, const char *text);
+
+#endif
