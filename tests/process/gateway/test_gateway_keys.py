@@ -17,7 +17,6 @@ TALLY, CONSOLE = Path(SOURCE, "tools/tally"), Path(SOURCE, "tools/console")
 # The schema of a command's JSON, and the files below tools/tally that print it as text.
 PRINTERS = {
     "Diff": "diff/*print*.c **/cmd_diff.c",
-    "Status": "**/cmd_status.c",
     "Effects": "status/effects.c",
     "Inventory": "report/inventory/*print*.c",
 }

@@ -610,12 +610,12 @@ json_t *cluster_view_json(const struct cluster_view *view)
     for (size_t i = 0; i < nodes->count + nodes->others; i++)
         out_push(i < nodes->count ? list : others, json_node(&nodes->list[i]));
     return json_pack(
-        "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o, "
+        "{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:o*, s:o*, s:s, s:s, s:s, s:b, s:b, s:o, "
         "s:o*}",
         "takes_events", health->err == TALLY_OK, "why", health->why, "do", health->todo,
         "ledger", any->ledger, "ledger_id", out_json_hash(any->ledger_id), "origin",
         any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id), "nodes",
-        list, "unacknowledged_recovery", view->recovery, "receipts",
+        list, "unacknowledged_recovery", recovery_notice_json(&view->recovery), "receipts",
         health->margin.voters == 0 ? NULL : publication_json(&health->margin), "reading",
         restriction.name, "reading_why", restriction.text, "reading_do", restriction.todo,
         "reading_recorded", (restriction.flags & TALLY_READING_RECORDED) != 0,
@@ -625,7 +625,7 @@ json_t *cluster_view_json(const struct cluster_view *view)
 }
 
 /* Asks the node with the most records, which is the first to have an acknowledgement. */
-static json_t *find_recovery(const struct nodes *nodes)
+static struct recovery_notice find_recovery(const struct nodes *nodes)
 {
     const struct node *best = NULL;
     struct tally_client *client = NULL;
@@ -639,8 +639,8 @@ static json_t *find_recovery(const struct nodes *nodes)
     }
     if (best == NULL || cluster_open_one(&best->cluster, best->url, best->url_size,
                                          best->timeout_ms, &client, NULL) != TALLY_OK)
-        return NULL;
-    json_t *recovery = recovery_notice_find(cluster_of(client));
+        return (struct recovery_notice){.found = false};
+    const struct recovery_notice recovery = recovery_notice_find(cluster_of(client));
     tally_client_close(client);
     return recovery;
 }
@@ -670,6 +670,5 @@ enum tally_err cluster_view_read(const struct cluster_options *cluster, uint32_t
 
 void cluster_view_free(struct cluster_view *view)
 {
-    json_decref(view->recovery);
     nodes_free(&view->nodes);
 }

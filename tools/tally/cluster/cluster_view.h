@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "cluster/publication.h"
 #include "log/cluster.h"
+#include "log/recoveries.h"
 
 /* The status of every node in --cluster, and of every other member, is queried in parallel.
  *
@@ -73,7 +74,7 @@ const struct node *health_failed(const struct nodes *nodes);
 struct cluster_view {
     struct nodes nodes;
     struct health health;
-    struct json_t *recovery; /* the notice of an unacknowledged recovery, or NULL */
+    struct recovery_notice recovery; /* that nobody has acknowledged */
 };
 
 /* Waits up to `timeout_ms` for each node, and as long for a leader. Nodes that do not respond

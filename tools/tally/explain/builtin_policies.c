@@ -1,6 +1,5 @@
 #include "explain/builtin_policies.h"
 
-#include <jansson.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -17,6 +16,7 @@ struct builtin_policy {
     size_t size;
 };
 #include "explain/builtin_policies_table.h"
+#include "program/region.h"
 
 /* The digests of earlier released editions, as 'tally policy compile' prints them. */
 static const struct {
@@ -101,54 +101,78 @@ static bool same_rule(const struct policy *a, const struct policy_rule *in_a,
     return same;
 }
 
-static void add_difference(json_t *list, const struct policy *policy,
-                           const struct policy_rule *rule, const char *change)
+const char *rule_change_word(enum rule_change change)
 {
-    json_t *asks = json_array();
-    char text[POLICY_TEXT_SIZE];
+    static const char *const words[] = {
+        [RULE_CHANGE_NEW] = "new",
+        [RULE_CHANGE_CHANGED] = "changed",
+        [RULE_CHANGE_GONE] = "gone",
+    };
 
-    for (uint32_t i = 0; i < rule->clauses_count; i++)
-        out_push(asks, json_string(policy_text_clause(policy, &rule->clauses[i], text)));
-    out_push_pack(list, "{s:i, s:s, s:s, s:o}", "id", (int)rule->id, "rule", rule->name,
-                  "change", change, "asks", asks);
+    return words[change];
 }
 
-static json_t *differences(const struct policy *old, const struct policy *newer)
+static void add_difference(struct region *region, const struct policy *policy,
+                           const struct policy_rule *rule, enum rule_change change,
+                           struct newer_policy *result)
 {
-    json_t *list = json_array();
+    struct rule_difference difference = {
+        .id = rule->id, .name = region_strdup(region, rule->name), .change = change};
+    char text[POLICY_TEXT_SIZE];
 
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        const char *clause = policy_text_clause(policy, &rule->clauses[i], text);
+
+        REGION_APPEND(region, difference.clauses, difference.clauses_count,
+                      region_strdup(region, clause));
+    }
+    REGION_APPEND(region, result->rules, result->rules_count, difference);
+}
+
+static const struct newer_policy *compare_editions(const struct history_policy *published,
+                                                   const struct policy *newer,
+                                                   struct region *region)
+{
+    const struct policy *old = &published->policy;
+    struct newer_policy *result = region_zalloc(region, 1, sizeof *result);
+
+    result->name = region_strdup(region, old->name);
+    result->version = published->version;
     for (uint32_t i = 0; i < newer->rules_count; i++) {
         const struct policy_rule *rule = &newer->rules[i];
         const struct policy_rule *before = policy_rule_of(old, rule->id);
 
         if (before == NULL)
-            add_difference(list, newer, rule, "new");
+            add_difference(region, newer, rule, RULE_CHANGE_NEW, result);
         else if (!same_rule(old, before, newer, rule))
-            add_difference(list, newer, rule, "changed");
+            add_difference(region, newer, rule, RULE_CHANGE_CHANGED, result);
     }
     for (uint32_t i = 0; i < old->rules_count; i++)
         if (policy_rule_of(newer, old->rules[i].id) == NULL)
-            add_difference(list, old, &old->rules[i], "gone");
-    return list;
+            add_difference(region, old, &old->rules[i], RULE_CHANGE_GONE, result);
+    return result;
 }
 
-json_t *builtin_policy_newer(struct output *output, const struct history_policy *policy,
-                             uint32_t level)
+static bool is_earlier_edition(const struct history_policy *policy)
 {
-    struct policy_load load;
-    json_t *newer = NULL;
-    bool found = false;
-
-    if (!policy->is_any) return NULL;
     for (size_t i = 0; i < COUNT(earlier); i++)
-        found |= strcmp(earlier[i].name, policy->policy.name) == 0 &&
-                 strcmp(earlier[i].digest, OUT_HEX(policy->digest.bytes)) == 0;
-    if (!found) return NULL;
+        if (strcmp(earlier[i].name, policy->policy.name) == 0 &&
+            strcmp(earlier[i].digest, OUT_HEX(policy->digest.bytes)) == 0)
+            return true;
+    return false;
+}
+
+const struct newer_policy *builtin_policy_newer(struct output *output,
+                                                const struct history_policy *policy,
+                                                uint32_t level, struct region *region)
+{
+    const struct newer_policy *newer = NULL;
+    struct policy_load load;
+
+    if (!policy->is_any || !is_earlier_edition(policy)) return NULL;
     if (builtin_policy_open(output, policy->policy.name, level, &load) == TALLY_OK &&
         !hash_equal(&load.file.digest, &policy->digest))
-        newer = json_pack("{s:s, s:o, s:o}", "policy", policy->policy.name, "version",
-                          out_json_number(policy->version), "rules",
-                          differences(&policy->policy, &load.file.policy));
+        newer = compare_editions(policy, &load.file.policy, region);
     policy_load_close(&load);
     return newer;
 }

@@ -29,35 +29,45 @@ static bool is_acknowledged(struct cluster cluster, const struct event *recovery
     return false;
 }
 
-json_t *recovery_notice_find(struct cluster cluster)
+struct recovery_notice recovery_notice_find(struct cluster cluster)
 {
     const struct history_event *newest = NULL;
     struct history history;
     struct arena *arena = NULL;
-    json_t *notice = NULL;
+    struct recovery_notice notice = {.found = false};
 
     if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
         history_read(cluster, NULL, EVENT_LEDGER_RECOVERED, arena, &history, NULL) == TALLY_OK)
         newest = history_newest(&history, EVENT_LEDGER_RECOVERED);
-    if (newest != NULL && !is_acknowledged(cluster, &newest->event, arena))
-        notice =
-            json_pack("{s:o, s:o, s:s, s:o}", "size", out_json_number(newest->index), "time",
-                      out_json_time(newest->time_ms), "subject", newest->event.subject,
-                      "event_hash", out_json_hash(newest->event.hash.bytes));
+    if (newest != NULL && !is_acknowledged(cluster, &newest->event, arena)) {
+        notice.found = true;
+        notice.size = newest->index;
+        notice.time_ms = newest->time_ms;
+        notice.event_hash = newest->event.hash;
+        (void)snprintf(notice.subject, sizeof notice.subject, "%s", newest->event.subject);
+    }
     arena_close(arena);
     return notice;
 }
 
-void recovery_notice_print(struct output *output, const json_t *notice)
+json_t *recovery_notice_json(const struct recovery_notice *notice)
 {
-    if (notice == NULL) return;
+    if (!notice->found) return NULL;
+    return json_pack("{s:o, s:o, s:s, s:o}", "size", out_json_number(notice->size), "time",
+                     out_json_time(notice->time_ms), "subject", notice->subject, "event_hash",
+                     out_json_hash(notice->event_hash.bytes));
+}
+
+void recovery_notice_print(struct output *output, const struct recovery_notice *notice)
+{
+    if (!notice->found) return;
     output_note(
         output,
-        "warning: the ledger was recovered at %s from a snapshot of %lld records, so later "
+        "warning: the ledger was recovered at %s from a snapshot of %llu records, so later "
         "records may be lost, including revocations; record them again, then run 'tally "
         "cluster acknowledge --ledger=%s --key=ADMIN'",
-        out_text_or_null(notice, "time"), out_number_in(notice, "size"),
-        out_text_or_null(notice, "subject") + strlen("ledger/"));
+        OUT_TIME_MS(notice->time_ms), (unsigned long long)notice->size,
+        notice->subject + strlen("ledger/"));
 }
 
 /* ---- the list -------------------------------------------------------------------------- */

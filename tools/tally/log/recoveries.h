@@ -37,10 +37,19 @@ void recoveries_print(FILE *to, const struct json_t *list);
  *
  * The facts are unverified responses from a node. It is not thread-safe. */
 
-/* Returns the newest recovery as a new JSON object {size, time, subject, event_hash}, or NULL
- * if there is none, if it is acknowledged, or if the node does not respond. */
-struct json_t *recovery_notice_find(struct cluster cluster);
-/* Prints the warning on standard error. NULL is accepted. */
-void recovery_notice_print(struct output *output, const struct json_t *notice);
+struct recovery_notice {
+    bool found;                           /* there is one; otherwise the rest is zero */
+    uint64_t size;                        /* the records that it kept */
+    uint64_t time_ms;                     /* of its record */
+    char subject[LIMIT_SUBJECT_SIZE + 1]; /* ledger/<name> */
+    struct tally_hash event_hash;         /* by which an acknowledgement names it */
+};
+
+/* Finds the newest recovery, unless it is acknowledged or the node does not respond. */
+struct recovery_notice recovery_notice_find(struct cluster cluster);
+/* Returns a new JSON object, or NULL if no recovery was found. */
+struct json_t *recovery_notice_json(const struct recovery_notice *notice);
+/* Prints the warning on standard error if a recovery was found. */
+void recovery_notice_print(struct output *output, const struct recovery_notice *notice);
 
 #endif

@@ -74,7 +74,7 @@ void effects_print(struct output *output, const json_t *effects)
         const char *from = out_text_or_null(effect, "from");
         const json_t *after = json_object_get(effect, "after");
 
-        serving_print(output, out_text_in(effect, "effect"), effect);
+        serving_print_json(output, out_text_in(effect, "effect"), effect);
         if (!json_is_object(after)) continue;
         if (from != NULL) out_line(output, "", "when the policy takes effect, at %s", from);
         effects_print_answer(output, "before:", json_object_get(effect, "before"));

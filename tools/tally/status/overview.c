@@ -1,45 +1,69 @@
-/* Builds the JSON of 'tally status' from the unverified responses of a node.
+/* Fills the overview from the unverified responses of a node.
  *
  * The list of what serves is complete, or the call fails. The other parts are notices, and one
  * that cannot be read is left out, so that it never hides an artifact that may not run. */
 #include "status/overview.h"
 
-#include <jansson.h>
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "client/read/delegations.h"
 #include "client/read/history.h"
 #include "client/read/search.h"
-#include "explain/builtin_policies.h"
 #include "formats/event/event_types.h"
 #include "governance/eligibility/mismatch.h"
+#include "ledger/views/serving.h"
 #include "log/cluster.h"
-#include "log/recoveries.h"
-#include "output/out.h"
-#include "program/allocated.h"
 #include "status/serving_list.h"
 
 /* ---- what serves, with its mismatches (mismatch.h) ---- */
 
+/* The entries in the node's order, in which those of one endpoint are consecutive. */
 struct listing {
-    struct arena *arena;
-    json_t *rows;
-    struct served *items; /* one for each row */
+    struct region *region;
+    struct overview_entry *entries;
     uint32_t count;
+    bool strict; /* a warning makes an answer a no */
 };
 
-static bool add_row(void *context, const struct tally_serving *item)
+bool overview_may_run(const struct overview_entry *entry)
+{
+    return entry->item.answer->check.answer == TALLY_OK;
+}
+
+/* Copies an item, because the client's next query frees it. */
+static bool add_entry(void *context, const struct tally_serving *item)
 {
     struct listing *listing = context;
-    struct served served = {
-        .how = (enum served_how)item->how, .version = "", .name = "", .index = item->index};
-    json_t *row = serving_json(item);
+    struct answer_copier copier = {.arena = region_arena(listing->region)};
+    struct overview_entry entry = {.item = *item};
 
-    memcpy(served.manifest_root.bytes, item->manifest_root, TALLY_HASH_BYTES);
-    return json_array_append_new(listing->rows, row) == 0 &&
-           ARENA_APPEND(listing->arena, listing->items, listing->count, served) == TALLY_OK &&
-           json_object_set_new(row, "differs", json_false()) == 0;
+    entry.item.subject = region_strdup(listing->region, item->subject);
+    entry.item.name = region_strdup(listing->region, item->name);
+    entry.item.environment = region_strdup(listing->region, item->environment);
+    entry.item.version = region_strdup(listing->region, item->version);
+    entry.item.answer = answer_copy(&copier, item->answer);
+    entry.item.next_answer = NULL;
+    REGION_APPEND(listing->region, listing->entries, listing->count, entry);
+    return !copier.no_memory;
+}
+
+/* Returns the place that begins with this entry, as far as mismatch_is() reads it. */
+static struct endpoint endpoint_at(const struct listing *listing, uint32_t first)
+{
+    const char *subject = listing->entries[first].item.subject;
+    struct endpoint endpoint = {.count = 0};
+
+    for (uint32_t i = first; i < listing->count; i++) {
+        const struct tally_serving *item = &listing->entries[i].item;
+
+        if (strcmp(item->subject, subject) != 0) break;
+        struct served served = {
+            .how = (enum served_how)item->how, .version = "", .name = "", .index = item->index};
+
+        memcpy(served.manifest_root.bytes, item->manifest_root, TALLY_HASH_BYTES);
+        REGION_APPEND(listing->region, endpoint.items, endpoint.count, served);
+    }
+    return endpoint;
 }
 
 /* Only an endpoint that has nothing but observations needs a query. */
@@ -53,219 +77,195 @@ static enum tally_err find_deployed(struct tally_client *client, const char *sub
 
     *ret_ever = endpoint_count(endpoint, SERVED_OBSERVED) < endpoint->count;
     if (*ret_ever) return TALLY_OK;
-    struct arena *arena = arena_or_stop();
-    const enum tally_err err = search_first(cluster_of(client), &starts, arena, &started, diag);
+    struct region *region = region_open();
+    const enum tally_err err =
+        search_first(cluster_of(client), &starts, region_arena(region), &started, diag);
 
     *ret_ever = started != NULL;
-    arena_close(arena);
+    region_close(region);
     return err;
 }
 
-static void mark_row(json_t *row, uint64_t index, bool strict)
+static enum tally_err mark_mismatch(const struct listing *listing, const struct served *served,
+                                    struct overview_entry *entry)
 {
-    const char *endpoint = out_text_in(row, "endpoint"), *earlier = out_text_in(row, "warning");
+    struct region *region = listing->region;
+    struct tally_answer *answer = region_alloc(region, sizeof *answer);
 
-    out_putf(row, "warning", "%s%s%s" MISMATCH_TEXT, earlier, earlier[0] == '\0' ? "" : "; ",
-             endpoint);
-    out_push_pack(json_object_get(row, "warnings"), "{s:s, s:s+, s:o}", "type",
-                  MISMATCH_WARNING, "text", endpoint, MISMATCH_TEXT, "index",
-                  out_json_number(index));
-    out_put(row, "differs", json_true());
-    if (!strict || !out_true_in(row, "may_run")) return;
-    out_put(row, "may_run", json_false());
-    out_put(row, "status", json_integer(TALLY_E_WARNING));
-    out_set_text(row, "reason", "warning");
-    out_putf(row, "why", "%s is approved, but it has a warning, which fails a strict check",
-             out_text_in(row, "version"));
-    out_put(row, "valid_until", json_null());
-    out_put(row, "valid_until_ms", json_null());
+    *answer = *entry->item.answer;
+    if (listing->strict && overview_may_run(entry)) {
+        answer->check.answer = TALLY_E_WARNING;
+        answer->check.why = region_printf(
+            region, "%s is approved, but it has a warning, which fails a strict check",
+            serving_version(&entry->item));
+        answer->reason = "warning";
+        answer->valid_until_ms = 0;
+    }
+    entry->item.answer = answer;
+    entry->differs = true;
+    return mismatch_warn(entry->item.subject, served, region_arena(region), answer);
 }
 
-static const char *endpoint_of(const struct listing *listing, uint32_t n)
-{
-    return out_text_in(json_array_get(listing->rows, n), "endpoint");
-}
-
-/* The rows of one endpoint are consecutive. */
-static enum tally_err mark_rows(struct tally_client *client, const struct listing *listing,
-                                bool strict, struct tally_diag *diag)
+static enum tally_err mark_mismatches(struct tally_client *client,
+                                      const struct listing *listing, struct tally_diag *diag)
 {
     enum tally_err err = TALLY_OK;
-    uint32_t end = 0;
+    uint32_t first = 0;
 
-    for (uint32_t first = 0; first < listing->count && err == TALLY_OK; first = end) {
-        const char *subject = endpoint_of(listing, first);
-        bool ever = false;
+    while (first < listing->count && err == TALLY_OK) {
+        struct overview_entry *entries = &listing->entries[first];
+        const struct endpoint endpoint = endpoint_at(listing, first);
+        bool ever_deployed = false;
 
-        while (end < listing->count && strcmp(endpoint_of(listing, end), subject) == 0) end++;
-        const struct endpoint endpoint = {.count = end - first,
-                                          .items = &listing->items[first]};
-
-        err = find_deployed(client, subject, &endpoint, &ever, diag);
-        for (uint32_t i = first; i < end && err == TALLY_OK; i++)
-            if (mismatch_is(&endpoint, ever, &listing->items[i]))
-                mark_row(json_array_get(listing->rows, i), listing->items[i].index, strict);
+        err = find_deployed(client, entries[0].item.subject, &endpoint, &ever_deployed, diag);
+        for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
+            if (mismatch_is(&endpoint, ever_deployed, &endpoint.items[i]))
+                err = mark_mismatch(listing, &endpoint.items[i], &entries[i]);
+        first += endpoint.count;
     }
     return err;
 }
 
-/* ---- delegations that must be renewed ---------------------------------------------------- */
-
-enum { DELEGATIONS_SIZE_MAX = 256 * 1024 * 1024 };
-
-static bool needs_notice(const struct validity_item *item, uint64_t now_ms)
+/* Both parts keep the node's order. */
+static struct overview_serving refused_first(const struct listing *listing)
 {
-    const enum delegation_status status = item->delegation.status;
+    struct overview_serving serving = {.count = 0};
 
-    if (item->delegation.renewed) return false;
-    return delegation_lacks_giver(status) ||
-           (status <= DELEGATION_ACTIVE &&
-            item->deadline.due_ms <= now_ms + DELEGATIONS_NOTICE_MS);
+    for (uint32_t i = 0; i < listing->count; i++)
+        if (!overview_may_run(&listing->entries[i]))
+            REGION_APPEND(listing->region, serving.entries, serving.count, listing->entries[i]);
+    serving.refused_count = serving.count;
+    for (uint32_t i = 0; i < listing->count; i++)
+        if (overview_may_run(&listing->entries[i]))
+            REGION_APPEND(listing->region, serving.entries, serving.count, listing->entries[i]);
+    return serving;
 }
 
-/* Lists the delegations that no other renews, and that expire within DELEGATIONS_NOTICE_MS or
- * whose giver could no longer grant them. Adds no list if there is none, or if the node does
- * not respond. */
-static void add_delegations(struct cluster cluster, uint64_t now_ms, json_t *overview)
+enum tally_err overview_read_serving(struct output *output, struct tally_client *client,
+                                     struct tally_serving_query query, struct region *region,
+                                     struct overview_serving *ret_serving)
 {
-    struct validity_list list = {.count = 0};
-    struct arena *arena = NULL;
+    struct listing listing = {.region = region, .strict = query.strict};
+    struct tally_diag diag = {""};
+    enum tally_err err = serving_each(output, client, query, add_entry, &listing);
 
-    if (arena_open(DELEGATIONS_SIZE_MAX, &arena) != TALLY_OK ||
-        validity_read(cluster, EVENT_DELEGATION_GRANTED, NULL, now_ms, arena, &list, NULL) !=
-            TALLY_OK)
-        list.count = 0;
-    for (uint32_t i = 0; i < list.count; i++)
-        if (needs_notice(&list.items[i], now_ms))
-            out_append(overview, "delegations_at_risk", delegations_json(&list.items[i]));
-    arena_close(arena);
+    *ret_serving = (struct overview_serving){.count = 0};
+    if (err != TALLY_OK) return err;
+    /* A mismatch can turn a yes into a no, so the entries are ordered only afterwards. */
+    err = mark_mismatches(client, &listing, &diag);
+    if (err != TALLY_OK) return cluster_fail(output, err, &diag);
+    *ret_serving = refused_first(&listing);
+    return TALLY_OK;
 }
 
-static const char *cause_in(const json_t *notice)
-{
-    enum delegation_status status = DELEGATION_GIVER_SUSPENDED;
+/* ---- notices ---- */
 
-    while (status < DELEGATION_GIVER_NOT_PERMITTED &&
-           !out_is(notice, "status", delegation_status_name(status)))
-        status++;
-    return delegation_lapse_text(status);
-}
-
-void delegations_print_notices(struct output *output, const json_t *notices)
-{
-    JSON_EACH (notices, notice) {
-        const char *service = out_text_in(notice, "principal"),
-                   *giver = out_text_in(notice, "giver");
-
-        if (out_is(notice, "status", "active") || out_is(notice, "status", "unknown"))
-            output_note(
-                output,
-                "a delegation to %s expires on %s; %s can renew it with 'tally delegation "
-                "grant'",
-                service, out_text_in(notice, "expires"), giver);
-        else
-            output_note(output, "a delegation to %s does not count, because %s %s", service,
-                        giver, cause_in(notice));
-    }
-}
-
-/* ---- the overview ---- */
-
-enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
-
-/* Returns the lists "live" and "serving", with the rows that may not run first. Scripts assume
- * that everything may run if "live" has no negative answer, so it also includes every other
- * serving artifact that may not run. */
-static json_t *lists_of(const json_t *rows)
-{
-    json_t *serving = json_array();
-
-    JSON_EACH (rows, row)
-        if (!out_true_in(row, "may_run")) out_push(serving, json_incref(row));
-    json_t *live = json_copy(serving);
-
-    JSON_EACH (rows, row) {
-        if (!out_true_in(row, "may_run")) continue;
-        out_push(serving, json_incref(row));
-        if (out_is(row, "how", "live")) out_push(live, json_incref(row));
-    }
-    return json_pack("{s:o, s:o}", "live", live, "serving", serving);
-}
+/* The bytes that are read from a node. */
+enum { POLICIES_SIZE_MAX = 64 * 1024 * 1024, DELEGATIONS_SIZE_MAX = 256 * 1024 * 1024 };
 
 /* Looks for a newer installed edition of the policy, which takes effect only when someone
- * publishes it. Errors are ignored, so that they do not prevent the status listing. */
-static json_t *find_newer(struct output *output, struct tally_client *client)
+ * publishes it. */
+static const struct newer_policy *find_newer(struct output *output, struct cluster cluster,
+                                             struct region *region)
 {
+    const struct newer_policy *newer = NULL;
     struct history_policy policy;
     struct arena *arena = NULL;
-    json_t *newer = NULL;
     uint32_t level = 0;
+    enum tally_err err = arena_open(POLICIES_SIZE_MAX, &arena);
 
-    if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
-        cluster_level(cluster_of(client), &level, NULL) == TALLY_OK &&
-        history_policy_now(cluster_of(client), arena, &policy, NULL) == TALLY_OK)
-        newer = builtin_policy_newer(output, &policy, level);
+    if (err == TALLY_OK) err = cluster_level(cluster, &level, NULL);
+    if (err == TALLY_OK) err = history_policy_now(cluster, arena, &policy, NULL);
+    if (err == TALLY_OK) newer = builtin_policy_newer(output, &policy, level, region);
     arena_close(arena);
     return newer;
 }
 
-/* Counts the requests that can still be completed or, if `me` is not "", those that are waiting
- * for `me`. Adds due tasks to `duties`. Returns NULL if the query fails. */
-static json_t *count_open(struct tally_client *client, const char *me, json_t *duties)
+const char *overview_duty_event(const struct overview_duty *duty)
 {
-    struct pages pages = {.cluster = cluster_of(client)};
-    json_int_t count = 0;
+    const struct event_type_info *type = event_type_info(duty->type);
 
-    while (pages_approvals(&pages, (struct tally_approvals_query){.person = me})) {
+    return type == NULL ? "" : type->name;
+}
+
+static void add_duty(const struct tally_duty *listed, struct region *region,
+                     struct overview_notices *notices)
+{
+    const struct overview_duty duty = {
+        .type = (enum event_type)listed->type,
+        .subject = region_strdup(region, listed->subject),
+        .due_ms = listed->due_ms,
+        .late = listed->due_ms < clock_wall_ms(),
+    };
+
+    REGION_APPEND(region, notices->duties, notices->duties_count, duty);
+}
+
+/* Counts the open requests, and lists the duties, which come in the same responses. */
+static void add_requests(struct cluster cluster, const char *person, struct region *region,
+                         struct overview_notices *notices)
+{
+    struct pages pages = {.cluster = cluster};
+    uint64_t completable = 0, waiting = 0;
+
+    while (pages_approvals(&pages, (struct tally_approvals_query){.person = person})) {
         const struct tally_approvals_result *result = pages.approvals;
 
-        for (size_t i = 0; i < result->approvals_count; i++)
-            count += me[0] == '\0' ? result->approvals[i].stuck[0] == '\0'
-                                   : result->approvals[i].waits;
-        for (size_t i = 0; i < result->duties_count; i++) {
-            const struct tally_duty *duty = &result->duties[i];
-            const struct event_type_info *type = event_type_info((enum event_type)duty->type);
-
-            out_push_pack(duties, "{s:s, s:s, s:b, s:o}", "event",
-                          type == NULL ? "" : type->name, "subject", duty->subject, "late",
-                          duty->due_ms < clock_wall_ms(), "due", out_json_time(duty->due_ms));
+        for (size_t i = 0; i < result->approvals_count; i++) {
+            if (result->approvals[i].stuck[0] == '\0') completable++;
+            if (result->approvals[i].waits) waiting++;
         }
+        for (size_t i = 0; i < result->duties_count; i++)
+            add_duty(&result->duties[i], region, notices);
     }
-    return pages.err == TALLY_OK ? json_integer(count) : NULL;
+    if (pages.err != TALLY_OK) return;
+    notices->has_open_requests = true;
+    notices->for_person = person[0] != '\0';
+    notices->open_requests = notices->for_person ? waiting : completable;
 }
 
-/* Each row is an object of serving_json() with the flag "differs". A mismatch is also a warning
- * of its row, and so makes the row a no if the query is strict. */
-enum tally_err overview_read_serving(struct output *output, struct tally_client *client,
-                                     struct tally_serving_query query, json_t **ret_overview)
+static bool needs_renewal(const struct validity_item *item, uint64_t now_ms)
 {
-    struct listing listing = {.arena = arena_or_stop(), .rows = json_array()};
-    struct tally_diag diag = {""};
-    enum tally_err err = serving_each(output, client, query, add_row, &listing);
+    const enum delegation_status status = item->delegation.status;
 
-    if (err == TALLY_OK) {
-        err = mark_rows(client, &listing, query.strict, &diag);
-        if (err != TALLY_OK) err = cluster_fail(output, err, &diag);
-    }
-    if (err == TALLY_OK) *ret_overview = lists_of(listing.rows);
-    json_decref(listing.rows);
-    arena_close(listing.arena);
-    return err;
+    if (item->delegation.renewed) return false;
+    if (delegation_lacks_giver(status)) return true;
+    if (status != DELEGATION_ACTIVE && status != DELEGATION_UNKNOWN) return false;
+    return item->deadline.due_ms <= now_ms + DELEGATIONS_NOTICE_MS;
 }
 
-enum tally_err overview_read(struct output *output, struct tally_client *client,
-                             struct tally_serving_query query, const char *me,
-                             json_t **ret_overview)
+static void add_delegations(struct cluster cluster, struct region *region,
+                            struct overview_notices *notices)
 {
-    const enum tally_err err = overview_read_serving(output, client, query, ret_overview);
+    const uint64_t now_ms = clock_wall_ms();
+    struct validity_list *at_risk = &notices->delegations;
+    struct validity_list all = {.count = 0};
+    enum tally_err err = arena_open(DELEGATIONS_SIZE_MAX, &notices->delegations_arena);
 
-    if (err != TALLY_OK) return err;
-    json_t *duties = json_array(), *overview = *ret_overview;
+    if (err == TALLY_OK)
+        err = validity_read(cluster, EVENT_DELEGATION_GRANTED, NULL, now_ms,
+                            notices->delegations_arena, &all, NULL);
+    if (err != TALLY_OK) return;
+    for (uint32_t i = 0; i < all.count; i++)
+        if (needs_renewal(&all.items[i], now_ms))
+            REGION_APPEND(region, at_risk->items, at_risk->count, all.items[i]);
+}
 
-    out_put(overview, "newer_policy", find_newer(output, client));
-    out_put(overview, "open_requests", count_open(client, me, duties));
-    out_put(overview, "due", duties);
-    out_put(overview, "unacknowledged_recovery", recovery_notice_find(cluster_of(client)));
-    add_delegations(cluster_of(client), clock_wall_ms(), overview);
-    return TALLY_OK;
+void overview_read_notices(struct output *output, struct tally_client *client,
+                           const char *person, struct region *region,
+                           struct overview_notices *ret_notices)
+{
+    const struct cluster cluster = cluster_of(client);
+
+    *ret_notices =
+        (struct overview_notices){.newer_policy = find_newer(output, cluster, region)};
+    add_requests(cluster, person, region, ret_notices);
+    ret_notices->recovery = recovery_notice_find(cluster);
+    add_delegations(cluster, region, ret_notices);
+}
+
+void overview_close_notices(struct overview_notices *notices)
+{
+    arena_close(notices->delegations_arena);
+    *notices = (struct overview_notices){.delegations_arena = NULL};
 }

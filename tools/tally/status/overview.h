@@ -1,28 +1,91 @@
-/* overview - Collects, as JSON, what is serving and what needs attention. It is the output of
- * 'tally status --json'. The facts are unverified responses of a node. One thread for each
- * client. Release a result with json_decref(). Errors, reported: those of
- * serving_each() and history_read(). */
+/* overview - What is serving and what needs attention, for 'tally status' and its routes.
+ *
+ * The facts are unverified responses of a node. Times are in milliseconds since 1970. One thread
+ * for each client. */
 #ifndef STATUS_OVERVIEW_H
 #define STATUS_OVERVIEW_H
 
 #include <tally/eligibility.h>
 
+#include "client/read/validity.h"
+#include "explain/builtin_policies.h"
+#include "log/recoveries.h"
 #include "output/output.h"
+#include "program/region.h"
 
 struct json_t;
 
-/* Reads {live, serving}. The entries that may not run come first. */
+/* An artifact that serves. */
+struct overview_entry {
+    struct tally_serving item; /* where and how, with its answer */
+    /* It was observed where it is not deployed. The answer then has a warning, and is a no if
+     * the query is strict. */
+    bool differs;
+};
+
+struct overview_serving {
+    struct overview_entry *entries; /* those that may not run come first */
+    uint32_t count;
+    uint32_t refused_count; /* of those that may not run */
+};
+
+/* A response that somebody owes, such as the review of an emergency. */
+struct overview_duty {
+    enum event_type type; /* of the event that needs it; a newer node may know more types */
+    const char *subject;  /* of that event */
+    uint64_t due_ms;      /* the deadline */
+    bool late;            /* it has passed */
+};
+
+/* What else needs attention. A part that cannot be read is absent. */
+struct overview_notices {
+    bool has_open_requests;       /* they could be counted */
+    uint64_t open_requests;       /* that can still be completed, or that wait for one person */
+    bool for_person;              /* it is the second of those counts */
+    struct overview_duty *duties; /* in the node's order */
+    uint32_t duties_count;
+    struct recovery_notice recovery;         /* that nobody has acknowledged */
+    const struct newer_policy *newer_policy; /* that is installed but not published, or NULL */
+    /* The delegations that no other renews, and that expire within DELEGATIONS_NOTICE_MS or
+     * whose giver could no longer grant them. */
+    struct validity_list delegations;
+    struct arena *delegations_arena; /* holds their records, whose size the node decides */
+};
+
+/* ---- overview.c ---- */
+
+/* Reads everything that serves into the region. Errors, reported: those of serving_each() and
+ * history_read(). */
 TALLY_NODISCARD enum tally_err overview_read_serving(struct output *output,
                                                      struct tally_client *client,
                                                      struct tally_serving_query query,
-                                                     struct json_t **ret_overview);
-/* Also reads the open requests, due tasks and notices, and omits those that cannot be read.
- * `me` is the principal whose requests are counted, or "" for all requests. */
-TALLY_NODISCARD enum tally_err overview_read(struct output *output, struct tally_client *client,
-                                             struct tally_serving_query query, const char *me,
-                                             struct json_t **ret_overview);
+                                                     struct region *region,
+                                                     struct overview_serving *ret_serving);
+/* Reads the notices into the region; close them afterwards. `person` is the principal whose
+ * requests are counted, or "" for all requests. */
+void overview_read_notices(struct output *output, struct tally_client *client,
+                           const char *person, struct region *region,
+                           struct overview_notices *ret_notices);
+void overview_close_notices(struct overview_notices *notices);
 
-/* Prints `delegations_at_risk` as warnings on standard error. NULL is accepted. */
-void delegations_print_notices(struct output *output, const struct json_t *notices);
+/* Is the entry's answer a yes? */
+bool overview_may_run(const struct overview_entry *entry);
+/* Returns the static name of the duty's event type, or "" if this program does not know it. */
+const char *overview_duty_event(const struct overview_duty *duty);
+
+/* ---- overview_json.c ---- */
+
+/* Returns a new object for 'tally status --json', or without `notices` for GET /v1/live. NULL if
+ * an entry cannot be made. */
+struct json_t *overview_json(const struct overview_serving *serving,
+                             const struct overview_notices *notices);
+
+/* ---- overview_print.c ---- */
+
+/* Prints the entries as the command's result. */
+void overview_print(struct output *output, const struct overview_serving *serving);
+/* Prints the notices, and what to do about the entries, on standard error. */
+void overview_print_notes(struct output *output, const struct overview_serving *serving,
+                          const struct overview_notices *notices);
 
 #endif

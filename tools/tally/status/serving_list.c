@@ -27,6 +27,36 @@ enum tally_err serving_each(struct output *output, struct tally_client *client,
     return pages.err == TALLY_OK ? TALLY_OK : cluster_fail(output, pages.err, &diag);
 }
 
+const char *serving_version(const struct tally_serving *item)
+{
+    const struct tally_answer *answer = item->answer != NULL ? item->answer : item->next_answer;
+
+    return item->version[0] != '\0' ? item->version : answer->check.version;
+}
+
+/* Where and how an item serves, in words. Those that do not apply are "". */
+struct place_words {
+    const char *how, *endpoint, *deployment, *replica, *alias, *environment, *version;
+};
+
+static struct place_words words_of(const struct tally_serving *item)
+{
+    const bool alias = item->how == TALLY_SERVING_ALIAS;
+    const bool observed = item->how == TALLY_SERVING_OBSERVED;
+
+    return (struct place_words){
+        .how = tally_serving_how_name(item->how),
+        .endpoint = alias ? "" : item->subject,
+        .deployment = alias || observed ? "" : item->name,
+        .replica = observed ? item->name : "",
+        .alias = alias ? item->name : "",
+        .environment = item->environment,
+        .version = serving_version(item),
+    };
+}
+
+/* ---- JSON ---- */
+
 json_t *serving_answer_json(const struct tally_answer *answer)
 {
     return answer_add_json(json_pack("{s:b}", "may_run", answer->check.answer == TALLY_OK),
@@ -35,16 +65,12 @@ json_t *serving_answer_json(const struct tally_answer *answer)
 
 json_t *serving_place_json(const struct tally_serving *item)
 {
-    const bool alias = item->how == TALLY_SERVING_ALIAS;
-    const struct tally_answer *answer = item->answer != NULL ? item->answer : item->next_answer;
-    const char *version = item->version[0] != '\0' ? item->version : answer->check.version;
-    const bool observed = item->how == TALLY_SERVING_OBSERVED;
+    const struct place_words words = words_of(item);
 
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "how",
-                     tally_serving_how_name(item->how), "endpoint", alias ? "" : item->subject,
-                     "deployment", alias || observed ? "" : item->name, "replica",
-                     observed ? item->name : "", "alias", alias ? item->name : "",
-                     "environment", item->environment, "version", version, "manifest_root",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "how", words.how, "endpoint",
+                     words.endpoint, "deployment", words.deployment, "replica", words.replica,
+                     "alias", words.alias, "environment", words.environment, "version",
+                     words.version, "manifest_root",
                      out_json_hex(item->manifest_root, sizeof item->manifest_root));
 }
 
@@ -53,21 +79,45 @@ json_t *serving_json(const struct tally_serving *item)
     return out_extended(serving_place_json(item), serving_answer_json(item->answer));
 }
 
-void serving_print(struct output *output, const char *label, const json_t *item)
-{
-    const char *how = out_text_in(item, "how"), *alias = out_text_in(item, "alias");
-    const char *version = out_text_in(item, "version"),
-               *environment = out_text_in(item, "environment");
-    const char *replica = out_text_in(item, "replica");
-    const bool live = strcmp(how, "live") == 0;
+/* ---- text ---- */
 
-    if (alias[0] != '\0')
-        out_line(output, label, "alias %s  %s  environment/%s", alias, version, environment);
-    else if (strcmp(how, "approved") == 0)
-        out_line(output, label, "%s  environment/%s  approved", version, environment);
+static void print_place(struct output *output, const char *label,
+                        const struct place_words *words, const char *root)
+{
+    const char *what = words->version[0] != '\0' ? words->version : root;
+    const char *environment = words->environment;
+
+    if (words->alias[0] != '\0')
+        out_line(output, label, "alias %s  %s  environment/%s", words->alias, words->version,
+                 environment);
+    else if (strcmp(words->how, "approved") == 0)
+        out_line(output, label, "%s  environment/%s  approved", words->version, environment);
+    else if (strcmp(words->how, "live") == 0)
+        out_line(output, label, "%s  %s  environment/%s", words->endpoint, what, environment);
     else
-        out_line(output, label, "%s  %s  environment/%s%s%s%s%s", out_text_in(item, "endpoint"),
-                 version[0] != '\0' ? version : out_text_in(item, "manifest_root"), environment,
-                 live ? "" : "  ", live ? "" : how, replica[0] == '\0' ? "" : " at replica ",
-                 replica);
+        out_line(output, label, "%s  %s  environment/%s  %s%s%s", words->endpoint, what,
+                 environment, words->how, words->replica[0] == '\0' ? "" : " at replica ",
+                 words->replica);
+}
+
+void serving_print(struct output *output, const char *label, const struct tally_serving *item)
+{
+    const struct place_words words = words_of(item);
+
+    print_place(output, label, &words, OUT_HEX(item->manifest_root));
+}
+
+void serving_print_json(struct output *output, const char *label, const json_t *place)
+{
+    const struct place_words words = {
+        .how = out_text_in(place, "how"),
+        .endpoint = out_text_in(place, "endpoint"),
+        .deployment = out_text_in(place, "deployment"),
+        .replica = out_text_in(place, "replica"),
+        .alias = out_text_in(place, "alias"),
+        .environment = out_text_in(place, "environment"),
+        .version = out_text_in(place, "version"),
+    };
+
+    print_place(output, label, &words, out_text_in(place, "manifest_root"));
 }

@@ -18,6 +18,10 @@ TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_
                                             struct tally_serving_query query,
                                             serving_visit *visit, void *context);
 
+/* Returns the version of an item with at least one answer. For an observation, it is the version
+ * that the answer is about, or "". */
+const char *serving_version(const struct tally_serving *item);
+
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */
 struct json_t *serving_answer_json(const struct tally_answer *answer);
 /* Returns where and how an item with at least one answer is serving; NULL if memory runs
@@ -25,7 +29,10 @@ struct json_t *serving_answer_json(const struct tally_answer *answer);
 struct json_t *serving_place_json(const struct tally_serving *item);
 /* Returns an item and its answer as one JSON object; NULL if memory runs out. */
 struct json_t *serving_json(const struct tally_serving *item);
-/* Prints one line with where and how an item from serving_json() is serving. */
-void serving_print(struct output *output, const char *label, const struct json_t *item);
+
+/* Prints one line with where and how an item is serving. */
+void serving_print(struct output *output, const char *label, const struct tally_serving *item);
+/* Prints the same line from an object of serving_place_json(). */
+void serving_print_json(struct output *output, const char *label, const struct json_t *place);
 
 #endif

@@ -283,7 +283,7 @@ static enum tally_err run(struct cli *cli)
         print_text(cli, &view.nodes, &view.health);
     else if (nodes_first(&view.nodes) != NULL)
         err = out_json(cli->output, cluster_view_json(&view));
-    recovery_notice_print(cli->output, view.recovery);
+    recovery_notice_print(cli->output, &view.recovery);
     if (err == TALLY_OK) err = view.health.err;
     if (nodes_first(&view.nodes) == NULL)
         (void)cli_fail(cli, err, &health_failed(&view.nodes)->diag);

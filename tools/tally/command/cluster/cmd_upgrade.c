@@ -227,7 +227,7 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
         out_line(output, "changes", "none; the result stays the same for everything that is %s",
                  changes->only_serving ? "serving" : "approved or serving");
     JSON_EACH (changes->items, change) {
-        serving_print(output, "changes", change);
+        serving_print_json(output, "changes", change);
         effects_print_answer(output, "before:", change);
         effects_print_answer(output, "after: ", json_object_get(change, "next"));
     }

@@ -1,5 +1,4 @@
 /* The command 'tally status', which lists the serving artifacts and whether each may run. */
-#include <jansson.h>
 #include <string.h>
 
 #include "artifact/weights.h"
@@ -8,10 +7,7 @@
 #include "command/everyday/question.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
-#include "log/recoveries.h"
-#include "status/answer.h"
 #include "status/overview.h"
-#include "status/serving_list.h"
 
 enum { FILES_MAX = 1024 };
 
@@ -37,105 +33,26 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
-static void print(struct cli *cli, const json_t *rows)
+/* Prints the overview, and returns the answer of the first entry that may not run. */
+static enum tally_err show(struct cli *cli, struct tally_serving_query query, const char *me)
 {
-    JSON_EACH (rows, row) {
-        serving_print(cli->output, out_true_in(row, "may_run") ? "yes" : "no", row);
-        if (!out_true_in(row, "may_run")) cli_line(cli, "", "%s", out_text_or_null(row, "why"));
-        JSON_EACH (json_object_get(row, "warnings"), warning)
-            answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
-                                 out_text_or_null(warning, "text"));
-        if (out_text_or_null(row, "valid_until") != NULL)
-            cli_line(cli, "", "until %s", out_text_or_null(row, "valid_until"));
-    }
-}
+    struct tally_client *client = cli->cluster.client;
+    struct overview_serving serving;
+    struct overview_notices notices;
+    enum tally_err err =
+        overview_read_serving(cli->output, client, query, cli->region, &serving);
 
-static void tell_newer(struct cli *cli, const json_t *newer)
-{
-    if (newer == NULL) return;
-    cli_note(cli,
-             "policy/%s is an earlier edition than the one installed with this program; run "
-             "'tally policy publish --policy=%s' to publish the installed edition, in which:",
-             out_text_or_null(newer, "policy"), out_text_or_null(newer, "policy"));
-    JSON_EACH (json_object_get(newer, "rules"), rule) {
-        cli_note(cli, "  %s is %s", out_text_or_null(rule, "rule"),
-                 out_text_or_null(rule, "change"));
-        JSON_EACH (json_object_get(rule, "asks"), ask)
-            cli_note(cli, "    %s", json_string_value(ask));
-    }
-}
-
-static void tell_mismatches(struct cli *cli, const json_t *rows)
-{
-    size_t count = 0;
-
-    JSON_EACH (rows, row) count += out_true_in(row, "differs");
-    if (count > 0)
-        cli_note(
-            cli,
-            "observations that differ from what is deployed: %zu; stop the server or record "
-            "its deployment, or if it is gone, record a new observation with 'tally observe', "
-            "or for a replica with 'tally observe --replica=NAME --stopped', or for all old "
-            "ones with --older-than=AGE in place of --replica",
-            count);
-}
-
-/* Advise on the first `count` rows, which are those with a no. */
-static void advise(struct cli *cli, const json_t *rows, size_t count)
-{
-    size_t warned = 0, observed = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        const json_t *row = json_array_get(rows, i);
-
-        if (out_number_in(row, "status") == TALLY_E_WARNING)
-            warned++;
-        else if (out_is(row, "how", "observed"))
-            observed++;
-    }
-    if (count > warned)
-        cli_note(cli, "%zu of %zu entries should not be serving; %s", count - warned,
-                 json_array_size(rows),
-                 count - warned == observed
-                     ? "stop the servers at which they were observed"
-                     : "run 'tally deploy rollback' or 'tally deploy retire' for a deployment, "
-                       "or 'tally alias set' for an alias");
-    if (warned > 0)
-        cli_note(cli, "%zu of %zu entries fail only --strict; resolve their warnings", warned,
-                 json_array_size(rows));
-}
-
-static enum tally_err tell(struct cli *cli, json_t *overview)
-{
-    const json_t *rows = json_object_get(overview, "serving"), *first = json_array_get(rows, 0);
-    const long long open = out_number_in(overview, "open_requests");
-    enum tally_err err = TALLY_OK;
-    size_t bad = 0;
-
-    while (bad < json_array_size(rows) && !out_true_in(json_array_get(rows, bad), "may_run"))
-        bad++;
-    if (cli_flag(cli, "json"))
-        err = out_json(cli->output, json_incref(overview));
-    else
-        print(cli, rows);
     if (err != TALLY_OK) return err;
-    JSON_EACH (json_object_get(overview, "due"), duty)
-        cli_note(cli,
-                 "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
-                 out_true_in(duty, "late") ? "overdue since" : "due by",
-                 out_text_or_null(duty, "due"), out_text_or_null(duty, "event"),
-                 out_text_or_null(duty, "subject"));
-    recovery_notice_print(cli->output, json_object_get(overview, "unacknowledged_recovery"));
-    delegations_print_notices(cli->output, json_object_get(overview, "delegations_at_risk"));
-    tell_newer(cli, json_object_get(overview, "newer_policy"));
-    if (open > 0)
-        cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
-                 !cli_flag(cli, "key") ? "are open" : "are waiting for you", open);
-    if (json_array_size(rows) == 0) cli_note(cli, "nothing is live");
-    tell_mismatches(cli, rows);
-    if (bad == 0) return TALLY_OK;
-    advise(cli, rows, bad);
-    return (enum tally_err)out_number_in(first, "status");
+    overview_read_notices(cli->output, client, me, cli->region, &notices);
+    if (cli_flag(cli, "json"))
+        err = out_json(cli->output, overview_json(&serving, &notices));
+    else
+        overview_print(cli->output, &serving);
+    if (err == TALLY_OK) overview_print_notes(cli->output, &serving, &notices);
+    overview_close_notices(&notices);
+
+    if (err != TALLY_OK) return err;
+    return serving.refused_count == 0 ? TALLY_OK : serving.entries[0].item.answer->check.answer;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -145,7 +62,6 @@ static enum tally_err run(struct cli *cli)
                                         .weights =
                                             cli_flag(cli, "file") ? weights.bytes : NULL};
     char me[LIMIT_SUBJECT_SIZE + 1] = "";
-    json_t *overview = NULL;
     enum tally_err err = options_load_key(cli);
 
     if (cli_flag(cli, "key")) (void)snprintf(me, sizeof me, "principal/%s", cli->key.name);
@@ -154,9 +70,7 @@ static enum tally_err run(struct cli *cli)
     if (query.environment != NULL) query.environment += strlen("environment/");
     if (err == TALLY_OK && query.weights != NULL) err = take_files(cli, &weights);
     if (err == TALLY_OK) err = options_connect(cli, true);
-    if (err == TALLY_OK)
-        err = overview_read(cli->output, cli->cluster.client, query, me, &overview);
-    return err == TALLY_OK ? tell(cli, cli_keep(cli, overview)) : err;
+    return err == TALLY_OK ? show(cli, query, me) : err;
 }
 
 static const struct cli_option options[] = {

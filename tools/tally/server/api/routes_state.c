@@ -69,14 +69,19 @@ const struct route route_ledger = {
 enum tally_err reads_status(struct call *call)
 {
     struct tally_serving_query query = {.strict = call_flag(call, "strict")};
-    json_t *overview = NULL;
+    struct overview_serving serving;
+    struct overview_notices notices;
     enum tally_err err = call_environment(call, &query.environment);
 
     if (err != TALLY_OK) return err;
-    err = call->route == &route_live
-              ? overview_read_serving(&call->output, call->client, query, &overview)
-              : overview_read(&call->output, call->client, query, "", &overview);
-    return err == TALLY_OK ? call_json(call, overview) : err;
+    err = overview_read_serving(&call->output, call->client, query, call->region, &serving);
+    if (err != TALLY_OK) return err;
+    if (call->route == &route_live) return call_json(call, overview_json(&serving, NULL));
+
+    overview_read_notices(&call->output, call->client, "", call->region, &notices);
+    err = call_json(call, overview_json(&serving, &notices));
+    overview_close_notices(&notices);
+    return err;
 }
 
 static const struct api_field overview_parameters[] = {
