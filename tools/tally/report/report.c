@@ -1,5 +1,5 @@
-/* The parts that all kinds of report share: their lifetime, the kept records, and the row of an
- * event.
+/* The parts that all kinds of report share: their lifetime, the kept records, and what
+ * they learn about keys and policies.
  *
  * A report must have the same rows from a mirror as from an audit of the whole log. Whatever a
  * row needs from earlier records, such as the owner of a key or the name of a rule, is
@@ -10,22 +10,19 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/count.h"
+#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
-#include "base/text/text.h"
 #include "crypto/hash.h"
+#include "crypto/pubkey.h"
 #include "formats/event/event_inputs.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "log/recoveries.h"
-#include "output/out.h"
-#include "program/allocated.h"
-#include "program/region.h"
-#include "review/document_view.h"
+#include "report/rows/row_spool.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
 
@@ -40,7 +37,6 @@ enum tally_err report_documents_learn(struct report_documents *documents,
         return TALLY_OK;
     if (!documents->tried) {
         documents->tried = true;
-        if (arena_open(0, &documents->scratch) != TALLY_OK) return TALLY_E_NO_MEMORY;
         documents->exists =
             documents_choose(documents->client, documents->folder, &event->ledger_id,
                              &documents->store, NULL) == TALLY_OK &&
@@ -50,61 +46,17 @@ enum tally_err report_documents_learn(struct report_documents *documents,
     return naming_add(&documents->naming, item->record.index, event);
 }
 
-/* List the documents of an allowed event in its row, for report_documents_complete(). */
-static void report_documents_list(const struct report_documents *documents,
-                                  const struct replay_item *item, struct json_t *row)
-{
-    struct event_documents named;
-
-    if (!documents->exists || !report_allowed(item)) return;
-    arena_reset(documents->scratch);
-    if (event_documents(&item->event, documents->scratch, &named) != TALLY_OK) return;
-    for (uint32_t i = 0; i < named.count; i++)
-        out_append(row, "documents",
-                   json_pack("{s:s, s:o, s:b, s:o}", "role", named.items[i].role, "hash",
-                             out_json_hash(named.items[i].id.hash.bytes), "salted",
-                             named.items[i].id.salted, "event",
-                             out_json_hash(item->event.hash.bytes)));
-}
-
-void report_documents_complete(struct report_documents *documents, struct json_t *row)
-{
-    json_t *list = json_object_get(row, "documents");
-
-    if (!documents->exists) return;
-    json_t *names = documents->naming.subjects.map.count == 0
-                        ? NULL
-                        : document_view_names(&documents->naming, &documents->store, row);
-
-    if (json_object_size(names) > 0) (void)json_object_set(row, "names", names);
-    json_decref(names);
-    JSON_EACH (list, listed) {
-        struct tally_hash event;
-        struct event_document named = {.id.salted = out_true_in(listed, "salted"),
-                                       .role = out_text_in(listed, "role")};
-
-        if (!out_hash_in(listed, "hash", &named.id.hash) ||
-            !out_hash_in(listed, "event", &event))
-            continue;
-        const bool erased =
-            erasure_index_find(&documents->naming.erasures, &event, &named.id.hash, NULL);
-        (void)json_array_set_new(list, listed_at,
-                                 document_view(&documents->store, &named, erased));
-    }
-}
-
 /* ---- report ---------------------------------------------------------------------------- */
-
-enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };
 
 enum tally_err report_open(struct output *output, const struct report_kind *kind,
                            struct report *report)
 {
-    *report = (struct report){.output = output, .kind = kind, .keys = json_object()};
+    *report = (struct report){.output = output, .kind = kind};
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
     report->region = region_open();
     report->arena = region_arena(report->region);
+    report->of_row = region_open();
     for (int i = 0; i < REPORT_SCOPES; i++)
         report->scopes[i] =
             (struct report_scope){.table = &report->table, .section = TABLE_SCOPES + i};
@@ -117,14 +69,13 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
-    json_decref(report->keys);
     json_decref(report->filters);
     json_decref(report->recoveries);
     naming_free(&report->documents.naming);
-    arena_close(report->documents.scratch);
     spool_close(&report->rows);
     spool_close(&report->kept);
     table_close(&report->table);
+    region_close(report->of_row);
     region_close(report->region);
 }
 
@@ -219,7 +170,7 @@ enum tally_err report_keep(struct report *report, const struct replay_item *item
 
 struct visitor {
     struct report *report;
-    struct arena *scratch;
+    struct region *scratch;
     report_item_fn *visit;
 };
 
@@ -228,19 +179,20 @@ static enum tally_err visit_kept(void *context, uint64_t index, struct bytes lea
     const struct visitor *visitor = context;
     struct replay_item item;
 
-    arena_reset(visitor->scratch);
-    const enum tally_err err = replay_decode(leaf, index, visitor->scratch, &item, NULL);
+    region_reset(visitor->scratch);
+    const enum tally_err err =
+        replay_decode(leaf, index, region_arena(visitor->scratch), &item, NULL);
 
     return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
 }
 
 enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
 {
-    struct visitor visitor = {report, arena_or_stop(), visit};
+    struct visitor visitor = {report, region_open(), visit};
     const enum tally_err err =
         spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
 
-    arena_close(visitor.scratch);
+    region_close(visitor.scratch);
     return err;
 }
 
@@ -260,72 +212,17 @@ enum tally_err report_history_add(struct history *history, struct arena *arena,
                                                .event = copy.event});
 }
 
-/* ---- the columns of an event ---- */
-
-/* The event as JSON; NULL without memory. */
-static json_t *event_json(const struct replay_item *item)
-{
-    struct arena *arena = arena_or_stop();
-    json_t *event = event_json_tree(item->record.event.event, arena);
-
-    arena_close(arena);
-    return event;
-}
-
 json_t *report_payload(const struct replay_item *item)
 {
     if (item->record.event.cut) return json_object();
-    json_t *event = event_json(item);
+    struct region *scratch = region_open();
+    json_t *event = event_json_tree(item->record.event.event, region_arena(scratch));
     json_t *payload = json_incref(json_object_get(event, event_payload_name(item->event.type)));
 
     if (event != NULL && payload == NULL) payload = json_object();
     json_decref(event);
+    region_close(scratch);
     return payload;
-}
-
-json_t *report_details(const struct replay_item *item)
-{
-    static const char *const names[] = {"artifacts", "refs", "commitments", "reason",
-                                        "expected_head"};
-
-    if (item->record.event.cut) return json_pack("{s:b}", "cut", true);
-    json_t *event = event_json(item), *all = event == NULL ? NULL : json_object();
-
-    (void)json_object_update(all, json_object_get(event, event_payload_name(item->event.type)));
-    if (item->event.type == EVENT_LEDGER_GENESIS)
-        out_put_authorities(all, "reader_authorities", item->event.genesis.reader_authorities);
-    out_put_readers(all, &item->event);
-    for (size_t i = 0; i < COUNT(names); i++)
-        (void)json_object_set(all, names[i], json_object_get(event, names[i]));
-    json_decref(event);
-    return all;
-}
-
-static const char *passkey_note(const struct webauthn_assertion *assertion)
-{
-    static const char *const notes[2][2] = {{"(passkey)", "(passkey,BE)"},
-                                            {"(passkey,UV)", "(passkey,UV,BE)"}};
-
-    if (assertion == NULL) return "";
-    return notes[webauthn_has_flag(assertion, WEBAUTHN_USER_VERIFIED)]
-                [webauthn_has_flag(assertion, WEBAUTHN_BACKUP_ELIGIBLE)];
-}
-
-/* Writes "author:ID approve:ID". With `keys`, the owners of the keys replace the ids, and
- * passkeys are marked. */
-static void put_signers(const struct record *record, const json_t *keys, char to[SIGNERS_SIZE])
-{
-    struct text text = text_begin(to, SIGNERS_SIZE);
-
-    for (uint32_t i = 0; i < record->event.signers_count; i++) {
-        const char *id = OUT_HEX(record->event.signers[i].key_id.bytes);
-        const char *whose = out_text_or_null(keys, id);
-
-        text_put(&text, "%s%s:%s%s", i == 0 ? "" : " ",
-                 event_meaning_name(record->event.signers[i].meaning),
-                 whose == NULL ? id : whose,
-                 keys == NULL ? "" : passkey_note(record->event.signers[i].assertion));
-    }
 }
 
 /* ---- keys and policies ---- */
@@ -339,14 +236,25 @@ struct report_policy {
 static enum tally_err learn_policy(struct report *report, uint64_t index, uint64_t version,
                                    struct bytes policy)
 {
-    struct report_policy *learnt = arena_alloc(report->arena, sizeof *learnt);
-    const struct bytes encoded = arena_copy(report->arena, policy);
+    struct report_policy *learnt = region_alloc(report->region, sizeof *learnt);
+    const struct bytes encoded = region_copy(report->region, policy);
 
-    if (learnt == NULL || encoded.data == NULL) return TALLY_E_NO_MEMORY;
     *learnt =
         (struct report_policy){.next = report->policies, .version = version, .index = index};
     report->policies = learnt;
     return policy_decode(encoded, report->arena, &learnt->policy, NULL);
+}
+
+static enum tally_err learn_key(void *context, const char *owner, struct bytes key)
+{
+    struct report *report = context;
+    struct tally_hash id;
+
+    pubkey_id(key, &id);
+    const char **known = REGION_MAP_PUT(report->region, &report->key_owners, OUT_HEX(id.bytes));
+
+    *known = region_strdup(report->region, owner);
+    return TALLY_OK;
 }
 
 const enum event_type report_learn_types[] = {
@@ -366,7 +274,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
     if (event->type == EVENT_POLICY_PUBLISHED)
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
-    if (err == TALLY_OK) err = event_each_key(event, out_put_owner, report->keys);
+    if (err == TALLY_OK) err = event_each_key(event, learn_key, report);
     if (err == TALLY_OK) recoveries_learn(report->recoveries, event);
     return err;
 }
@@ -387,61 +295,48 @@ bool report_policy_record(const struct report *report, uint64_t version, uint64_
     return found != NULL;
 }
 
-/* ---- the row of an event ---- */
-
-/* Names the failed rules, from the policy that decided or from the built-in rules. */
-static void put_rules(const struct report *report, const struct record_decision *decision,
-                      char to[RULES_SIZE])
+const char *report_rule_name(const struct report *report, uint64_t policy_version, uint16_t id)
 {
-    const struct report_policy *found = find_policy(report, decision->policy_version);
-    struct text text = text_begin(to, RULES_SIZE);
+    const struct report_policy *found = find_policy(report, policy_version);
+    const struct policy_rule *rule = NULL;
 
-    for (uint32_t i = 0; i < decision->failed_rules_count; i++) {
-        const uint16_t id = decision->failed_rules[i];
-        const struct policy_rule *rule =
-            found != NULL && id > RULES_OF_POLICY ? policy_rule_of(&found->policy, id) : NULL;
-
-        text_put(&text, "%s%s", i == 0 ? "" : " ", rule == NULL ? rule_name(id) : rule->name);
-    }
+    if (found != NULL && id > RULES_OF_POLICY) rule = policy_rule_of(&found->policy, id);
+    return rule == NULL ? rule_name(id) : rule->name;
 }
 
-json_t *report_event(const struct report *report, const struct replay_item *item)
+const char *report_key_owner(const struct report *report, const struct tally_hash *key_id)
 {
-    const struct event *event = &item->event;
-    const uint64_t policy = item->record.event.decision.policy_version;
-    const bool claimed = event->claimed_time_ms != 0;
-    char signed_by[SIGNERS_SIZE], signers[SIGNERS_SIZE], rules[RULES_SIZE];
+    const char **owner = MAP_GET(&report->key_owners, OUT_HEX(key_id->bytes));
 
-    put_signers(&item->record, NULL, signed_by);
-    put_signers(&item->record, report->keys, signers);
-    put_rules(report, &item->record.event.decision, rules);
-    json_t *row = json_pack(
-        "{s:o, s:o, s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "index",
-        out_json_number(item->record.index), "time", out_json_time(item->record.time_ms),
-        "decision", item->record.event.decision.allowed ? "allowed" : "denied", "event",
-        event_type_name(event->type), "subject", event->subject, "failed_rules", rules,
-        "policy_version", policy == 0 ? json_string("") : out_json_number(policy), "actor",
-        out_actor(event->actor), "on_behalf_of", event->on_behalf_of, "signed_by", signed_by,
-        REPORT_SIGNERS, signers, "claimed_time",
-        claimed ? out_json_time(event->claimed_time_ms) : json_string(""), "event_hash",
-        out_json_hash(event->hash.bytes), "details", report_details(item));
-    report_documents_list(&report->documents, item, row);
-    return row;
+    return owner == NULL ? NULL : *owner;
 }
 
-uint64_t report_number(const json_t *value)
+/* ---- rows ---- */
+
+enum tally_err report_add(struct report *report, const void *row)
 {
-    if (json_is_integer(value)) return (uint64_t)json_integer_value(value);
-    return json_is_string(value) ? strtoull(json_string_value(value), NULL, 10) : 0;
+    ASSERT(report->kind->layout != NULL);
+    const enum tally_err err =
+        row_spool_add(&report->rows, report->kind->layout, row, &report->refusal);
+
+    region_reset(report->of_row);
+    return err;
 }
 
-enum tally_err report_add(struct report *report, json_t *row)
+enum tally_err report_add_printed(struct report *report, struct bytes text)
 {
-    char *text = row == NULL ? NULL : json_dumps(row, JSON_COMPACT);
+    ASSERT(report->kind->layout == NULL);
+    return spool_add(&report->rows, 0, text, &report->refusal);
+}
+
+enum tally_err report_add_json(struct report *report, json_t *row)
+{
+    char *text = row == NULL ? NULL : json_dumps(row, JSON_INDENT(2));
 
     json_decref(row);
     if (text == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = spool_add(&report->rows, 0, text_bytes(text), &report->refusal);
+    const enum tally_err err = report_add_printed(report, text_bytes(text));
+
     free(text);
     return err;
 }

@@ -1,10 +1,11 @@
 /* report - Produces audit reports from records that were verified.
  *
  * A kind of report receives records in order (report_pass.c), keeps the ones that it needs and
- * produces rows. It gets every record of an audit, or those that it selects from a mirror. The
- * rows are printed only if the log has no fault. Until then, the rows and the kept records are
- * in spools (spool.h). Times are in milliseconds since 1970. The text of an error is in
- * report->refusal, unless a function says that it reports the error. One thread. */
+ * produces rows, which are structures of its own (rows/layout.h). It gets every record of an
+ * audit, or those that it selects from a mirror. The rows are printed only if the log has no
+ * fault. Until then, the rows and the kept records are in spools (spool.h). Times are in
+ * milliseconds since 1970. The text of an error is in report->refusal, unless a function says
+ * that it reports the error. One thread. */
 #ifndef REPORT_REPORT_H
 #define REPORT_REPORT_H
 
@@ -23,12 +24,13 @@
 #include "log/mirror/mirror.h"
 #include "output/output.h"
 #include "program/region.h"
+#include "report/rows/event_row.h"
 #include "report/spool.h"
 #include "report/table.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
 
-/* Adds names and documents to the rows of a report.
+/* The store from which the rows of a report get names and documents.
  *
  * The rows are completed only when they are printed, because a later record may rename a
  * principal or erase a document. Without a document store, a row stays as it is. One thread. */
@@ -43,15 +45,11 @@ struct report_documents {
     bool tried, exists;              /* the store was opened; its folder exists */
     struct documents store;
     struct naming_index naming;
-    struct arena *scratch;
 };
 
 /* Take note of a record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_documents_learn(struct report_documents *documents,
                                                       const struct replay_item *item);
-/* Turn the row's `documents` into views (document_view.h), and add `names` (principal/<id> ->
- * name) if a principal in the row has one. */
-void report_documents_complete(struct report_documents *documents, struct json_t *row);
 
 /* ---- report ---------------------------------------------------------------------------- */
 
@@ -72,6 +70,7 @@ struct export_checkpoint;
 struct mirror_reader;
 struct needs;
 struct report;
+struct row;
 struct source;
 /* Receives a kept record, which is valid during the call. */
 typedef enum tally_err report_item_fn(struct report *report, const struct replay_item *item);
@@ -87,10 +86,11 @@ struct report {
     bool (*abandoned)(void *context);
     void *context;
     const struct report_kind *kind;
-    struct region *region;
-    struct arena *arena; /* the same memory, for functions that take an arena */
-    struct spool rows;   /* JSON objects with the kind's columns */
-    uint64_t printed;    /* rows */
+    struct region *region; /* lives as long as the report */
+    struct arena *arena;   /* that of `region` */
+    struct region *of_row; /* for the texts of one row; report_add() resets it */
+    struct spool rows;     /* until they are printed */
+    uint64_t printed;      /* rows */
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
@@ -109,30 +109,29 @@ struct report {
     uint32_t pack_out_of_scope; /* receives the number of documents omitted for that reason */
     const char *pack_without;   /* the documents to omit: "personal", "documents" or NULL */
 
-    uint64_t inside, last_ms;       /* records in the interval; time of the newest record */
-    uint64_t clock_ms;              /* wall time when the report was opened */
-    void *state;                    /* in the arena; the kind's own */
-    struct spool kept;              /* leaves, numbered by their index */
-    struct table table;             /* the passes and the printing check it */
-    struct report_policy *policies; /* that were published, the newest first */
-    struct json_t *keys;            /* key id -> owner */
-    struct json_t *recoveries;      /* see log/recoveries.h */
-    struct incidents incidents;     /* of the ledger, for --model and for a bundle */
-    bool found;                     /* the subject is named by an event */
-    struct tally_diag refusal;      /* why the kind refused to produce a report */
+    uint64_t inside, last_ms;        /* records in the interval; time of the newest record */
+    uint64_t clock_ms;               /* wall time when the report was opened */
+    void *state;                     /* in the arena; the kind's own */
+    struct spool kept;               /* leaves, numbered by their index */
+    struct table table;              /* the passes and the printing check it */
+    struct report_policy *policies;  /* that were published, the newest first */
+    MAP_OF(const char *) key_owners; /* by key id in hexadecimal */
+    struct json_t *recoveries;       /* see log/recoveries.h */
+    struct incidents incidents;      /* of the ledger, for --model and for a bundle */
+    bool found;                      /* the subject is named by an event */
+    struct tally_diag refusal;       /* why the kind refused to produce a report */
     struct report_documents documents;
     struct mirror_matches adverse; /* see `lists_adverse`; only the indexes are set */
     struct pack_work *work;        /* of `report pack` */
 };
 
 struct report_kind {
-    const char *command;        /* "report changes" */
-    const char *const *columns; /* ends with NULL */
-    uint32_t head;              /* the number of columns on a row's first line */
-    const char *csv_last;       /* this column and the later ones end a CSV row; or NULL */
-    bool uncut;                 /* rows are not filtered by scope or interval */
-    bool needs_mirror;          /* without --state, it reads a temporary one */
-    size_t state_size;          /* report_open() sets report->state to so many zero bytes */
+    const char *command; /* "report changes" */
+    /* Of the rows that it gives to report_add(); NULL if it formats its rows itself. */
+    const struct row_layout *layout;
+    bool uncut;        /* rows are not filtered by scope or interval */
+    bool needs_mirror; /* without --state, it reads a temporary one */
+    size_t state_size; /* report_open() sets report->state to so many zero bytes */
     /* Before `state`, report->adverse lists the log's failures and breaches. */
     bool lists_adverse;
     /* Allowed events of these types, which end with 0, matter only inside the interval. The
@@ -154,9 +153,7 @@ struct report_kind {
     bool state_of_moment;
     /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
-    /* Prints a row as text or CSV, in place of `columns`; or NULL. No row means the CSV's
-     * header. */
-    enum tally_err (*print)(const struct report *report, const struct json_t *row);
+    void (*print_csv_header)(FILE *out);  /* of a kind without a layout */
     void (*close)(struct report *report); /* NULL: nothing is left to free */
 };
 
@@ -169,8 +166,7 @@ extern const struct report_kind report_inventory;
 /* ---- for the kinds ---- */
 
 typedef MAP_OF(bool) text_set;
-/* Add a subject, a hash or another short text. Returns whether it is new. The arena must have
- * no limit, because a failed allocation stops the program. */
+/* Add a subject, a hash or another short text. Returns whether it is new. */
 bool text_set_add(struct region *region, text_set *set, const char *text);
 /* Return whether a reference of this kind names an origin of a run or version. */
 bool report_is_origin(enum event_rel rel);
@@ -187,6 +183,10 @@ TALLY_NODISCARD enum tally_err report_keep(struct report *report,
 TALLY_NODISCARD enum tally_err report_learn(struct report *report,
                                             const struct replay_item *item);
 extern const enum event_type report_learn_types[]; /* that it reads; they end with 0 */
+/* Return the principal that owns a key, "root", or NULL if it is not known. */
+const char *report_key_owner(const struct report *report, const struct tally_hash *key_id);
+/* Return the name of a built-in rule, or of a rule in this version of the policy. */
+const char *report_rule_name(const struct report *report, uint64_t policy_version, uint16_t id);
 /* The record that published this version of the policy; false: it is not known. */
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
 /* Visit the kept records in order. Errors: those of spool_each(). */
@@ -212,24 +212,16 @@ bool report_allowed(const struct replay_item *item); /* is it an event that was 
 /* Is this record in report->adverse? */
 bool report_is_adverse(const struct report *report, uint64_t index);
 
-/* The columns of an event, and a new row with them; the caller may add to it. NULL without
- * memory. */
-#define REPORT_EVENT_COLUMNS                                                                   \
-    "index", "time", "decision", "event", "subject", "failed_rules", "policy_version",         \
-        "actor", "on_behalf_of", "signed_by", REPORT_SIGNERS, "claimed_time", "event_hash",    \
-        "details"
-#define REPORT_SIGNERS "signers" /* the owners of the key ids in signed_by */
-enum { REPORT_EVENT_HEAD = 5 };
-struct json_t *report_event(const struct report *report, const struct replay_item *item);
 /* Return an event's payload as JSON. NULL: out of memory. */
 struct json_t *report_payload(const struct replay_item *item);
-/* Return the payload's fields, and the others that have no column. NULL: out of memory. */
-struct json_t *report_details(const struct replay_item *item);
-/* An unsigned number of event JSON, 0 when it is absent. */
-uint64_t report_number(const struct json_t *value);
-/* Append a finished row, taking ownership of it. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY (also
- * if it is NULL). */
-TALLY_NODISCARD enum tally_err report_add(struct report *report, struct json_t *row);
+
+/* Append a copy of a row, which is the structure of the kind's layout. Errors, here and below:
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err report_add(struct report *report, const void *row);
+/* For a kind without a layout: append a row in the report's format, which is printed as it is.
+ * report_add_json() releases the row, and takes NULL for a lack of memory. */
+TALLY_NODISCARD enum tally_err report_add_printed(struct report *report, struct bytes text);
+TALLY_NODISCARD enum tally_err report_add_json(struct report *report, struct json_t *row);
 
 /* ---- for the command ---- */
 
@@ -253,7 +245,7 @@ void report_scope_needs(struct report *report, struct needs *needs);
 bool report_scope_knows(const struct report_scope *scope, const char *text);
 bool report_has_scope(const struct report *report);
 /* Return whether a row is inside the scopes and the interval, after the last record. */
-bool report_scope_has(const struct report *report, const struct json_t *row);
+bool report_scope_has(const struct report *report, const struct row *row);
 
 struct audit_result;
 /* The passes give records and the ledger's state to the kind, from an audit of the whole log or

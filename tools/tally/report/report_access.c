@@ -1,81 +1,139 @@
 /* The report `access`: who had which keys, roles and delegations, and when. */
-#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/text/out_values.h"
-#include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
 #include "ledger/views/delegations.h"
-#include "output/out.h"
-#include "program/region.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
-/* The period during which a key, role, delegation or suspension applies. It may still be
- * open. */
+enum held {
+    HELD_PRINCIPAL,
+    HELD_KEY,
+    HELD_ROOT_KEY,
+    HELD_ROLE,
+    HELD_DELEGATION,
+    HELD_SUSPENSION
+};
+static const char *const held_words[] = {
+    [HELD_PRINCIPAL] = "principal",   [HELD_KEY] = "key",
+    [HELD_ROOT_KEY] = "root key",     [HELD_ROLE] = "role",
+    [HELD_DELEGATION] = "delegation", [HELD_SUSPENSION] = "suspension",
+};
+
+/* What a span is about. A text that does not apply is "". */
+struct holding {
+    enum held what;
+    const char *principal;
+    const char *name;    /* the principal's kind, the key's id, the role or the event types */
+    const char *scope;   /* in which it applies */
+    uint64_t expires_ms; /* 0: never */
+};
+
+/* The record with which a span begins or ends. */
+struct bound {
+    struct optional_number index;
+    uint64_t time_ms;
+    const char *actor;
+};
+
+/* A row: the period during which a key, role, delegation or suspension applies. */
 struct span {
-    json_t *row; /* owned; see access_close() */
-    uint64_t from_index, from_ms, until_ms;
+    struct holding holding;
+    struct bound from;
+    struct bound until; /* zeros while no record has ended it */
+    const char *note;   /* why it ended or does not count, or "" */
     struct span *next;
 };
+
+static const struct row_column columns[] = {
+    {"principal", TEXT_AT(struct span, holding.principal)},
+    {"what", WORD_AT(struct span, holding.what, held_words)},
+    {"name", TEXT_AT(struct span, holding.name)},
+    {"scope", TEXT_AT(struct span, holding.scope)},
+    {"from", TIME_AT(struct span, from.time_ms)},
+    {"until", TIME_AT(struct span, until.time_ms)},
+    {"note", TEXT_AT(struct span, note)},
+    {"from_index", OPTIONAL_NUMBER_AT(struct span, from.index)},
+    {"from_by", TEXT_AT(struct span, from.actor)},
+    {"expires", TIME_AT(struct span, holding.expires_ms)},
+    {"until_index", OPTIONAL_NUMBER_AT(struct span, until.index)},
+    {"until_by", TEXT_AT(struct span, until.actor)},
+};
+static const char *const json_order[] = {
+    "what",    "principal",   "name",  "scope",    "from_index", "from", "from_by",
+    "expires", "until_index", "until", "until_by", "note",       NULL};
+static const struct row_layout layout = {ROW_LAYOUT(struct span, columns), .head_count = 7,
+                                         .json_order = json_order};
 
 struct access {
     MAP_OF(struct span *) open; /* by name; NULL once it has ended */
     struct span *first, *last;
-    uint64_t now_index, now_ms;
-    const char *actor;
+    struct bound now; /* borrows from the record that is being read */
     char name[KEY_SIZE];
 };
 
-/* The columns that say what a span is about. */
-struct holding {
-    const char *what, *principal, *name, *scope;
-    uint64_t expires_ms; /* 0: never */
-};
+/* Returns the time at which a span expires or was ended, or UINT64_MAX. */
+static uint64_t end_ms(const struct span *span)
+{
+    const uint64_t expires_ms =
+        span->holding.expires_ms == 0 ? UINT64_MAX : span->holding.expires_ms;
+
+    if (span->until.index.present && span->until.time_ms < expires_ms)
+        return span->until.time_ms;
+    return expires_ms;
+}
+
+/* Returns a lasting copy of the bound that the current record sets. */
+static struct bound bound_now(struct report *report)
+{
+    const struct access *access = report->state;
+    struct bound bound = access->now;
+
+    bound.actor = region_strdup(report->region, bound.actor);
+    return bound;
+}
 
 /* Returns the name of a span, which lives until the next call. */
-static const char *name_of(struct report *report, const char *what, const char *a,
-                           const char *b, const char *c)
+static const char *name_of(struct report *report, enum held what, const char *a, const char *b,
+                           const char *c)
 {
     struct access *access = report->state;
 
-    (void)snprintf(access->name, sizeof access->name, "%s %s %s %s", what, a, b, c);
+    (void)snprintf(access->name, sizeof access->name, "%s %s %s %s", held_words[what], a, b, c);
     return access->name;
 }
 
 static void begin_span(struct report *report, const char *name, struct holding holding)
 {
     struct access *access = report->state;
-    struct span **open = REGION_MAP_PUT(report->region, &access->open, name);
     struct span *span = region_alloc(report->region, sizeof *span);
-    const bool expires = holding.expires_ms != 0;
-    json_t *row =
-        json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:o, s:s, s:s, s:s, s:s}", "what",
-                  holding.what, "principal", holding.principal, "name", holding.name, "scope",
-                  holding.scope, "from_index", out_json_number(access->now_index), "from",
-                  out_json_time(access->now_ms), "from_by", access->actor, "expires",
-                  expires ? out_json_time(holding.expires_ms) : json_string(""), "until_index",
-                  "", "until", "", "until_by", "", "note", "");
 
-    *span = (struct span){row, access->now_index, access->now_ms,
-                          expires ? holding.expires_ms : UINT64_MAX, NULL};
-    *(access->last == NULL ? &access->first : &access->last->next) = span;
-    *open = access->last = span;
+    holding.principal = region_strdup(report->region, holding.principal);
+    holding.name = region_strdup(report->region, holding.name);
+    holding.scope = region_strdup(report->region, holding.scope);
+    *span = (struct span){.holding = holding, .from = bound_now(report), .note = ""};
+
+    if (access->last == NULL)
+        access->first = span;
+    else
+        access->last->next = span;
+    access->last = span;
+    *REGION_MAP_PUT(report->region, &access->open, name) = span;
 }
 
 /* Ends a span; does nothing if the span is not open. */
 static void end_span(struct report *report, const char *name, const char *note)
 {
     const struct access *access = report->state;
-    struct span **open = MAP_GET(&access->open, name), *span = open == NULL ? NULL : *open;
+    struct span **open = MAP_GET(&access->open, name);
 
-    if (span == NULL) return;
-    if (access->now_ms < span->until_ms) span->until_ms = access->now_ms;
-    out_put(span->row, "until_index", out_json_number(access->now_index));
-    out_put(span->row, "until", out_json_time(access->now_ms));
-    out_put(span->row, "until_by", json_string(access->actor));
-    out_put(span->row, "note", json_string(note));
+    if (open == NULL || *open == NULL) return;
+    (*open)->until = bound_now(report);
+    (*open)->note = region_strdup(report->region, note);
     *open = NULL;
 }
 
@@ -83,12 +141,12 @@ static void begin_principal(struct report *report, const char *principal, uint32
 {
     static const char *const kinds[] = {"?", "human", "service", "robot"};
 
-    begin_span(report, name_of(report, "principal", principal, "", ""),
-               (struct holding){"principal", principal, kinds[kind < 4 ? kind : 0], "", 0});
+    begin_span(report, name_of(report, HELD_PRINCIPAL, principal, "", ""),
+               (struct holding){HELD_PRINCIPAL, principal, kinds[kind < 4 ? kind : 0], "", 0});
 }
 
-/* `what` is "key", or "root key" for a key that belongs to no principal. */
-static void begin_key(struct report *report, const char *what, const char *principal,
+/* `what` is HELD_KEY, or HELD_ROOT_KEY for a key that belongs to no principal. */
+static void begin_key(struct report *report, enum held what, const char *principal,
                       struct bytes public_key)
 {
     char hex[OUT_HEX_SIZE];
@@ -106,18 +164,18 @@ static void revoke_key(struct report *report, const struct event *event)
     if (event->key_revoked.compromised)
         (void)snprintf(note, sizeof note, "revoked; compromised since record %llu",
                        (unsigned long long)event->key_revoked.compromised_since);
-    end_span(report, name_of(report, "key", OUT_HEX(event->key_revoked.key_id.bytes), "", ""),
-             note);
+    end_span(report,
+             name_of(report, HELD_KEY, OUT_HEX(event->key_revoked.key_id.bytes), "", ""), note);
 }
 
 static void begin_role(struct report *report, const char *principal, const char *role,
                        const char *scope, uint64_t expires_ms)
 {
-    const char *name = name_of(report, "role", principal, role, scope);
+    const char *name = name_of(report, HELD_ROLE, principal, role, scope);
 
     end_span(report, name, "granted again"); /* a repeated grant replaces the expiry */
     begin_span(report, name,
-               (struct holding){"role", principal, role,
+               (struct holding){HELD_ROLE, principal, role,
                                 scope[0] == '\0' ? "everything" : scope, expires_ms});
 }
 
@@ -127,8 +185,8 @@ static void begin_delegation(struct report *report, const struct event *event)
     char types[DELEGATIONS_TEXT_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
 
     begin_span(report,
-               name_of(report, "delegation", event->subject, OUT_HEX(event->hash.bytes), ""),
-               (struct holding){"delegation", event->subject,
+               name_of(report, HELD_DELEGATION, event->subject, OUT_HEX(event->hash.bytes), ""),
+               (struct holding){HELD_DELEGATION, event->subject,
                                 delegations_join(terms->types, terms->types_count, types),
                                 delegations_join(terms->scopes, terms->scopes_count, scopes),
                                 terms->expires_ms});
@@ -138,14 +196,16 @@ static void begin_delegation(struct report *report, const struct event *event)
 static void end_delegations(struct report *report, const struct event *event)
 {
     const struct access *access = report->state;
-    char prefix[KEY_SIZE];
 
-    (void)snprintf(prefix, sizeof prefix, "delegation %s ", event->subject);
-    MAP_EACH (&access->open, span)
-        if (*span != NULL && text_begins(map_key(span), prefix) &&
-            access->now_ms < (*span)->until_ms &&
-            !out_is((*span)->row, "from_by", event->principal_updated.responsible))
-            end_span(report, map_key(span), "the responsible person changed");
+    MAP_EACH (&access->open, open) {
+        const struct span *span = *open;
+
+        if (span == NULL || span->holding.what != HELD_DELEGATION) continue;
+        if (strcmp(span->holding.principal, event->subject) != 0) continue;
+        if (access->now.time_ms >= end_ms(span)) continue; /* it has expired */
+        if (strcmp(span->from.actor, event->principal_updated.responsible) != 0)
+            end_span(report, map_key(open), "the responsible person changed");
+    }
 }
 
 /* They replace the previous ones. */
@@ -155,9 +215,10 @@ static void begin_root_keys(struct report *report, const uint8_t (*keys)[SIGN_PU
     const struct access *access = report->state;
 
     MAP_EACH (&access->open, span)
-        if (text_begins(map_key(span), "root key")) end_span(report, map_key(span), "rotated");
+        if (*span != NULL && (*span)->holding.what == HELD_ROOT_KEY)
+            end_span(report, map_key(span), "rotated");
     for (uint32_t i = 0; i < count; i++)
-        begin_key(report, "root key", "", bytes_of(keys[i], sizeof keys[i]));
+        begin_key(report, HELD_ROOT_KEY, "", bytes_of(keys[i], sizeof keys[i]));
 }
 
 static void begin_genesis(struct report *report, const struct event_genesis *genesis)
@@ -171,7 +232,7 @@ static void begin_genesis(struct report *report, const struct event_genesis *gen
         (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
         begin_principal(report, principal, from->kind);
         for (uint32_t k = 0; k < from->keys_count; k++)
-            begin_key(report, "key", principal,
+            begin_key(report, HELD_KEY, principal,
                       bytes_of(from->public_keys[k], SIGN_PUBLIC_BYTES));
         for (uint32_t r = 0; r < from->roles_count; r++)
             begin_role(report, principal, from->roles[r], "", 0);
@@ -184,9 +245,10 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     const char *subject = event->subject;
     struct access *access = report->state;
 
-    access->now_index = item->record.index;
-    access->now_ms = item->record.time_ms;
-    access->actor = event->type == EVENT_LEDGER_GENESIS ? "genesis" : out_actor(event->actor);
+    access->now.index = (struct optional_number){true, item->record.index};
+    access->now.time_ms = item->record.time_ms;
+    access->now.actor =
+        event->type == EVENT_LEDGER_GENESIS ? "genesis" : out_actor(event->actor);
     switch (event->type) {
     case EVENT_LEDGER_GENESIS:
         begin_genesis(report, &event->genesis);
@@ -198,24 +260,25 @@ static enum tally_err access_record(struct report *report, const struct replay_i
         begin_principal(report, subject, event->principal_registered.kind);
         break;
     case EVENT_KEY_ENROLLED:
-        begin_key(report, "key", subject, event->key_enrolled.public_key);
+        begin_key(report, HELD_KEY, subject, event->key_enrolled.public_key);
         break;
     case EVENT_KEY_ROTATED:
-        end_span(report,
-                 name_of(report, "key", OUT_HEX(event->key_enrolled.old_key_id.bytes), "", ""),
-                 "rotated");
-        begin_key(report, "key", subject, event->key_enrolled.public_key);
+        end_span(
+            report,
+            name_of(report, HELD_KEY, OUT_HEX(event->key_enrolled.old_key_id.bytes), "", ""),
+            "rotated");
+        begin_key(report, HELD_KEY, subject, event->key_enrolled.public_key);
         break;
     case EVENT_KEY_REVOKED:
         revoke_key(report, event);
         break;
     case EVENT_PRINCIPAL_SUSPENDED:
         /* A suspension disables all of the principal's keys and roles while it lasts. */
-        begin_span(report, name_of(report, "suspension", subject, "", ""),
-                   (struct holding){"suspension", subject, "", "everything", 0});
+        begin_span(report, name_of(report, HELD_SUSPENSION, subject, "", ""),
+                   (struct holding){HELD_SUSPENSION, subject, "", "everything", 0});
         break;
     case EVENT_PRINCIPAL_REINSTATED:
-        end_span(report, name_of(report, "suspension", subject, "", ""), "reinstated");
+        end_span(report, name_of(report, HELD_SUSPENSION, subject, "", ""), "reinstated");
         break;
     case EVENT_ROLE_GRANTED:
         begin_role(report, subject, event->role.role, event->role.scope,
@@ -226,7 +289,7 @@ static enum tally_err access_record(struct report *report, const struct replay_i
         break;
     case EVENT_DELEGATION_REVOKED:
         end_span(report,
-                 name_of(report, "delegation", subject,
+                 name_of(report, HELD_DELEGATION, subject,
                          OUT_HEX(event->delegation_revoked.delegation.bytes), ""),
                  "revoked");
         break;
@@ -234,7 +297,8 @@ static enum tally_err access_record(struct report *report, const struct replay_i
         end_delegations(report, event);
         break;
     case EVENT_ROLE_REVOKED:
-        end_span(report, name_of(report, "role", subject, event->role.role, event->role.scope),
+        end_span(report,
+                 name_of(report, HELD_ROLE, subject, event->role.role, event->role.scope),
                  "revoked");
         break;
     default:
@@ -243,7 +307,33 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     return TALLY_OK;
 }
 
-/* Mark the rows that do not count: lapsed delegations, and whatever depends on a compromised
+/* The ledger does not store when a delegation lapsed, so the span only gets a note. */
+static enum tally_err note_lapse(struct report *report, struct span *span)
+{
+    struct delegation_validity delegation = {.lapsed = false};
+    const enum tally_err err =
+        delegation_view(report_entries(report), span->holding.principal, span->from.index.value,
+                        report_now(report), &delegation);
+
+    if (err == TALLY_OK && delegation.lapsed)
+        span->note = region_printf(report->region, "lapsed, because its giver %s",
+                                   delegation_lapse_text(delegation.status));
+    return err;
+}
+
+static enum tally_err note_compromise(struct report *report, struct span *span)
+{
+    bool compromised = false;
+    const enum tally_err err = replay_compromised(report->replay, span->from.index.value,
+                                                  &compromised, &report->refusal);
+
+    if (compromised)
+        span->note = region_printf(report->region, "%s%sdepends on a compromised key",
+                                   span->note, span->note[0] == '\0' ? "" : "; ");
+    return err;
+}
+
+/* Marks the spans that do not count: lapsed delegations, and whatever depends on a compromised
  * key until it is confirmed. */
 static enum tally_err access_state(struct report *report)
 {
@@ -252,23 +342,8 @@ static enum tally_err access_state(struct report *report)
 
     for (struct span *span = access->first; span != NULL && err == TALLY_OK;
          span = span->next) {
-        struct delegation_validity delegation = {.lapsed = false};
-        struct tally_diag diag;
-        bool compromised = false;
-
-        if (out_is(span->row, "what", "delegation"))
-            err = delegation_view(report_entries(report), out_text_in(span->row, "principal"),
-                                  span->from_index, report_now(report), &delegation);
-        if (err == TALLY_OK && delegation.lapsed) /* the ledger does not store since when */
-            out_putf(span->row, "note", "lapsed, because its giver %s",
-                     delegation_lapse_text(delegation.status));
-        if (err == TALLY_OK)
-            err = replay_compromised(report->replay, span->from_index, &compromised, &diag);
-        const char *note = out_text_in(span->row, "note");
-
-        if (compromised)
-            out_putf(span->row, "note", "%s%sdepends on a compromised key", note,
-                     note[0] == '\0' ? "" : "; ");
+        if (span->holding.what == HELD_DELEGATION) err = note_lapse(report, span);
+        if (err == TALLY_OK) err = note_compromise(report, span);
     }
     return err;
 }
@@ -281,19 +356,11 @@ static enum tally_err access_end(struct report *report)
 
     for (struct span *span = access->first; span != NULL && err == TALLY_OK;
          span = span->next) {
-        if (report->has_to && span->from_ms >= report->to_ms) continue;
-        if (report->has_from && span->until_ms <= report->from_ms) continue;
-        err = report_add(report, json_incref(span->row));
+        if (report->has_to && span->from.time_ms >= report->to_ms) continue;
+        if (report->has_from && end_ms(span) <= report->from_ms) continue;
+        err = report_add(report, span);
     }
     return err;
-}
-
-static void access_close(struct report *report)
-{
-    const struct access *access = report->state;
-
-    for (struct span *span = access->first; span != NULL; span = span->next)
-        json_decref(span->row);
 }
 
 static const enum event_type types[] = {EVENT_LEDGER_GENESIS,       EVENT_ROOT_ROTATED,
@@ -303,15 +370,10 @@ static const enum event_type types[] = {EVENT_LEDGER_GENESIS,       EVENT_ROOT_R
                                         EVENT_KEY_REVOKED,          EVENT_ROLE_GRANTED,
                                         EVENT_ROLE_REVOKED,         EVENT_DELEGATION_GRANTED,
                                         EVENT_DELEGATION_REVOKED,   0};
-static const char *const access_columns[] = {
-    "principal",  "what",    "name",    "scope",       "from",     "until", "note",
-    "from_index", "from_by", "expires", "until_index", "until_by", NULL};
 const struct report_kind report_access = {.command = "report access",
-                                          .columns = access_columns,
-                                          .head = 7,
+                                          .layout = &layout,
                                           .state_size = sizeof(struct access),
                                           .types = types,
                                           .record = access_record,
                                           .state = access_state,
-                                          .end = access_end,
-                                          .close = access_close};
+                                          .end = access_end};

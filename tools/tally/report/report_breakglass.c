@@ -1,12 +1,55 @@
 /* The report `breakglass`: who did what in each emergency, and whether it was reviewed in
  * time. */
-#include <jansson.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
-#include "formats/event/json/event_json.h"
-#include "output/out.h"
+#include "formats/event/event_extras.h"
 #include "report/report.h"
+
+enum review_status { REVIEWED_IN_TIME, REVIEWED_LATE, REVIEW_AWAITED, REVIEW_OVERDUE };
+static const char *const review_words[] = {
+    [REVIEWED_IN_TIME] = "reviewed in time",
+    [REVIEWED_LATE] = "reviewed late",
+    [REVIEW_AWAITED] = "not reviewed yet",
+    [REVIEW_OVERDUE] = "review overdue",
+};
+
+struct emergency_row {
+    uint64_t index;          /* of the record that opened the emergency */
+    struct tally_hash event; /* in that record */
+    const char *incident;    /* that required the access */
+    const char *environment; /* in which the access applied */
+    const char *opened_by;
+    uint64_t opened_ms, expires_ms;
+    uint64_t closed_ms;       /* 0: nobody closed it */
+    struct row_texts actions; /* that it permitted */
+    struct row_texts done;    /* "<record>:<event>:<subject>" for each action under it */
+    enum review_status review;
+    uint64_t review_due_ms;
+    uint64_t reviewed_ms;              /* 0 without a review */
+    const char *reviewed_by, *finding; /* NULL without a review */
+};
+
+static const struct row_column columns[] = {
+    {"incident", TEXT_AT(struct emergency_row, incident)},
+    {"environment", TEXT_AT(struct emergency_row, environment), .is_environment = true},
+    {"opened", TIME_AT(struct emergency_row, opened_ms)},
+    {"by", TEXT_AT(struct emergency_row, opened_by)},
+    {"review", WORD_AT(struct emergency_row, review, review_words)},
+    {"done", TEXTS_AT(struct emergency_row, done)},
+    {"actions", TEXTS_AT(struct emergency_row, actions)},
+    {"expires", TIME_AT(struct emergency_row, expires_ms)},
+    {"closed", TIME_AT(struct emergency_row, closed_ms)},
+    {"review_due", TIME_AT(struct emergency_row, review_due_ms)},
+    {"reviewed", TIME_AT(struct emergency_row, reviewed_ms)},
+    {"reviewed_by", TEXT_AT(struct emergency_row, reviewed_by)},
+    {"finding", TEXT_AT(struct emergency_row, finding)},
+    {"index", NUMBER_AT(struct emergency_row, index)},
+    {"event_hash", HASH_AT(struct emergency_row, event)},
+};
+static const struct row_layout layout = {ROW_LAYOUT(struct emergency_row, columns),
+                                         .head_count = 5};
 
 /* The emergencies are loaded one group at a time, so memory does not grow with their number. */
 enum { GROUP_SIZE = 256 };
@@ -19,18 +62,21 @@ struct group {
     struct arena *arena;
 };
 
-/* Returns the BreakglassAction that corresponds to an event type, or 0. */
-static uint32_t action_of(enum event_type type)
+/* BreakglassAction of proto/event.proto. */
+enum action { ACTION_NONE, ACTION_ROLL_BACK, ACTION_QUARANTINE, ACTION_RETIRE };
+
+static enum action action_of(enum event_type type)
 {
-    if (type == EVENT_DEPLOYMENT_ROLLED_BACK) return 1;
-    if (type == EVENT_VERSION_QUARANTINED) return 2;
-    return type == EVENT_DEPLOYMENT_RETIRED ? 3 : 0;
+    if (type == EVENT_DEPLOYMENT_ROLLED_BACK) return ACTION_ROLL_BACK;
+    if (type == EVENT_VERSION_QUARANTINED) return ACTION_QUARANTINE;
+    return type == EVENT_DEPLOYMENT_RETIRED ? ACTION_RETIRE : ACTION_NONE;
 }
 
 /* The interval selects the openings of emergencies; their later events may lie outside it. */
 static enum tally_err breakglass_record(struct report *report, const struct replay_item *item)
 {
-    if (action_of(item->event.type) != 0 && event_ref(&item->event, REL_CAUSED_BY) == NULL)
+    if (action_of(item->event.type) != ACTION_NONE &&
+        event_ref(&item->event, REL_CAUSED_BY) == NULL)
         return TALLY_OK;
     return report_keep(report, item);
 }
@@ -48,69 +94,88 @@ static const struct history_event *answer_to(const struct history *all,
     return NULL;
 }
 
-/* Returns "<record>:<event>:<subject>" for each action under the emergency. */
-static json_t *done_under(const struct history *all, const struct event *opening,
-                          const struct history_event *closing)
+static bool permits(const struct event *opening, uint32_t action)
 {
-    const struct event_breakglass *payload = &opening->breakglass;
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < all->count; i++) {
-        const struct history_event *item = &all->events[i];
-        const struct event *event = &item->event;
-        const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
-        const uint32_t action = action_of(event->type);
-
-        if (action == 0 || cause == NULL || !hash_equal(&cause->event_hash, &opening->hash) ||
-            (payload->actions >> action & 1) == 0 ||
-            strcmp(event->actor, opening->actor) != 0 || item->time_ms >= payload->expires_ms ||
-            (closing != NULL && item->index > closing->index) ||
-            json_array_size(list) == payload->uses_max)
-            continue;
-        out_pushf(list, "%llu:%s:%s", (unsigned long long)item->index,
-                  event_type_name(event->type), event->subject);
-    }
-    return list;
+    return (opening->breakglass.actions >> action & 1) != 0;
 }
 
-static const char *review_state(const struct report *report, const struct event *opening,
-                                const struct history_event *review)
+static struct row_texts permitted_actions(const struct event *opening, struct region *region)
+{
+    struct row_texts names = {.count = 0};
+
+    for (uint32_t action = ACTION_ROLL_BACK; action <= ACTION_RETIRE; action++)
+        if (permits(opening, action))
+            REGION_APPEND(region, names.items, names.count,
+                          event_breakglass_action_name(action));
+    return names;
+}
+
+/* Does the event name the emergency as its cause, and keep to its terms? */
+static bool is_under(const struct event *opening, const struct history_event *item)
+{
+    const struct event_ref *cause = event_ref(&item->event, REL_CAUSED_BY);
+    const enum action action = action_of(item->event.type);
+
+    if (cause == NULL || !hash_equal(&cause->event_hash, &opening->hash)) return false;
+    if (action == ACTION_NONE || !permits(opening, action)) return false;
+    if (strcmp(item->event.actor, opening->actor) != 0) return false;
+    return item->time_ms < opening->breakglass.expires_ms;
+}
+
+static struct row_texts done_under(const struct history *all, const struct event *opening,
+                                   const struct history_event *closing, struct region *region)
+{
+    struct row_texts done = {.count = 0};
+
+    for (uint32_t i = 0; i < all->count && done.count < opening->breakglass.uses_max; i++) {
+        const struct history_event *item = &all->events[i];
+
+        if (closing != NULL && item->index > closing->index) break;
+        if (!is_under(opening, item)) continue;
+        REGION_APPEND(region, done.items, done.count,
+                      region_printf(region, "%llu:%s:%s", (unsigned long long)item->index,
+                                    event_type_name(item->event.type), item->event.subject));
+    }
+    return done;
+}
+
+static enum review_status review_status_of(const struct report *report,
+                                           const struct event *opening,
+                                           const struct history_event *review)
 {
     const uint64_t due_ms = opening->breakglass.review_due_ms;
 
-    if (review != NULL) return review->time_ms < due_ms ? "reviewed in time" : "reviewed late";
-    return report_now(report) < due_ms ? "not reviewed yet" : "review overdue";
+    if (review != NULL) return review->time_ms < due_ms ? REVIEWED_IN_TIME : REVIEWED_LATE;
+    return report_now(report) < due_ms ? REVIEW_AWAITED : REVIEW_OVERDUE;
 }
 
-static json_t *time_of(const struct history_event *item)
-{
-    return item == NULL ? json_string("") : out_json_time(item->time_ms);
-}
-
-static enum tally_err add_emergency(struct report *report, struct arena *arena,
-                                    const struct history *all,
+static enum tally_err add_emergency(struct report *report, const struct history *all,
                                     const struct history_event *opened)
 {
     const struct event *opening = &opened->event;
     const struct history_event *closing = answer_to(all, opening, EVENT_BREAKGLASS_CLOSED);
     const struct history_event *review = answer_to(all, opening, EVENT_BREAKGLASS_REVIEWED);
-    json_t *payload = event_json_payload(opening, arena);
-    json_t *found = review == NULL ? NULL : event_json_payload(&review->event, arena);
-    json_t *row = json_pack(
-        "{s:s, s:s, s:o, s:s, s:s, s:o, s:O, s:o, s:o, s:o, s:o, s:s, s:s, s:o, s:o}",
-        "incident", opening->subject, "environment", opening->environment, "opened",
-        out_json_time(opened->time_ms), "by", opening->actor, "review",
-        review_state(report, opening, review), "done", done_under(all, opening, closing),
-        "actions", json_object_get(payload, "actions"), "expires",
-        out_json_time(opening->breakglass.expires_ms), "closed", time_of(closing), "review_due",
-        out_json_time(opening->breakglass.review_due_ms), "reviewed", time_of(review),
-        "reviewed_by", review == NULL ? "" : out_actor(review->event.actor), "finding",
-        out_text_in(found, "finding"), "index", out_json_number(opened->index), "event_hash",
-        out_json_hash(opening->hash.bytes));
+    struct emergency_row row = {
+        .index = opened->index,
+        .event = opening->hash,
+        .incident = opening->subject,
+        .environment = opening->environment,
+        .opened_by = opening->actor,
+        .opened_ms = opened->time_ms,
+        .expires_ms = opening->breakglass.expires_ms,
+        .actions = permitted_actions(opening, report->of_row),
+        .done = done_under(all, opening, closing, report->of_row),
+        .review = review_status_of(report, opening, review),
+        .review_due_ms = opening->breakglass.review_due_ms,
+    };
 
-    json_decref(payload);
-    json_decref(found);
-    return report_add(report, row);
+    if (closing != NULL) row.closed_ms = closing->time_ms;
+    if (review != NULL) {
+        row.reviewed_ms = review->time_ms;
+        row.reviewed_by = out_actor(review->event.actor);
+        row.finding = event_finding_name(review->event.breakglass.finding);
+    }
+    return report_add(report, &row);
 }
 
 /* Adds openings to the group until it is full, and selects the later events about them. */
@@ -128,7 +193,7 @@ static enum tally_err load_group(struct report *report, const struct replay_item
         return report_history_add(&group->all, group->arena, item);
     }
     const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
-    const struct tally_hash *opening = action_of(event->type) != 0 && cause != NULL
+    const struct tally_hash *opening = action_of(event->type) != ACTION_NONE && cause != NULL
                                            ? &cause->event_hash
                                            : &event->breakglass.opening;
 
@@ -148,7 +213,7 @@ static enum tally_err breakglass_end(struct report *report)
         err = report_each_kept(report, load_group);
         for (uint32_t i = 0; i < group->all.count && err == TALLY_OK; i++)
             if (group->all.events[i].event.type == EVENT_BREAKGLASS_OPENED)
-                err = add_emergency(report, group->arena, &group->all, &group->all.events[i]);
+                err = add_emergency(report, &group->all, &group->all.events[i]);
     }
     arena_close(group->arena);
     return err;
@@ -161,14 +226,9 @@ static const enum event_type types[] = {EVENT_BREAKGLASS_OPENED,
                                         EVENT_VERSION_QUARANTINED,
                                         EVENT_DEPLOYMENT_RETIRED,
                                         0};
-static const char *const breakglass_columns[] = {
-    "incident", "environment", "opened",     "by",         "review",   "done",
-    "actions",  "expires",     "closed",     "review_due", "reviewed", "reviewed_by",
-    "finding",  "index",       "event_hash", NULL};
 const struct report_kind report_breakglass = {.command = "report breakglass",
-                                              .columns = breakglass_columns,
+                                              .layout = &layout,
                                               .state_size = sizeof(struct group),
-                                              .head = 5,
                                               .types = types,
                                               .record = breakglass_record,
                                               .end = breakglass_end};

@@ -7,7 +7,6 @@
  * Invariant: a mirror gives the same rows as the whole log. bundle_needs() therefore follows
  * every link that the decision follows, and a new reason for a record to belong to the bundle
  * needs a query there too. */
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -25,13 +24,27 @@
 #include "governance/state/in_use.h"
 #include "governance/state/results.h"
 #include "governance/state/subject.h"
+#include "ledger/views/incident_scope.h"
 #include "ledger/views/judged_results.h"
 #include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
-#include "program/allocated.h"
 #include "program/region.h"
 #include "report/needs.h"
 #include "report/report.h"
+
+struct bundle_row {
+    struct event_row event;
+    const char *part;             /* from bundle_part(), or "retracted" */
+    const char *missed_threshold; /* of a result, as a sentence; or "" */
+};
+
+static const struct row_column columns[] = {
+    EVENT_ROW_COLUMNS(struct bundle_row),
+    {"part", TEXT_AT(struct bundle_row, part)},
+    {"missed_threshold", TEXT_AT(struct bundle_row, missed_threshold)},
+};
+static const struct row_layout layout = {ROW_LAYOUT(struct bundle_row, columns),
+                                         .head_count = EVENT_ROW_HEAD_COUNT};
 
 /* What belongs to a bundle. It is report->state, also of a pack. */
 struct bundle {
@@ -236,19 +249,12 @@ static bool may_concern(const struct event *event)
            event->type == EVENT_VERSION_RELEASED;
 }
 
-/* Returns the incident that a quarantine or a revocation names, or NULL. */
-static const char *named_incident(const struct event *event)
-{
-    return event->type == EVENT_VERSION_QUARANTINED || event->type == EVENT_VERSION_REVOKED
-               ? text_or_null(event->bytes_changed.named)
-               : NULL;
-}
-
 /* Takes note of the version's root, and of the incidents that only an allowed event links to
  * it. */
 static void note_links(struct report *report, const struct event *event, bool is_it)
 {
     struct bundle *bundle = report->state;
+    const struct incident_mention mention = incident_mention_of(event);
 
     if (is_it && event->type == EVENT_VERSION_REGISTERED) {
         const struct event_artifact *artifact = event_own_artifact(event);
@@ -256,10 +262,9 @@ static void note_links(struct report *report, const struct event *event, bool is
         ASSERT(artifact != NULL); /* else it would not have been decoded */
         bundle->root = artifact->manifest_root;
     }
-    if (is_it && named_incident(event) != NULL) add_subject(bundle, named_incident(event));
-    if (event->type == EVENT_INCIDENT_OPENED &&
-        (strcmp(event->incident.about, report->subject) == 0 || refers(report, event)))
-        add_subject(bundle, event->subject);
+    if (text_same(mention.subject, report->subject)) add_subject(bundle, mention.incident);
+    if (mention.kind == MENTION_OPENING && refers(report, event))
+        add_subject(bundle, mention.incident);
 }
 
 /* Keeps every record that may turn out to belong to the bundle. */
@@ -377,7 +382,7 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
     return TALLY_OK;
 }
 
-static enum tally_err bundle_row(struct report *report, const struct replay_item *item)
+static enum tally_err add_row(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement = {.miss = ""};
     struct registration registration = {.index = 0};
@@ -389,11 +394,13 @@ static enum tally_err bundle_row(struct report *report, const struct replay_item
     if (err == TALLY_OK && report_allowed(item) && event_own_artifact(&item->event) != NULL)
         err = registration_get(report_entries(report), item->event.subject, &registration);
     if (err != TALLY_OK) return err;
-    json_t *row = report_event(report, item);
-    out_set_text(row, "part",
-                 registration_counts(&registration) ? bundle_part(&item->event) : "retracted");
-    (void)json_object_set_new(row, "missed_threshold", json_string(judgement.miss));
-    return report_add(report, row);
+    const struct bundle_row row = {
+        .event = event_row_of(report, item),
+        .part = registration_counts(&registration) ? bundle_part(&item->event) : "retracted",
+        .missed_threshold = judgement.miss,
+    };
+
+    return report_add(report, &row);
 }
 
 static enum tally_err visit_member(struct report *report, const struct replay_item *item)
@@ -508,7 +515,7 @@ enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
 
 static enum tally_err bundle_state(struct report *report)
 {
-    return report_bundle_each(report, bundle_row);
+    return report_bundle_each(report, add_row);
 }
 
 /* ---- the candidates in a mirror ---------------------------------------------------------- */
@@ -517,9 +524,9 @@ struct search {
     struct report *report;
     struct needs *needs;
     /* Both sets are queues, which grow while they are read. */
-    struct bundle bundle; /* the subjects whose records may all belong to the bundle */
-    text_set keys;        /* roots and content keys, in hexadecimal */
-    struct arena *arena;  /* for one subject or key */
+    struct bundle bundle;   /* the subjects whose records may all belong to the bundle */
+    text_set keys;          /* roots and content keys, in hexadecimal */
+    struct region *scratch; /* for one subject or key */
     text_set followed; /* hashes of referred events in hexadecimal, and subjects of results */
 };
 
@@ -528,7 +535,7 @@ static void follow_each(struct search *search, const text_set *queue,
 {
     MAP_EACH (queue, each) {
         if (!needs_ok(search->needs, report_continues(search->report))) return;
-        arena_reset(search->arena);
+        region_reset(search->scratch);
         follow(search, map_key(each));
     }
 }
@@ -575,7 +582,8 @@ static void follow_origins(void *context, const struct replay_item *item)
 static void follow_subject(struct search *search, const char *subject)
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = subject, .allowed = true};
-    const struct mirror_matches matches = needs_find(search->needs, query, search->arena);
+    const struct mirror_matches matches =
+        needs_find(search->needs, query, region_arena(search->scratch));
 
     for (size_t i = 0; i < matches.count; i++) {
         const enum event_type type = matches.items[i].type;
@@ -593,10 +601,10 @@ static void follow_own(void *context, const struct replay_item *item)
     struct search *search = context;
     const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = &item->event.hash,
                                        .allowed = true};
+    const struct incident_mention mention = incident_mention_of(&item->event);
 
     follow_member(search, item);
-    if (named_incident(&item->event) != NULL)
-        add_subject(&search->bundle, named_incident(&item->event));
+    if (mention.kind == MENTION_FINDING) add_subject(&search->bundle, mention.incident);
     needs_each(search->needs, query, follow_member, search);
 }
 
@@ -639,7 +647,8 @@ static void follow_key(struct search *search, const char *hex)
     const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = &key, .allowed = true};
 
     (void)bytes_unhex(hex, strlen(hex), key.bytes, sizeof key.bytes);
-    const struct mirror_matches matches = needs_find(search->needs, query, search->arena);
+    const struct mirror_matches matches =
+        needs_find(search->needs, query, region_arena(search->scratch));
 
     for (size_t i = 0; i < matches.count; i++) {
         const enum event_type type = matches.items[i].type;
@@ -658,7 +667,7 @@ static void bundle_needs(struct report *report, struct needs *needs)
     const struct mirror_query incidents = {MIRROR_INPUT_SUBJECT, .text = report->subject,
                                            .type = EVENT_INCIDENT_OPENED, .allowed = true};
 
-    search.arena = arena_or_stop();
+    search.scratch = region_open();
     needs_each(needs, own, follow_own, &search);
     (void)text_set_add(report->region, &search.followed, report->subject);
     needs_each(needs, incidents, follow_member, &search);
@@ -668,15 +677,11 @@ static void bundle_needs(struct report *report, struct needs *needs)
     push_keys(&search, report->subject, true);
     follow_each(&search, &search.keys, follow_key);
     follow_each(&search, &search.bundle.subjects, follow_subject);
-    arena_close(search.arena);
+    region_close(search.scratch);
 }
 
-static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
-                                             NULL};
-
 const struct report_kind report_bundle = {.command = "report bundle",
-                                          .columns = bundle_columns,
-                                          .head = REPORT_EVENT_HEAD,
+                                          .layout = &layout,
                                           .lists_adverse = true,
                                           .needs = bundle_needs,
                                           .record = bundle_record,

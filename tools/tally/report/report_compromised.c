@@ -1,7 +1,5 @@
 /* The report `compromised`: the events that depend on a compromised key. */
-#include <jansson.h>
 
-#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/auth_chain.h"
@@ -15,12 +13,39 @@ struct compromised {
     uint64_t since, revoked;
 };
 
-/* Why an event that no compromised key signed in its window has a row. */
-enum cause { CAUSE_NONE, CAUSE_KEY, CAUSE_POLICY, CAUSE_UNJUDGED };
-static const char *const cause_texts[] = {[CAUSE_KEY] = "rests on what a stolen key signed",
-                                          [CAUSE_POLICY] = "allowed only by a forged policy",
-                                          [CAUSE_UNJUDGED] =
-                                              "recorded under a forged policy; review it"};
+/* Why an event has a row. */
+enum cause {
+    CAUSE_NONE,
+    CAUSE_SIGNED,
+    CAUSE_REVOCATION,
+    CAUSE_KEY,
+    CAUSE_POLICY,
+    CAUSE_UNJUDGED
+};
+static const char *const cause_words[] = {
+    [CAUSE_SIGNED] = "signed in the window",
+    [CAUSE_REVOCATION] = "the revocation",
+    [CAUSE_KEY] = "rests on what a stolen key signed",
+    [CAUSE_POLICY] = "allowed only by a forged policy",
+    [CAUSE_UNJUDGED] = "recorded under a forged policy; review it",
+};
+
+struct compromised_row {
+    struct event_row event;
+    enum cause cause;
+    /* Only for CAUSE_SIGNED and CAUSE_REVOCATION: */
+    struct tally_hash key_id;     /* of the compromised key */
+    struct optional_number since; /* the first record of its window */
+};
+
+static const struct row_column columns[] = {
+    EVENT_ROW_COLUMNS(struct compromised_row),
+    {"key", HASH_AT(struct compromised_row, key_id)},
+    {"since_index", OPTIONAL_NUMBER_AT(struct compromised_row, since)},
+    {"why", WORD_AT(struct compromised_row, cause, cause_words)},
+};
+static const struct row_layout layout = {ROW_LAYOUT(struct compromised_row, columns),
+                                         .head_count = EVENT_ROW_HEAD_COUNT};
 
 struct compromises {
     struct compromised *keys;
@@ -171,22 +196,7 @@ static bool signed_by(const struct record *record, const struct tally_hash *key_
     return false;
 }
 
-/* `compromised` is NULL if the event only depends on events that a compromised key signed. */
-static enum tally_err add_row(struct report *report, const struct replay_item *item,
-                              const struct compromised *compromised, const char *why)
-{
-    json_t *row = report_event(report, item);
-
-    (void)json_object_update_new(
-        row,
-        json_pack("{s:s, s:o, s:s}", "key",
-                  compromised == NULL ? "" : OUT_HEX(compromised->key_id.bytes), "since_index",
-                  compromised == NULL ? json_string("") : out_json_number(compromised->since),
-                  "why", why));
-    return report_add(report, row);
-}
-
-static enum tally_err compromised_row(struct report *report, const struct replay_item *item)
+static enum tally_err add_in_window(struct report *report, const struct replay_item *item)
 {
     const struct compromises *all = report->state;
     const struct compromised *compromised = all->current;
@@ -196,17 +206,24 @@ static enum tally_err compromised_row(struct report *report, const struct replay
     if (index < compromised->since || index > compromised->revoked) return TALLY_OK;
     if (!revocation && !signed_by(&item->record, &compromised->key_id)) return TALLY_OK;
     all->causes[index] = CAUSE_NONE; /* prevents a second row */
-    return add_row(report, item, compromised,
-                   revocation ? "the revocation" : "signed in the window");
+    const struct compromised_row row = {.event = event_row_of(report, item),
+                                        .cause = revocation ? CAUSE_REVOCATION : CAUSE_SIGNED,
+                                        .key_id = compromised->key_id,
+                                        .since = {true, compromised->since}};
+
+    return report_add(report, &row);
 }
 
 /* Add an event that depends on a compromised key but was not signed by one. */
-static enum tally_err derived_row(struct report *report, const struct replay_item *item)
+static enum tally_err add_dependent(struct report *report, const struct replay_item *item)
 {
     const struct compromises *all = report->state;
-    const uint8_t cause = all->causes[item->record.index];
+    const enum cause cause = all->causes[item->record.index];
 
-    return cause == CAUSE_NONE ? TALLY_OK : add_row(report, item, NULL, cause_texts[cause]);
+    if (cause == CAUSE_NONE) return TALLY_OK;
+    const struct compromised_row row = {.event = event_row_of(report, item), .cause = cause};
+
+    return report_add(report, &row);
 }
 
 /* Lists the events of each window [since, revocation], and then the events that depend on
@@ -218,16 +235,13 @@ static enum tally_err compromised_end(struct report *report)
 
     for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
         all->current = &all->keys[i];
-        err = report_each_kept(report, compromised_row);
+        err = report_each_kept(report, add_in_window);
     }
-    return err == TALLY_OK ? report_each_kept(report, derived_row) : err;
+    return err == TALLY_OK ? report_each_kept(report, add_dependent) : err;
 }
 
-static const char *const compromised_columns[] = {REPORT_EVENT_COLUMNS, "key", "since_index",
-                                                  "why", NULL};
 const struct report_kind report_compromised = {.command = "report compromised",
-                                               .columns = compromised_columns,
-                                               .head = REPORT_EVENT_HEAD,
+                                               .layout = &layout,
                                                .state_size = sizeof(struct compromises),
                                                .needs = compromised_needs,
                                                .record = compromised,

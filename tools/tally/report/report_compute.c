@@ -1,20 +1,44 @@
 /* The report `compute`: the compute that fine-tuning used, for each model and its base. */
-#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/map.h"
 #include "base/text/out_values.h"
+#include "formats/event/event_extras.h"
 #include "governance/state/subject.h"
 #include "program/region.h"
 #include "report/report.h"
 
 enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */
 
-/* One row. */
+/* A row: the total of a model's runs on one base. */
 struct sum {
-    uint64_t completed, failed, energy_wh, duration_ms;
+    const char *model, *base;   /* their subjects */
+    uint64_t completed, failed; /* counts of runs */
     double flop;
-    uint64_t ratio_ppm; /* of the newest assessment that states one; or 0 */
+    uint64_t energy_wh, duration_ms;
+    struct optional_number ratio_ppm; /* of the newest assessment that states one */
 };
+
+static const struct row_column columns[] = {
+    {"model", TEXT_AT(struct sum, model)},
+    {"base", TEXT_AT(struct sum, base)},
+    {"compute_flop", ESTIMATE_AT(struct sum, flop)},
+    {"energy_wh", NUMBER_AT(struct sum, energy_wh)},
+    {"duration_ms", NUMBER_AT(struct sum, duration_ms)},
+    {"runs_completed", NUMBER_AT(struct sum, completed)},
+    {"runs_failed", NUMBER_AT(struct sum, failed)},
+    {"stated_cumulative_ratio_ppm", OPTIONAL_NUMBER_AT(struct sum, ratio_ppm)},
+};
+static const char *const json_order[] = {"runs_completed",
+                                         "runs_failed",
+                                         "compute_flop",
+                                         "energy_wh",
+                                         "duration_ms",
+                                         "stated_cumulative_ratio_ppm",
+                                         NULL};
+static const struct row_layout layout = {ROW_LAYOUT(struct sum, columns), .head_count = 3,
+                                         .json_order = json_order};
 
 /* TABLE_BASES has the base of each base and version, by subject and by event hash. TABLE_RUNS
  * has the distinct bases of each run, numbered from 0. */
@@ -55,21 +79,27 @@ static struct sum *sum_of(struct report *report, const char *subject, const char
     char key[2 * (LIMIT_SUBJECT_SIZE + 1)];
 
     (void)snprintf(key, sizeof key, "%s %s", SUBJECT_TOP(subject), base);
-    return REGION_MAP_PUT(report->region, sums, key);
+    struct sum *sum = REGION_MAP_PUT(report->region, sums, key);
+
+    if (sum->model == NULL) {
+        sum->model = region_strdup(report->region, SUBJECT_TOP(subject));
+        sum->base = region_strdup(report->region, base);
+    }
+    return sum;
 }
 
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
-static double decimal_of(const json_t *decimal)
+static double estimate_of(struct decimal number)
 {
-    const json_int_t exponent = out_number_in(decimal, "exponent");
-    double value = (double)out_number_in(decimal, "value");
+    double value = (double)number.value;
 
-    for (json_int_t i = 0; i < exponent && i < EXPONENT_MAX; i++) value *= 10;
-    for (json_int_t i = 0; i > exponent && i > -EXPONENT_MAX; i--) value /= 10;
+    for (int32_t i = 0; i < number.exponent && i < EXPONENT_MAX; i++) value *= 10;
+    for (int32_t i = 0; i > number.exponent && i > -EXPONENT_MAX; i--) value /= 10;
     return value;
 }
 
-static void run_ended(struct report *report, const struct event *event, const json_t *effort)
+static void run_ended(struct report *report, const struct event *event,
+                      const struct event_effort *effort)
 {
     const char *base;
 
@@ -79,18 +109,18 @@ static void run_ended(struct report *report, const struct event *event, const js
 
         sum->completed += event->type == EVENT_RUN_COMPLETED;
         sum->failed += event->type == EVENT_RUN_FAILED;
-        sum->energy_wh += report_number(json_object_get(effort, "energy_wh"));
-        sum->duration_ms += report_number(json_object_get(effort, "duration_ms"));
-        sum->flop += decimal_of(json_object_get(effort, "compute_flop"));
+        sum->energy_wh += effort->energy_wh;
+        sum->duration_ms += effort->duration_ms;
+        sum->flop += estimate_of(effort->compute_flop);
     }
 }
 
-static void assessed(struct report *report, const char *version, const json_t *payload)
+static void assessed(struct report *report, const char *version, uint64_t ratio_ppm)
 {
     const char *base = table_get(&report->table, TABLE_BASES, version, 0);
-    const uint64_t ratio_ppm = report_number(json_object_get(payload, "cumulative_ratio_ppm"));
 
-    if (base != NULL && ratio_ppm != 0) sum_of(report, version, base)->ratio_ppm = ratio_ppm;
+    if (base == NULL || ratio_ppm == 0) return;
+    sum_of(report, version, base)->ratio_ppm = (struct optional_number){true, ratio_ppm};
 }
 
 static enum tally_err compute_record(struct report *report, const struct replay_item *item)
@@ -103,33 +133,23 @@ static enum tally_err compute_record(struct report *report, const struct replay_
         return note_base(report, event, event->version_registered.base);
     if (event->type == EVENT_RUN_STARTED) return run_started(report, event);
     if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
-    json_t *payload = report_payload(item);
+    struct event_extras extras;
+    const enum tally_err err = event_extras_read(event, &extras);
 
-    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    if (err != TALLY_OK) return err;
     if (event->type == EVENT_RISK_ASSESSED)
-        assessed(report, event->subject, payload);
+        assessed(report, event->subject, extras.cumulative_ratio_ppm);
     else
-        run_ended(report, event, json_object_get(payload, "effort"));
-    json_decref(payload);
+        run_ended(report, event, &extras.effort);
     return TALLY_OK;
 }
 
-/* Six digits suffice, because the sum is of estimates. */
 static enum tally_err compute_end(struct report *report)
 {
     const sum_map *sums = report->state;
 
     MAP_EACH (sums, sum) {
-        const char *key = map_key(sum);
-        const enum tally_err err = report_add(
-            report,
-            json_pack(
-                "{s:s%, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "model", key, strcspn(key, " "),
-                "base", strchr(key, ' ') + 1, "runs_completed", out_json_number(sum->completed),
-                "runs_failed", out_json_number(sum->failed), "compute_flop",
-                json_sprintf("%.6g", sum->flop), "energy_wh", out_json_number(sum->energy_wh),
-                "duration_ms", out_json_number(sum->duration_ms), "stated_cumulative_ratio_ppm",
-                sum->ratio_ppm == 0 ? json_string("") : out_json_number(sum->ratio_ppm)));
+        const enum tally_err err = report_add(report, sum);
 
         if (err != TALLY_OK) return err;
     }
@@ -143,13 +163,8 @@ static const enum event_type types[] = {EVENT_BASE_MODEL_REGISTERED,
                                         EVENT_RUN_FAILED,
                                         EVENT_RISK_ASSESSED,
                                         0};
-static const char *const columns[] = {
-    "model",       "base",           "compute_flop", "energy_wh",
-    "duration_ms", "runs_completed", "runs_failed",  "stated_cumulative_ratio_ppm",
-    NULL};
 const struct report_kind report_compute = {.command = "report compute",
-                                           .columns = columns,
-                                           .head = 3,
+                                           .layout = &layout,
                                            .state_size = sizeof(sum_map),
                                            .types = types,
                                            .record = compute_record,

@@ -2,15 +2,39 @@
 #include <jansson.h>
 
 #include "base/text/out_values.h"
-#include "output/out.h"
-#include "program/region.h"
 #include "report/impact/impact.h"
 #include "report/report.h"
+
+struct derived_row {
+    struct event_row event;          /* the registration of the version */
+    struct row_texts derived_from;   /* its origins that lead to the subject */
+    struct tally_hash manifest_root; /* of the version */
+    const char *tests;               /* "failed", or NULL */
+    const char *use, *link;          /* see impact.h */
+    struct row_texts serving;        /* ENVIRONMENT:NAME for each place */
+    struct row_texts answers;        /* ENVIRONMENT:yes or ENVIRONMENT:REASON */
+};
+
+static const struct row_column columns[] = {
+    EVENT_ROW_COLUMNS(struct derived_row),
+    {"derived_from", TEXTS_AT(struct derived_row, derived_from)},
+    {"manifest_root", HASH_AT(struct derived_row, manifest_root)},
+    {"tests", TEXT_AT(struct derived_row, tests)},
+    {"use", TEXT_AT(struct derived_row, use), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"link", TEXT_AT(struct derived_row, link), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"serving", TEXTS_AT(struct derived_row, serving), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"answers", TEXTS_AT(struct derived_row, answers), .csv_group = CSV_AFTER_DOCUMENTS},
+};
+static const char *const json_order[] = {"manifest_root", "derived_from", "use",   "link",
+                                         "serving",       "answers",      "tests", NULL};
+static const struct row_layout layout = {ROW_LAYOUT(struct derived_row, columns),
+                                         .head_count = EVENT_ROW_HEAD_COUNT,
+                                         .json_order = json_order};
 
 struct derived {
     struct impact impact;
     struct ran_code ran_code;
-    struct region *of_row;            /* NULL until the impact is opened */
+    bool opened;                      /* the impact */
     uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
 
@@ -31,8 +55,8 @@ static enum tally_err open_impact(struct report *report)
     const struct impact_query query = {report->replay, report->subject, &derived->ran_code,
                                        .diag = &report->refusal};
 
-    if (derived->of_row != NULL) return TALLY_OK;
-    derived->of_row = region_open();
+    if (derived->opened) return TALLY_OK;
+    derived->opened = true;
     return impact_open(&query, &derived->impact);
 }
 
@@ -42,7 +66,6 @@ static void derived_close(struct report *report)
 
     if (derived == NULL) return;
     impact_close(&derived->impact);
-    region_close(derived->of_row);
 }
 
 static void derived_needs(struct report *report, struct needs *needs)
@@ -73,7 +96,7 @@ static enum tally_err derived_record(struct report *report, const struct replay_
 /* Lists the origins that the registration names and that lead to the subject. If there are
  * none, the first step of the path takes their place. */
 static enum tally_err add_origins(struct report *report, const struct replay_item *item,
-                                  const json_t *path, json_t *origins)
+                                  const json_t *path, struct row_texts *origins)
 {
     struct derived *derived = report->state;
     const struct event *event = &item->event;
@@ -81,41 +104,42 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
     text_set named = {0};
     enum tally_err err = TALLY_OK;
 
-    region_reset(derived->of_row);
     for (uint32_t i = 0; i < event->refs_count; i++) {
         const char *subject = NULL;
 
         if (!report_is_origin(event->refs[i].rel)) continue;
         err = registered_path_get(report_entries(report), &event->refs[i].event_hash, &subject);
         if (err != TALLY_OK) return err;
-        if (subject != NULL) (void)text_set_add(derived->of_row, &named, subject);
+        if (subject != NULL) (void)text_set_add(report->of_row, &named, subject);
     }
-    report_add_origins(event, derived->of_row, &named);
+    report_add_origins(event, report->of_row, &named);
     MAP_EACH (&named, each) {
         err = impact_provenance(&derived->impact, map_key(each), &provenance);
         if (err != TALLY_OK) return err;
         if (input_reach_find(&derived->impact.reach, &provenance) != NULL)
-            out_push(origins, json_string(map_key(each)));
+            REGION_APPEND(report->of_row, origins->items, origins->count, map_key(each));
     }
-    if (json_array_size(origins) == 0)
-        out_push(origins, json_string(out_text_in(json_array_get(path, 0), "to")));
+    if (origins->count == 0)
+        REGION_APPEND(report->of_row, origins->items, origins->count,
+                      out_text_in(json_array_get(path, 0), "to"));
     return TALLY_OK;
 }
 
 /* Adds the places as ENVIRONMENT:NAME, and the answers as ENVIRONMENT:REASON. */
-static void add_cells(json_t *row, const json_t *view)
+static void add_cells(struct derived_row *row, const json_t *view, struct region *region)
 {
-    (void)json_object_update_new(
-        row, json_pack("{s:O, s:[], s:O, s:O, s:[], s:[]}", "manifest_root",
-                       json_object_get(view, "manifest_root"), "derived_from", "use",
-                       json_object_get(view, "use"), "link", json_object_get(view, "link"),
-                       "serving", "answers"));
+    (void)out_hash_in(view, "manifest_root", &row->manifest_root);
+    row->use = out_text_in(view, "use");
+    row->link = out_text_in(view, "link");
     JSON_EACH (json_object_get(view, "serving"), each)
-        out_pushf(json_object_get(row, "serving"), "%s:%s", out_text_in(each, "environment"),
-                  out_text_in(each, "name"));
+        REGION_APPEND(region, row->serving.items, row->serving.count,
+                      region_printf(region, "%s:%s", out_text_in(each, "environment"),
+                                    out_text_in(each, "name")));
     JSON_EACH (json_object_get(view, "answers"), each)
-        out_pushf(json_object_get(row, "answers"), "%s:%s", out_text_in(each, "environment"),
-                  out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason"));
+        REGION_APPEND(
+            region, row->answers.items, row->answers.count,
+            region_printf(region, "%s:%s", out_text_in(each, "environment"),
+                          out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason")));
 }
 
 /* Returns the user that the record registered, or NULL. Records come in log order. */
@@ -138,20 +162,19 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
 
     if (user == NULL) return TALLY_OK;
     const uint64_t time_ms = report->of_moment ? report_moment(report) : report_now(report);
-    json_t *row = report_event(report, item), *view = NULL;
+    struct derived_row row = {.event = event_row_of(report, item)};
+    json_t *view = NULL;
     bool failed = false;
     enum tally_err err = impact_view_item(&derived->impact, user, time_ms, &view);
 
-    if (err == TALLY_OK) add_cells(row, view);
+    if (err == TALLY_OK) add_cells(&row, view, report->of_row);
     if (err == TALLY_OK)
-        err = add_origins(report, item, json_object_get(view, "path"),
-                          json_object_get(row, "derived_from"));
+        err = add_origins(report, item, json_object_get(view, "path"), &row.derived_from);
     if (err == TALLY_OK)
         err = replay_failed(report->replay, user->version, &failed, &report->refusal);
-    out_put(row, "tests", json_string(failed ? "failed" : ""));
+    if (failed) row.tests = "failed";
+    if (err == TALLY_OK) err = report_add(report, &row);
     json_decref(view);
-    if (err == TALLY_OK) return report_add(report, row);
-    json_decref(row);
     return err;
 }
 
@@ -167,19 +190,8 @@ static enum tally_err derived_state(struct report *report)
     return report_each_kept(report, add_row);
 }
 
-static const char *const derived_columns[] = {REPORT_EVENT_COLUMNS,
-                                              "derived_from",
-                                              "manifest_root",
-                                              "tests",
-                                              "use",
-                                              "link",
-                                              "serving",
-                                              "answers",
-                                              NULL};
 const struct report_kind report_derived = {.command = "report derived",
-                                           .columns = derived_columns,
-                                           .head = REPORT_EVENT_HEAD,
-                                           .csv_last = "use",
+                                           .layout = &layout,
                                            .needs = derived_needs,
                                            .record = derived_record,
                                            .state = derived_state,

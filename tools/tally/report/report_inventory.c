@@ -1,5 +1,6 @@
 /* report inventory: one row for each model. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "report/inventory/model_inventory.h"
@@ -14,12 +15,32 @@ static enum tally_err inventory_begin(struct report *report)
     return err == TALLY_OK ? err : output_fail(report->output, err, &report->refusal);
 }
 
+static enum tally_err add_item(struct report *report, json_t *item)
+{
+    struct output output = *report->output;
+    char *text = NULL;
+    size_t size = 0;
+    enum tally_err err = TALLY_OK;
+
+    if (output.json) return report_add_json(report, item);
+    output.out = allocated(open_memstream(&text, &size));
+    if (report->csv)
+        err = model_inventory_csv(output.out, item, report_moment(report));
+    else
+        model_inventory_print(&output, item);
+    ALLOCATED(fclose(output.out) == 0);
+    if (err == TALLY_OK) err = report_add_printed(report, bytes_of(text, size));
+    free(text);
+    json_decref(item);
+    return err;
+}
+
 static enum tally_err inventory_state(struct report *report)
 {
     const char *model = report->scopes[REPORT_MODEL].subject;
     const char *environment = report->scopes[REPORT_ENVIRONMENT].subject;
     const struct report_documents *documents = &report->documents;
-    struct model_page page = {.take = report_add};
+    struct model_page page = {.take = add_item};
     struct model_filter filter;
     struct documents store;
     const bool has_store =
@@ -35,17 +56,6 @@ static enum tally_err inventory_state(struct report *report)
                : err;
 }
 
-static enum tally_err inventory_print(const struct report *report, const json_t *row)
-{
-    if (row == NULL)
-        model_inventory_csv_header(report->output->out);
-    else if (report->csv)
-        return model_inventory_csv(report->output->out, row, report_moment(report));
-    else
-        model_inventory_print(report->output, row);
-    return TALLY_OK;
-}
-
 static const enum event_type no_types[] = {0};
 const struct report_kind report_inventory = {.command = "report inventory",
                                              .uncut = true,
@@ -54,4 +64,4 @@ const struct report_kind report_inventory = {.command = "report inventory",
                                              .types = no_types,
                                              .state = inventory_state,
                                              .state_of_moment = true,
-                                             .print = inventory_print};
+                                             .print_csv_header = model_inventory_csv_header};

@@ -5,16 +5,14 @@
  * state at the report's moment: deadlines by ledger/views/deadlines.h, and results and breaches
  * by the ledger's own judgement. Whatever the replay returns is valid only until it is used
  * again, so the texts of a row are copied first. */
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/limits.h"
-#include "base/text/duration.h"
 #include "base/text/out_values.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
-#include "formats/event/json/event_json.h"
+#include "formats/event/event_extras.h"
 #include "formats/event/level.h"
 #include "formats/event/outcome.h"
 #include "governance/eligibility/verdict.h"
@@ -30,15 +28,33 @@
 enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
-/* A task with a due time. */
+/* A row: a task whose time has passed. A member that does not apply is zeros. */
 struct duty {
-    const char *what, *subject, *note;
-    const char *suite; /* of an evaluation; or NULL */
+    const char *what;    /* "evaluation", "monitoring" or a deadline_name() */
+    const char *subject; /* of the task */
     uint64_t due_ms;
-    const struct report_target *target; /* the endpoint or alias concerned, or NULL */
-    const struct tally_hash *root;      /* of the artifact there */
-    const struct tally_hash *event; /* the event that requires it, or the last of its kind */
+    uint64_t late_ms;                           /* at the report's moment; add_duty() sets it */
+    const char *note;                           /* a sentence that says what is wrong */
+    const char *endpoint, *alias, *environment; /* as in struct report_target */
+    struct tally_hash root;                     /* of the artifact there */
+    struct tally_hash event; /* the event that requires the task, or the last of its kind */
+    const char *suite;       /* of an evaluation */
 };
+
+static const struct row_column columns[] = {
+    {"what", TEXT_AT(struct duty, what)},
+    {"subject", TEXT_AT(struct duty, subject)},
+    {"due", TIME_AT(struct duty, due_ms)},
+    {"late_by", DURATION_AT(struct duty, late_ms)},
+    {"note", TEXT_AT(struct duty, note)},
+    {"endpoint", TEXT_AT(struct duty, endpoint)},
+    {"environment", TEXT_AT(struct duty, environment), .is_environment = true},
+    {"manifest_root", HASH_AT(struct duty, root)},
+    {"event_hash", HASH_AT(struct duty, event)},
+    {"alias", TEXT_AT(struct duty, alias)},
+    {"suite", TEXT_AT(struct duty, suite)},
+};
+static const struct row_layout layout = {ROW_LAYOUT(struct duty, columns), .head_count = 5};
 
 enum mark { RETRACTED, SERVING, BREACH, MARKS };
 
@@ -84,27 +100,26 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
                : TALLY_OK;
 }
 
-static enum tally_err add_duty(struct report *report, const struct duty *duty)
+static enum tally_err add_duty(struct report *report, struct duty duty)
 {
-    static const struct report_target nowhere = {
-        .endpoint = "", .alias = "", .environment = ""};
-    const struct report_target *target = duty->target == NULL ? &nowhere : duty->target;
-    uint64_t late_ms = report_moment(report) - duty->due_ms;
-    char late[DURATION_TEXT_SIZE];
-
-    if (late_ms > MINUTE_MS) late_ms -= late_ms % MINUTE_MS;
-    return report_add(
-        report,
-        json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "what", duty->what,
-                  "subject", duty->subject, "due", out_json_time(duty->due_ms), "late_by",
-                  duration_format(late_ms, late), "note", duty->note, "endpoint",
-                  target->endpoint, "environment", target->environment, "manifest_root",
-                  duty->root == NULL ? "" : OUT_HEX(duty->root->bytes), "event_hash",
-                  duty->event == NULL ? "" : OUT_HEX(duty->event->bytes), "alias",
-                  target->alias, "suite", duty->suite == NULL ? "" : duty->suite));
+    duty.late_ms = report_moment(report) - duty.due_ms;
+    if (duty.late_ms > MINUTE_MS) duty.late_ms -= duty.late_ms % MINUTE_MS;
+    return report_add(report, &duty);
 }
 
 /* ---- serving artifacts ---- */
+
+/* Begins a duty about an artifact that a target serves. */
+static struct duty duty_at(const char *what, const struct report_target *target,
+                           const struct served *served)
+{
+    return (struct duty){.what = what,
+                         .subject = target->endpoint,
+                         .endpoint = target->endpoint,
+                         .alias = target->alias,
+                         .environment = target->environment,
+                         .root = served->manifest_root};
+}
 
 static enum tally_err mark_serving(struct report *report, const struct report_target *target)
 {
@@ -181,12 +196,16 @@ static enum tally_err check_suite(struct report *report, struct duty duty, const
                                   const struct tally_hash *event, uint64_t time_ms,
                                   const char *fault)
 {
-    duty.event = event;
-    duty.due_ms = time_ms + (fault == NULL ? report->max_age_ms : 0);
+    duty.event = *event;
     duty.suite = suite;
-    duty.note = fault == NULL ? "the newest evaluation is too old" : fault;
-    return fault != NULL || report_moment(report) > duty.due_ms ? add_duty(report, &duty)
-                                                                : TALLY_OK;
+    if (fault != NULL) {
+        duty.due_ms = time_ms;
+        duty.note = fault;
+        return add_duty(report, duty);
+    }
+    duty.due_ms = time_ms + report->max_age_ms;
+    duty.note = "the newest evaluation is too old";
+    return report_moment(report) > duty.due_ms ? add_duty(report, duty) : TALLY_OK;
 }
 
 struct suites {
@@ -208,7 +227,7 @@ static enum tally_err suites_of_records(struct report *report, struct duty duty,
         char fault[NOTE_SIZE];
 
         if (event->type != EVENT_EVALUATION_RECORDED ||
-            !hash_equal(&event->judged.manifest_root, duty.root))
+            !hash_equal(&event->judged.manifest_root, &duty.root))
             continue;
         err = judgement_of(report_entries(report), event, item->index, &judgement);
         if (err != TALLY_OK) return err;
@@ -236,8 +255,7 @@ static enum tally_err suites_of_version(struct report *report, struct duty duty,
     enum tally_err err = inquiry_open(report_entries(report), report_moment(report), &inquiry);
 
     if (err == TALLY_OK)
-        err = verdict_find(&inquiry, duty.subject, text_bytes(duty.target->environment),
-                           &verdict);
+        err = verdict_find(&inquiry, duty.subject, text_bytes(duty.environment), &verdict);
     if (err == TALLY_OK) err = judged_suites_find(&inquiry, &verdict, &judged);
     for (uint32_t i = 0; err == TALLY_OK && i < judged.count; i++) {
         const struct judged_suite *suite = &judged.items[i];
@@ -261,16 +279,14 @@ static enum tally_err check_evaluations(struct report *report,
     const struct overdue *overdue = report->state;
     const char *version = served->version[0] != '\0' ? served->version : answer->check.version;
     char name[LIMIT_SUBJECT_SIZE + 1], why[NOTE_SIZE];
-    struct duty duty = {.what = "evaluation",
-                        .subject = version[0] != '\0' ? name : target->endpoint,
-                        .target = target,
-                        .root = &served->manifest_root};
+    struct duty duty = duty_at("evaluation", target, served);
     bool failed_elsewhere = strcmp(answer->reason, "evaluation_failed") == 0;
     struct suites suites = {0};
 
     /* The answer lasts only until the replay is used again. */
     (void)snprintf(name, sizeof name, "%s", version);
     (void)snprintf(why, sizeof why, "%s", answer->check.why);
+    if (name[0] != '\0') duty.subject = name;
     const enum tally_err err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
                                    ? suites_of_version(report, duty, &suites)
                                    : suites_of_records(report, duty, &suites);
@@ -279,25 +295,20 @@ static enum tally_err check_evaluations(struct report *report,
     if (err != TALLY_OK || (suites.any && !failed_elsewhere)) return err;
     duty.note = failed_elsewhere ? why : "this artifact has no evaluation";
     duty.due_ms = served->time_ms;
-    return add_duty(report, &duty);
+    return add_duty(report, duty);
 }
 
 static enum tally_err add_breach(struct report *report, struct duty duty,
                                  const struct history_event *item)
 {
-    json_t *payload = event_json_payload(&item->event, report->arena);
-    const char *kind = out_text_or_null(payload, "kind");
+    const char *kind = event_monitoring_kind_name(item->event.monitoring.kind);
     char note[NOTE_SIZE];
 
-    if (kind != NULL)
-        (void)snprintf(note, sizeof note, "a report found a breach (%s)",
-                       strrchr(kind, '_') + 1);
-    json_decref(payload);
-    if (kind == NULL) return TALLY_E_NO_MEMORY;
+    (void)snprintf(note, sizeof note, "a report found a breach (%s)", strrchr(kind, '_') + 1);
     duty.note = note;
     duty.due_ms = item->time_ms;
-    duty.event = &item->event.hash;
-    return add_duty(report, &duty);
+    duty.event = item->event.hash;
+    return add_duty(report, duty);
 }
 
 /* A breach counts until the ledger has ended it. */
@@ -307,30 +318,27 @@ static enum tally_err check_monitoring(struct report *report,
 {
     const struct history *all = &((const struct overdue *)report->state)->newest;
     struct monitoring monitoring = monitoring_begin(served);
-    struct duty duty = {.what = "monitoring",
-                        .subject = target->endpoint,
-                        .note = "this artifact has no monitoring report",
-                        .target = target,
-                        .root = &served->manifest_root};
+    struct duty duty = duty_at("monitoring", target, served);
     enum tally_err err = TALLY_OK;
 
+    duty.note = "this artifact has no monitoring report";
     for (uint32_t i = all->count; i > 0 && err == TALLY_OK; i--) {
         const struct history_event *item = &all->events[i - 1];
         const struct event *event = &item->event;
 
         if (event->type != EVENT_MONITORING_REPORTED ||
-            !hash_equal(&event->monitoring.manifest_root, duty.root) ||
+            !hash_equal(&event->monitoring.manifest_root, &duty.root) ||
             strcmp(event->subject, target->endpoint) != 0)
             continue;
         if (monitoring_add(&monitoring, item->index,
                            time_about(report, event, item->time_ms))) {
             duty.note = "the newest report is too old";
-            duty.event = &event->hash;
+            duty.event = event->hash;
         }
         if (has_mark(report, BREACH, &event->hash)) err = add_breach(report, duty, item);
     }
     duty.due_ms = monitoring_due_ms(&monitoring, report->max_age_ms);
-    return err == TALLY_OK && report_moment(report) > duty.due_ms ? add_duty(report, &duty)
+    return err == TALLY_OK && report_moment(report) > duty.due_ms ? add_duty(report, duty)
                                                                   : err;
 }
 
@@ -386,8 +394,6 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
 {
     const struct event *event = &item->event;
     const uint64_t moment_ms = report_moment(report);
-    const struct report_target target = {
-        .endpoint = "", .alias = "", .environment = event->environment};
     char note[NOTE_SIZE];
     struct deadline deadline;
     const enum tally_err err = deadline_of_record(report_entries(report), event,
@@ -398,17 +404,17 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
                         .subject = event->subject,
                         .note = note,
                         .due_ms = deadline.due_ms,
-                        .event = &event->hash};
+                        .event = event->hash};
 
     switch (deadline.kind) {
     case DEADLINE_APPROVAL:
         duty.note = "the approval expired: renew or withdraw it";
-        duty.target = &target;
-        duty.root = &event->transition.manifest_root;
+        duty.environment = event->environment;
+        duty.root = event->transition.manifest_root;
         break;
     case DEADLINE_RECIPE:
         duty.note = "the recipe expired, so it approves no further versions";
-        duty.target = &target;
+        duty.environment = event->environment;
         break;
     case DEADLINE_DELEGATION:
     case DEADLINE_LAPSE:
@@ -424,7 +430,7 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
     default: /* the end of a grace period is a no, which `report live` shows */
         return TALLY_OK;
     }
-    return moment_ms < duty.due_ms ? TALLY_OK : add_duty(report, &duty);
+    return moment_ms < duty.due_ms ? TALLY_OK : add_duty(report, duty);
 }
 
 static enum tally_err overdue_state(struct report *report)
@@ -451,12 +457,8 @@ static void overdue_needs(struct report *report, struct needs *needs)
     needs_types(needs, deadline_event_types, needs->to);
 }
 
-static const char *const overdue_columns[] = {
-    "what",        "subject",       "due",        "late_by", "note",  "endpoint",
-    "environment", "manifest_root", "event_hash", "alias",   "suite", NULL};
 const struct report_kind report_overdue = {.command = "report overdue",
-                                           .columns = overdue_columns,
-                                           .head = 5,
+                                           .layout = &layout,
                                            .state_size = sizeof(struct overdue),
                                            .needs = overdue_needs,
                                            .record = overdue_record,

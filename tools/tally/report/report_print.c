@@ -1,9 +1,7 @@
 /* Prints a report's rows and their coverage as text, JSON or CSV.
  *
  * The rows wait in a spool until the audit has ended. Only then are they filtered by the scopes
- * and completed with names and documents, because a later record can change each of these. Text
- * from the log is untrusted, so it reaches a stream only through inert_copy(), csv_put_field()
- * or out_json_text(). */
+ * and completed with names and documents, because a later record can change each of these. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,210 +9,14 @@
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/workflow/register/contents.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-#include "report/csv.h"
 #include "report/report.h"
-#include "review/document_view.h"
+#include "report/rows/row.h"
+#include "report/rows/row_spool.h"
 
-enum { REASON_SIZE = 256, BRIEF_SIZE = LIMIT_SUBJECT_SIZE, TEXT_LINES_MAX = 10 };
-
-/* ---- values as text ---- */
-
-/* Writes the leaves of a value with their paths: "a=1 b.c=2". `brief` truncates long opaque
- * values, such as a compiled policy. */
-static void put_flat(FILE *to, const char *path, const json_t *value, bool brief)
-{
-    char longer[256];
-    const char *key;
-    json_t *member;
-
-    json_object_foreach((json_t *)value, key, member)
-    {
-        (void)snprintf(longer, sizeof longer, "%s%s%s", path, path[0] == '\0' ? "" : ".", key);
-        put_flat(to, longer, member, brief);
-    }
-    JSON_EACH (value, item) {
-        (void)snprintf(longer, sizeof longer, "%s.%zu", path, item_at);
-        put_flat(to, longer, item, brief);
-    }
-    if (json_is_object(value) || json_is_array(value)) return;
-    (void)fprintf(to, "%s%s=", ftell(to) == 0 ? "" : " ", path);
-    if (brief && json_string_length(value) > BRIEF_SIZE)
-        (void)fprintf(to, "%.32s...", json_string_value(value));
-    else if (json_is_string(value))
-        (void)fputs(json_string_value(value), to);
-    if (json_is_integer(value)) (void)fprintf(to, "%lld", (long long)json_integer_value(value));
-    if (json_is_boolean(value)) (void)fputs(json_is_true(value) ? "true" : "false", to);
-}
-
-/* A value of a row as one text; free() it. NULL without memory. */
-static char *cell_text(const json_t *value, bool brief)
-{
-    char *text = NULL;
-    size_t size;
-    FILE *to = open_memstream(&text, &size);
-
-    if (to == NULL) return NULL;
-    if (json_is_string(value)) {
-        (void)fputs(json_string_value(value), to);
-    } else if (json_is_integer(value)) {
-        (void)fprintf(to, "%lld", (long long)json_integer_value(value));
-    } else if (json_is_object(value)) {
-        put_flat(to, "", value, brief);
-    } else {
-        JSON_EACH (value, member) { /* names, or typed warnings */
-            const json_t *name =
-                json_is_object(member) ? json_object_get(member, "type") : member;
-
-            (void)fprintf(to, "%s%s", member_at == 0 ? "" : " ", json_string_value(name));
-        }
-    }
-    if (fclose(to) == 0) return text;
-    free(text);
-    return NULL;
-}
-
-/* ---- CSV: RFC 4180 ---- */
-
-enum { COLUMNS_MAX = 32 };
-
-/* Orders the columns for CSV. Columns that a later release added come last, because programs
- * may select columns by position. */
-static uint32_t order_csv(const struct report *report, const char *to[COLUMNS_MAX])
-{
-    const struct report_kind *kind = report->kind;
-    uint32_t count = 0;
-    bool added = false;
-    size_t c = 0;
-
-    for (; kind->columns[c] != NULL; c++) {
-        if (kind->csv_last != NULL && strcmp(kind->columns[c], kind->csv_last) == 0) break;
-        if (strcmp(kind->columns[c], REPORT_SIGNERS) == 0)
-            added = true;
-        else
-            to[count++] = kind->columns[c];
-    }
-    if (added) to[count++] = REPORT_SIGNERS;
-    if (documents_configured(report->documents.folder) != NULL) {
-        to[count++] = "names";
-        to[count++] = "documents";
-    }
-    for (; kind->columns[c] != NULL; c++) to[count++] = kind->columns[c];
-    return count;
-}
-
-static void print_csv_header(const struct report *report)
-{
-    FILE *out = report->output->out;
-    const char *columns[COLUMNS_MAX];
-
-    if (report->kind->print != NULL) {
-        (void)report->kind->print(report, NULL);
-        return;
-    }
-    const uint32_t count = order_csv(report, columns);
-
-    for (uint32_t c = 0; c < count; c++)
-        (void)fprintf(out, "%s%s", c == 0 ? "" : ",", columns[c]);
-    (void)fputs("\r\n", out);
-}
-
-/* The documents of a row as one text; free() it. NULL without memory. */
-static char *documents_cell(const json_t *row)
-{
-    json_t *by_role = json_object();
-
-    JSON_EACH (json_object_get(row, "documents"), view) {
-        const char *role = out_text_in(view, "role");
-        const bool has_text =
-            json_object_get(view, "text") != NULL && strcmp(role, MODEL_CARD_KIND) != 0;
-
-        out_append(by_role, role,
-                   json_incref(json_object_get(view, has_text ? "text" : "state")));
-    }
-    char *text = cell_text(by_role, false);
-    json_decref(by_role);
-    return text;
-}
-
-static enum tally_err print_csv_row(const struct report *report, const json_t *row)
-{
-    FILE *out = report->output->out;
-    const char *columns[COLUMNS_MAX];
-    const uint32_t count = order_csv(report, columns);
-
-    for (uint32_t c = 0; c < count; c++) {
-        char *text = strcmp(columns[c], "documents") == 0
-                         ? documents_cell(row)
-                         : cell_text(json_object_get(row, columns[c]), false);
-
-        if (text == NULL) return TALLY_E_NO_MEMORY;
-        csv_put_field(out, c, text);
-        free(text);
-    }
-    (void)fputs("\r\n", out);
-    return TALLY_OK;
-}
-
-/* ---- JSON ---- */
-
-/* Prints a value as out_json() would print it inside a document, at this indentation. */
-static enum tally_err put_json(FILE *out, const json_t *value, const char *indentation)
-{
-    char *text = value == NULL ? NULL : json_dumps(value, JSON_INDENT(2));
-    char *line = text;
-
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    for (char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
-        *end = '\0';
-        out_json_text(out, line);
-        (void)fprintf(out, "\n%s", indentation);
-    }
-    out_json_text(out, line);
-    free(text);
-    return TALLY_OK;
-}
-
-/* ---- text ---- */
-
-/* Like cell_text(), for one line of a terminal. */
-static char *line_text(const json_t *value)
-{
-    char *text = cell_text(value, true);
-
-    if (text != NULL) (void)inert_copy(text_bytes(text), false, text);
-    return text;
-}
-
-static enum tally_err print_row(const struct report *report, const json_t *row)
-{
-    FILE *out = report->output->out;
-
-    for (uint32_t c = 0; report->kind->columns[c] != NULL; c++) {
-        const char *name = report->kind->columns[c];
-        char *text = line_text(json_object_get(row, name));
-
-        if (text == NULL) return TALLY_E_NO_MEMORY;
-        if (text[0] != '\0' && c < report->kind->head)
-            (void)fprintf(out, "%s%s", c == 0 ? "" : "  ", text);
-        else if (text[0] != '\0')
-            (void)fprintf(out, "    %-13s %s\n", name, text);
-        free(text);
-        if (c + 1 == report->kind->head) (void)fputc('\n', out);
-    }
-    JSON_EACH (json_object_get(row, "documents"), view) {
-        char label[LIMIT_NAME_SIZE + 8];
-
-        (void)snprintf(label, sizeof label, "    %-13s ",
-                       json_object_get(view, "text") != NULL ? out_text_in(view, "role")
-                                                             : "document");
-        document_view_print(out, label, view, TEXT_LINES_MAX);
-    }
-    return TALLY_OK;
-}
+enum { REASON_SIZE = 256 };
 
 /* ---- coverage ---- */
 
@@ -323,6 +125,24 @@ static void print_verified(const struct report *report, const struct audit_resul
                   result->resumed > 0 ? "that state and the new records" : "every record");
 }
 
+static void print_filters(const struct report *report, FILE *to)
+{
+    const char *name;
+    json_t *filter;
+
+    if (json_object_size(report->filters) == 0) return;
+    (void)fputs("only      ", to);
+    json_object_foreach(report->filters, name, filter)
+    {
+        const char *given = json_is_string(filter) ? json_string_value(filter) : "true";
+        char *value = region_strdup(report->region, row_shorten(given, report->region));
+
+        (void)inert_copy(text_bytes(value), false, value);
+        (void)fprintf(to, " %s=%s", name, value);
+    }
+    (void)fputc('\n', to);
+}
+
 /* Prints the coverage after the rows. CSV has no field for it, so there it goes to standard
  * error. */
 static void print_covers(const struct report *report, const struct source *source,
@@ -335,10 +155,7 @@ static void print_covers(const struct report *report, const struct source *sourc
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
-    char *filters = json_object_size(report->filters) > 0 ? line_text(report->filters) : NULL;
-
-    if (filters != NULL) (void)fprintf(to, "only       %s\n", filters);
-    free(filters);
+    print_filters(report, to);
     if (report->of_moment)
         (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");
@@ -369,36 +186,110 @@ static void print_covers(const struct report *report, const struct source *sourc
         (void)fprintf(to, "unproven   %s\n", why);
 }
 
-/* ---- the whole report ---- */
+/* ---- JSON inside a document ---- */
 
-static enum tally_err print_in_format(const struct report *report, json_t *row)
+#define ROW_INDENTATION "    "
+
+/* Prints JSON text as out_json() would print it at this indentation. It overwrites `text`. */
+static void put_json_text(FILE *out, char *text, const char *indentation)
 {
-    if (report->output->json) {
-        (void)fputs(report->printed == 0 ? "\n    " : ",\n    ", report->output->out);
-        return put_json(report->output->out, row, "    ");
+    char *line = text;
+
+    for (char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        *end = '\0';
+        out_json_text(out, line);
+        (void)fprintf(out, "\n%s", indentation);
     }
-    if (report->kind->print != NULL) return report->kind->print(report, row);
-    if (report->csv) return print_csv_row(report, row);
-    document_view_rename(row, json_object_get(row, "names"));
-    return print_row(report, row);
+    out_json_text(out, line);
+}
+
+/* Likewise for a value, which it releases. */
+static enum tally_err put_json(FILE *out, json_t *value, const char *indentation)
+{
+    char *text = value == NULL ? NULL : json_dumps(value, JSON_INDENT(2));
+
+    json_decref(value);
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    put_json_text(out, text, indentation);
+    free(text);
+    return TALLY_OK;
+}
+
+/* ---- rows ---- */
+
+/* The fields of a CSV file depend only on the options, and not on whether a folder exists. */
+static bool csv_has_store(const struct report *report)
+{
+    return documents_configured(report->documents.folder) != NULL;
+}
+
+static void print_csv_header(const struct report *report)
+{
+    FILE *out = report->output->out;
+
+    if (report->kind->layout == NULL)
+        report->kind->print_csv_header(out);
+    else
+        row_print_csv_header(out, report->kind->layout, csv_has_store(report));
+}
+
+static void begin_row(struct report *report)
+{
+    if (report->output->json)
+        (void)fprintf(report->output->out, "%s\n" ROW_INDENTATION,
+                      report->printed == 0 ? "" : ",");
+    report->printed++;
+}
+
+/* Prints a row of a kind that formats its rows itself. */
+static void print_formatted(struct report *report, struct bytes entry)
+{
+    FILE *out = report->output->out;
+
+    begin_row(report);
+    if (report->output->json)
+        put_json_text(out, (char *)region_copy(report->of_row, entry).data, ROW_INDENTATION);
+    else
+        (void)fwrite(entry.data, 1, entry.size, out);
+}
+
+/* Prints a row of a kind that has a layout, unless a filter excludes it. */
+static enum tally_err print_structure(struct report *report, struct bytes entry)
+{
+    FILE *out = report->output->out;
+    struct report_documents *documents = &report->documents;
+    struct row row = {.layout = report->kind->layout, .region = report->of_row};
+    const enum tally_err err =
+        row_spool_decode(entry, row.layout, row.region, &row.members, &report->refusal);
+
+    if (err != TALLY_OK) return err;
+    if (!report->kind->uncut && !report_scope_has(report, &row)) return TALLY_OK;
+    if (documents->exists) row_read_store(&row, &documents->naming, &documents->store);
+
+    begin_row(report);
+    if (report->output->json) return put_json(out, row_json(&row), ROW_INDENTATION);
+    if (report->csv)
+        row_print_csv(out, &row, csv_has_store(report));
+    else
+        row_print(out, &row);
+    return TALLY_OK;
 }
 
 static enum tally_err print_entry(void *context, uint64_t number, struct bytes entry)
 {
     struct report *report = context;
-    json_t *row = json_loadb((const char *)entry.data, entry.size, JSON_ALLOW_NUL, NULL);
     enum tally_err err = TALLY_OK;
 
     (void)number;
-    if (row == NULL) return TALLY_E_NO_MEMORY;
-    if (report->kind->uncut || report_scope_has(report, row)) {
-        report_documents_complete(&report->documents, row);
-        err = print_in_format(report, row);
-        report->printed++;
-    }
-    json_decref(row);
+    if (report->kind->layout == NULL)
+        print_formatted(report, entry);
+    else
+        err = print_structure(report, entry);
+    region_reset(report->of_row);
     return table_check(&report->table, err, &report->refusal);
 }
+
+/* ---- the whole report ---- */
 
 static enum tally_err print_json(struct report *report, const struct source *source,
                                  const struct audit_result *result)
@@ -410,9 +301,7 @@ static enum tally_err print_json(struct report *report, const struct source *sou
     enum tally_err err = spool_each(&report->rows, print_entry, report, &report->refusal);
     if (err != TALLY_OK) return err;
     (void)fprintf(out, "%s],\n  \"covers\": ", report->printed == 0 ? "" : "\n  ");
-    json_t *covers = json_covers(report, source, result);
-    err = put_json(out, covers, "  ");
-    json_decref(covers);
+    err = put_json(out, json_covers(report, source, result), "  ");
     if (report->output->unconfirmed != NULL) (void)fputs(",\n  \"unconfirmed\": true", out);
     if (err == TALLY_OK) (void)fputs("\n}\n", out);
     return err;

@@ -8,17 +8,18 @@
  * The incidents that concern a model only through its weights, its inputs or its places name
  * nothing in the scope. They come from ledger/views/incidents.h, as those of the inventory do,
  * once the state is known. */
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "formats/event/event_extras.h"
 #include "ledger/views/place.h"
 #include "program/region.h"
 #include "report/needs.h"
 #include "report/report.h"
+#include "report/rows/row.h"
 
 bool report_scope_knows(const struct report_scope *scope, const char *text)
 {
@@ -31,20 +32,16 @@ static bool belongs(const struct report_scope *scope, const char *text)
     return text_is_below(text, scope->subject) || report_scope_knows(scope, text);
 }
 
-/* Returns whether any string in the value belongs to the scope. */
-static bool names_any(const struct report_scope *scope, const json_t *value)
+static bool text_belongs(const void *scope, const char *text)
 {
-    const char *key;
-    json_t *member;
+    return belongs(scope, text);
+}
 
-    if (json_is_string(value)) return belongs(scope, json_string_value(value));
-    JSON_EACH (value, element)
-        if (names_any(scope, element)) return true;
-    json_object_foreach((json_t *)value, key, member)
-    {
-        if (names_any(scope, member)) return true;
-    }
-    return false;
+/* Is it the scope of the environment with this name? */
+static bool is_of_environment(const struct report_scope *scope, const char *name)
+{
+    return text_begins(scope->subject, "environment/") &&
+           strcmp(scope->subject + strlen("environment/"), name) == 0;
 }
 
 static bool is_about(const struct report_scope *scope, const struct replay_item *item)
@@ -57,11 +54,10 @@ static bool is_about(const struct report_scope *scope, const struct replay_item 
     if (!of_model && event->environment != NULL && event->environment[0] != '\0')
         return strcmp(event->environment, strchr(scope->subject, '/') + 1) == 0;
     if (item->record.event.cut) return true; /* its payload is unknown */
-    json_t *payload = report_payload(item);
-    const bool about = payload == NULL || names_any(scope, payload);
+    bool named = false;
 
-    json_decref(payload);
-    return about;
+    if (event_payload_search(event, text_belongs, scope, &named) != TALLY_OK) return true;
+    return named;
 }
 
 /* Adds a subject or a hash in hexadecimal. `needs`, unless it is NULL, gets the records that
@@ -256,36 +252,27 @@ void report_scope_needs(struct report *report, struct needs *needs)
                     (struct mirror_query){MIRROR_SUBJECT, .text = "incident/", .prefix = true});
 }
 
-/* Checks only the row's own columns, because details can name things that other scopes
- * share. */
-static bool is_row_about(const struct report_scope *scope, const json_t *row)
+/* Lists and details do not count, because they can name things that other scopes share. */
+static bool is_row_about(const struct report_scope *scope, const struct row *row)
 {
-    const char *environment = out_text_or_null(row, "environment");
-    const char *key;
-    json_t *member;
+    if (scope->subject[0] == '\0') return true;
+    for (size_t i = 0; i < row->layout->count; i++) {
+        const struct row_column *column = &row->layout->columns[i];
 
-    if (environment != NULL && text_is_below(scope->subject, "environment") &&
-        strcmp(environment, strchr(scope->subject, '/') + 1) == 0)
-        return true;
-    json_object_foreach((json_t *)row, key, member)
-    {
-        if (json_is_string(member) && names_any(scope, member)) return true;
+        if (column->type != COLUMN_TEXT && column->type != COLUMN_HASH) continue;
+        const char *text = row_text(row, column);
+
+        if (column->is_environment && is_of_environment(scope, text)) return true;
+        if (belongs(scope, text)) return true;
     }
-    return scope->subject[0] == '\0';
+    return false;
 }
 
-/* Rows that are records have their time; ISO 8601 sorts as text. */
-static bool is_row_inside(const struct report *report, const json_t *row)
+bool report_scope_has(const struct report *report, const struct row *row)
 {
-    const char *time = out_text_or_null(row, "time");
+    const struct replay_item *item = row_record(row);
 
-    return time == NULL ||
-           ((!report->has_from || strcmp(time, OUT_TIME_MS(report->from_ms)) >= 0) &&
-            (!report->has_to || strcmp(time, OUT_TIME_MS(report->to_ms)) < 0));
-}
-
-bool report_scope_has(const struct report *report, const json_t *row)
-{
-    return is_row_inside(report, row) && is_row_about(&report->scopes[REPORT_MODEL], row) &&
+    if (item != NULL && !report_inside(report, item->record.time_ms)) return false;
+    return is_row_about(&report->scopes[REPORT_MODEL], row) &&
            is_row_about(&report->scopes[REPORT_ENVIRONMENT], row);
 }

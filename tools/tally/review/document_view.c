@@ -24,6 +24,11 @@ static const char *const state_words[] = {
     [DOCUMENT_VIEW_UNREADABLE] = "unreadable",
 };
 
+const char *document_view_state_word(enum document_view_state state)
+{
+    return state_words[state];
+}
+
 /* ---- reading ---- */
 
 static enum document_view_state state_named(const char *word)

@@ -43,6 +43,8 @@ struct document_views {
 struct document_view *document_view_read(const struct documents *store,
                                          const struct event_document *named, bool erased,
                                          struct arena *arena);
+/* Return the released word for a state, such as "present". */
+const char *document_view_state_word(enum document_view_state state);
 /* Return a new DocumentView of the API, or NULL if `view` is NULL. */
 struct json_t *document_view_json(const struct document_view *view);
 /* Return a new array of those. */

@@ -5,7 +5,7 @@
 #include "base/text/duration.h"
 #include "command/options.h"
 #include "governance/policy/policy_text.h"
-#include "report/report.h"
+#include "report/rows/event_details.h"
 #include "status/effects.h"
 #include "submit/confirm.h"
 #include "submit/pending.h"
@@ -212,7 +212,7 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = pending_read(cli->arguments[0], cli->arena, &pending, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    json_t *details = report_details(&(struct replay_item){
+    json_t *details = event_details_json(&(struct replay_item){
         .record.event.event = pending.event.bytes, .event = pending.event});
     json_t *object = json_pack("{s:o, s:o}", "details", details, "effects", effects_json(NULL));
 

@@ -138,5 +138,7 @@ TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work);
 /* Add the other files to that folder, and the rows to the report. Errors: those of pack_read()
  * and documents_get(), with a text in report->refusal. */
 TALLY_NODISCARD enum tally_err pack_write_page(struct report *report, const char *out);
+/* Of the rows that it adds to the report. */
+extern const struct row_layout pack_row_layout;
 
 #endif

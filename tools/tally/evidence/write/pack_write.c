@@ -239,15 +239,32 @@ const char *pack_subject_of(const struct report *report)
                                    : report->scopes[REPORT_ENVIRONMENT].subject;
 }
 
+/* What `tally report pack` prints about each subject of the pack. */
+struct pack_row {
+    const char *subject;
+    uint64_t records;   /* in the subject's history */
+    const char *proven; /* "complete" if the pack has them all, or NULL */
+};
+
+static const struct row_column columns[] = {
+    {"subject", TEXT_AT(struct pack_row, subject)},
+    {"records", NUMBER_AT(struct pack_row, records)},
+    {"proven", TEXT_AT(struct pack_row, proven)},
+};
+const struct row_layout pack_row_layout = {ROW_LAYOUT(struct pack_row, columns),
+                                           .head_count = 3};
+
 static enum tally_err add_rows(struct report *report, const struct pack *pack)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
-        err = report_add(
-            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
-                              json_integer((json_int_t)pack->subjects[i].story.records),
-                              "proven", pack->subjects[i].complete ? "complete" : ""));
+    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++) {
+        const struct pack_row row = {.subject = pack->subjects[i].name,
+                                     .records = pack->subjects[i].story.records,
+                                     .proven = pack->subjects[i].complete ? "complete" : NULL};
+
+        err = report_add(report, &row);
+    }
     return err;
 }
 

@@ -229,7 +229,7 @@ static void choose_authority(struct pack_work *work, const struct replay_item *i
 
     for (uint32_t i = 0; i < item->record.event.signers_count; i++) {
         const struct tally_hash *key_id = &item->record.event.signers[i].key_id;
-        const char *whose = out_text_or_null(work->report->keys, OUT_HEX(key_id->bytes));
+        const char *whose = report_key_owner(work->report, key_id);
 
         if (pack_work_ok(work, prover_key(work->prover, key_id, &index)))
             pack_choose(work, index);
@@ -458,12 +458,10 @@ static enum tally_err pack_end(struct report *report)
     return err;
 }
 
-static const char *const columns[] = {"subject", "records", "proven", NULL};
 static const enum event_type interval_types[] = {
     EVENT_MONITORING_REPORTED, EVENT_DEPLOYMENT_OBSERVED, EVENT_OPLOG_ANCHORED, 0};
 const struct report_kind report_pack = {.command = "report pack",
-                                        .columns = columns,
-                                        .head = 3,
+                                        .layout = &pack_row_layout,
                                         .uncut = true,
                                         .lists_adverse = true,
                                         .interval_types = interval_types,

@@ -18,9 +18,9 @@ static enum tally_err read_position(struct feed *feed, const json_t *stored, con
 {
     struct tally_hash ledger_id;
 
-    feed->position.size = report_number(json_object_get(stored, "size"));
-    feed->position.recovered_ms = report_number(json_object_get(stored, "recovered_ms"));
-    feed->position.clock_ms = report_number(json_object_get(stored, "clock_ms"));
+    feed->position.size = (uint64_t)out_number_in(stored, "size");
+    feed->position.recovered_ms = (uint64_t)out_number_in(stored, "recovered_ms");
+    feed->position.clock_ms = (uint64_t)out_number_in(stored, "clock_ms");
     if (!out_hash_in(stored, "ledger", &ledger_id) ||
         !out_hash_in(stored, "root", &feed->position.root) || feed->position.size == 0 ||
         json_object_update(feed->announced, json_object_get(stored, "announced")) != 0)

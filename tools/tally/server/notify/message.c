@@ -313,7 +313,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
     char discussed[LIMIT_NAME_SIZE + 1] = ""; /* the environment of a comment's request */
     struct text text = text_begin(line, sizeof line);
-    json_t *record = report_event(&log->report, item);
+    json_t *record = event_row_json(&log->report, item, NULL);
     json_t *data = json_pack("{s:o}", "record", record);
     enum tally_err err = TALLY_OK;
 

@@ -388,14 +388,10 @@ static enum tally_err take_event(struct witness_alerts *alerts, struct ledger_re
     const char *watched = match_watch(&alerts->watch, item, owners);
 
     if (watched == NULL && kind == NULL) return TALLY_OK;
-    (void)json_object_clear(alerts->report.keys);
-    for (uint32_t i = 0; i < item->record.event.signers_count; i++)
-        out_set_text(alerts->report.keys, OUT_HEX(item->record.event.signers[i].key_id.bytes),
-                     owners[i]);
-    json_t *record = report_event(&alerts->report, item);
+    json_t *record = event_row_json(&alerts->report, item, owners);
 
     delivery_put_quoted(&text, kind == NULL ? words : kind->words,
-                        out_text_in(record, "event"));
+                        event_type_name(item->event.type));
     delivery_put_quoted(&text, " about ", item->event.subject);
     delivery_put_quoted(&text, "; by ", out_actor(item->event.actor));
     return stage_alert(alerts, item, kind == NULL ? "watched" : kind->type, &text,

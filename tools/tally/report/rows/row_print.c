@@ -1,0 +1,154 @@
+/* Prints a row as text or CSV. Text from the log is untrusted, so it reaches the stream only
+ * through inert_copy() or csv_put_field(). */
+#include <string.h>
+
+#include "base/text/inert.h"
+#include "client/workflow/register/contents.h"
+#include "report/csv.h"
+#include "report/rows/row.h"
+
+enum { LABEL_WIDTH = 13, DOCUMENT_LINES_MAX = 10 };
+
+/* ---- text ---- */
+
+static const char *terminal_text(const struct row *row, const struct row_column *column)
+{
+    char *text = region_strdup(row->region, row_readable_text(row, column));
+
+    (void)inert_copy(text_bytes(text), false, text);
+    return text;
+}
+
+static const char *label_of(const struct row *row, const char *name)
+{
+    return region_printf(row->region, "    %-*s ", LABEL_WIDTH, name);
+}
+
+void row_print(FILE *out, const struct row *row)
+{
+    const struct row_layout *layout = row->layout;
+
+    for (size_t i = 0; i < layout->head_count; i++) {
+        const char *text = terminal_text(row, &layout->columns[i]);
+
+        if (text[0] != '\0') (void)fprintf(out, "%s%s", i == 0 ? "" : "  ", text);
+    }
+    (void)fputc('\n', out);
+    for (size_t i = layout->head_count; i < layout->count; i++) {
+        const struct row_column *column = &layout->columns[i];
+        const char *text = terminal_text(row, column);
+
+        if (text[0] != '\0') (void)fprintf(out, "%s%s\n", label_of(row, column->name), text);
+    }
+    for (size_t i = 0; i < row->documents.count; i++) {
+        const struct document_view *view = &row->documents.items[i];
+        const char *name = view->text != NULL ? view->role : "document";
+
+        document_view_show(out, label_of(row, name), view, DOCUMENT_LINES_MAX);
+    }
+}
+
+/* ---- CSV ---- */
+
+/* A line that is being written. */
+struct csv_line {
+    FILE *out;
+    size_t fields_count;
+};
+
+static void put_heading(struct csv_line *line, const char *name)
+{
+    if (line->fields_count++ > 0) (void)fputc(',', line->out);
+    (void)fputs(name, line->out);
+}
+
+static void put_headings(struct csv_line *line, const struct row_layout *layout,
+                         enum csv_group group)
+{
+    for (size_t i = 0; i < layout->count; i++)
+        if (layout->columns[i].csv_group == group) put_heading(line, layout->columns[i].name);
+}
+
+void row_print_csv_header(FILE *out, const struct row_layout *layout, bool with_store)
+{
+    struct csv_line line = {.out = out};
+
+    put_headings(&line, layout, CSV_FIRST);
+    put_headings(&line, layout, CSV_BEFORE_NAMES);
+    if (with_store) {
+        put_heading(&line, "names");
+        put_heading(&line, "documents");
+    }
+    put_headings(&line, layout, CSV_AFTER_DOCUMENTS);
+    (void)fputs("\r\n", out);
+}
+
+/* Returns "principal/p7f3=Ada Example" for each person with a name. */
+static const char *names_text(const struct row *row)
+{
+    struct row_texts pairs = {.count = 0};
+
+    MAP_EACH (&row->people.names, name) {
+        if (*name == NULL) continue;
+        REGION_APPEND(row->region, pairs.items, pairs.count,
+                      region_printf(row->region, "%s=%s", map_key(name), *name));
+    }
+    return row_texts_join(&pairs, row->region);
+}
+
+/* A model card is too long for a field. */
+static const char *text_or_state(const struct document_view *view)
+{
+    if (view->text != NULL && strcmp(view->role, MODEL_CARD_KIND) != 0) return view->text;
+    return document_view_state_word(view->state);
+}
+
+/* Returns "reason.0=TEXT file.0=present file.1=erased". */
+static const char *documents_text(const struct row *row)
+{
+    struct region *region = row->region;
+    MAP_OF(struct row_texts) by_role = {0};
+    struct row_texts pairs = {.count = 0};
+
+    for (size_t i = 0; i < row->documents.count; i++) {
+        const struct document_view *view = &row->documents.items[i];
+        struct row_texts *texts = REGION_MAP_PUT(region, &by_role, view->role);
+
+        REGION_APPEND(region, texts->items, texts->count, text_or_state(view));
+    }
+    MAP_EACH (&by_role, texts) {
+        for (size_t i = 0; i < texts->count; i++)
+            REGION_APPEND(
+                region, pairs.items, pairs.count,
+                region_printf(region, "%s.%zu=%s", map_key(texts), i, texts->items[i]));
+    }
+    return row_texts_join(&pairs, region);
+}
+
+static void put_field(struct csv_line *line, const struct row *row, const char *text)
+{
+    csv_put_field(line->out, line->fields_count++, region_strdup(row->region, text));
+}
+
+static void put_fields(struct csv_line *line, const struct row *row, enum csv_group group)
+{
+    for (size_t i = 0; i < row->layout->count; i++) {
+        const struct row_column *column = &row->layout->columns[i];
+
+        if (column->csv_group == group) put_field(line, row, row_text(row, column));
+    }
+}
+
+void row_print_csv(FILE *out, const struct row *row, bool with_store)
+{
+    struct csv_line line = {.out = out};
+
+    put_fields(&line, row, CSV_FIRST);
+    put_fields(&line, row, CSV_BEFORE_NAMES);
+    if (with_store) {
+        put_field(&line, row, names_text(row));
+        put_field(&line, row, documents_text(row));
+    }
+    put_fields(&line, row, CSV_AFTER_DOCUMENTS);
+    (void)fputs("\r\n", out);
+}
