@@ -25,8 +25,9 @@
 struct claim_check {
     struct claim *claim; /* NULL if there is no claim, or it has already failed */
     struct digest *digest;
-    uint64_t left; /* bytes remaining in the current piece */
-    size_t at;     /* bytes of the claimed digests matched so far */
+    uint64_t left;      /* bytes remaining in the current piece */
+    size_t at;          /* bytes of the claimed digests matched so far */
+    enum tally_err err; /* TALLY_E_NO_MEMORY if a piece could not be compared */
 };
 
 static int compare_path(const void *path, const void *claim)
@@ -61,7 +62,11 @@ static void compare_piece(struct claim_check *check)
     const size_t size = digest_size(check->claim->kind);
     uint8_t digest[DIGEST_SIZE_MAX];
 
-    digest_finish(check->digest, digest);
+    check->err = digest_finish(check->digest, digest);
+    if (check->err != TALLY_OK) {
+        check->claim = NULL;
+        return;
+    }
     check->left = piece_size(check->claim);
     if (claimed.size - check->at < size || memcmp(claimed.data + check->at, digest, size) != 0)
         check->claim = NULL;
@@ -271,6 +276,7 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
     if (claim_begin(reader == NULL ? NULL : reader->claims, file->path, &check))
         err = hash_open_file(hashing, fd, buffer, file, &check, &why);
     claim_end(&check, err == TALLY_OK);
+    if (err == TALLY_OK) err = check.err;
     if (err != TALLY_OK) note_failure(hashing, index, err, why.text);
     close(fd);
 }

@@ -74,7 +74,7 @@ void digest_close(struct digest *digest)
     free(digest);
 }
 
-/* The calls below can fail only with a different library than the one used for the build. */
+/* An update can fail only with a different library than the one used for the build. */
 void digest_update(struct digest *digest, const void *data, size_t size)
 {
     if (digest->context == NULL) {
@@ -86,16 +86,14 @@ void digest_update(struct digest *digest, const void *data, size_t size)
     ASSERT(ok == 1);
 }
 
-void digest_finish(struct digest *digest, uint8_t *ret_digest)
+enum tally_err digest_finish(struct digest *digest, uint8_t *ret_digest)
 {
     if (digest->context == NULL) {
         blake3_finish(&digest->blake3, ret_digest);
         blake3_begin(&digest->blake3);
-        return;
+        return TALLY_OK;
     }
-    const int finished = EVP_DigestFinal_ex(digest->context, ret_digest, NULL);
-    const int begun = EVP_DigestInit_ex(digest->context, NULL, NULL);
-
-    ASSERT(finished == 1);
-    ASSERT(begun == 1);
+    if (EVP_DigestFinal_ex(digest->context, ret_digest, NULL) != 1) return TALLY_E_NO_MEMORY;
+    if (EVP_DigestInit_ex(digest->context, NULL, NULL) != 1) return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }

@@ -7,6 +7,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/err.h>
 
 enum { DIGEST_SIZE_MAX = 64 };
 
@@ -25,7 +26,8 @@ struct digest;
 struct digest *digest_open(const struct digest_kind *kind);
 void digest_close(struct digest *digest); /* NULL is accepted */
 void digest_update(struct digest *digest, const void *data, size_t size);
-/* Write digest_size() bytes, and begin the next one. */
-void digest_finish(struct digest *digest, uint8_t *ret_digest);
+/* Write digest_size() bytes, and begin the next one. Errors: TALLY_E_NO_MEMORY, after which
+ * only digest_close() may be called. */
+TALLY_NODISCARD enum tally_err digest_finish(struct digest *digest, uint8_t *ret_digest);
 
 #endif

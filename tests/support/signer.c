@@ -239,7 +239,7 @@ static const char *digest(const char *algorithm, const char *data, size_t size, 
 
     ASSERT(state != NULL);
     digest_update(state, data, size);
-    digest_finish(state, bytes);
+    ASSERT(digest_finish(state, bytes) == TALLY_OK);
     digest_close(state);
     ASSERT(EVP_DigestUpdate(all, bytes, digest_bytes) == 1);
     bytes_hex(bytes, digest_bytes, hex);

@@ -176,7 +176,7 @@ static const char *statement_of(const char *type, const struct subject *subjects
 
         ck_assert_ptr_nonnull(digest);
         digest_update(digest, subjects[i].content, strlen(subjects[i].content));
-        digest_finish(digest, bytes);
+        ck_assert_int_eq(digest_finish(digest, bytes), TALLY_OK);
         digest_close(digest);
         bytes_hex(bytes, kind != NULL ? digest_size(kind) : 32, hex);
         add(text, "%s{\"name\":\"%s\",\"digest\":{\"%s\":\"%s\"}", i > 0 ? "," : "",

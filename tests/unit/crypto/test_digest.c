@@ -40,7 +40,7 @@ START_TEST(known_answers)
     for (int again = 0; again < 2; again++) {
         digest_update(state, "a", 1);
         digest_update(state, "bc", 2);
-        digest_finish(state, digest);
+        ck_assert_int_eq(digest_finish(state, digest), TALLY_OK);
         bytes_hex(digest, digest_size(kind), hex);
         ck_assert_str_eq(hex, rows[_i].hex);
     }

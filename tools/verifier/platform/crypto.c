@@ -92,7 +92,7 @@ void digest_update(struct digest *digest, const void *data, size_t size)
     NO_CLAIMS;
 }
 
-void digest_finish(struct digest *digest, uint8_t *ret_digest)
+enum tally_err digest_finish(struct digest *digest, uint8_t *ret_digest)
 {
     NO_CLAIMS;
 }
