@@ -126,7 +126,8 @@ foreach(program ${programs})
   tally_suites(${program} "${sources_of_${program}}" ${libraries_of_${program}})
 endforeach()
 target_link_options(test_no_memory PRIVATE
-  -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=arena_alloc,--wrap=arena_zalloc,--wrap=arena_copy,--wrap=arena_grow)
+  -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=reallocarray,--wrap=strdup
+  -Wl,--wrap=arena_strdup,--wrap=arena_extend,--wrap=arena_alloc,--wrap=arena_zalloc,--wrap=arena_copy,--wrap=arena_grow)
 target_link_options(test_client_connect PRIVATE
   -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
 target_link_options(test_trial PRIVATE -Wl,--wrap=govern_gather,--wrap=govern_change)

@@ -38,5 +38,13 @@ nm bin/tallyd | grep -q ' edwards_holds$' || fail "tallyd has no edwards_holds: 
 for file in bin/tally lib/libtally.so lib/libtally.a; do
   if nm "$file" | grep -qE ' (edwards|known_keys|hash_lanes)_'; then fail "$file contains code of node/fastpath"; fi
 done
+# libtally runs in other people's processes, so it neither contains nor imports an exit after a failed allocation.
+nm bin/tally | grep -q ' alloc_stop$' || fail "tally has no alloc_stop: update this check"
+exits='_?exit|_Exit|quick_exit|v?errx?|alloc_stop\w*|(alloc|arena|pointer)_or_stop|region_(open|z?alloc|copy|strdup|printf|extend|map_put)'
+for file in lib/libtally.so lib/libtally.a; do
+  found=$(nm "$file" | grep -E " ($exits)([@.].*)?\$" || true)
+  [ -z "$found" ] || fail "$file can end the process: $found"
+done
+if objdump -r lib/libtally.a | grep -qw alloc_on_failure; then fail "libtally sets a handler for failed allocations"; fi
 [ "$failed" -eq 0 ] && echo "exports: $(wc -l <<<"$exported") functions, all tally_*"
 exit "$failed"

@@ -5,7 +5,7 @@ The compiler refuses an arena's own functions inside ALLOCATED() and allocated()
 express: any other function that takes an arena, a result that is first stored in a variable, and ASSERT(). It follows
 a value through one assignment within one function. It also refuses assertions on malloc(), and casts to a region.
 
-Usage: exits.py [ROOT]. Prints each fault as file:line; the exit status is 1 if there is one."""
+Prints each fault as file:line; the exit status is 1 if there is one."""
 import pathlib
 import re
 import sys
@@ -66,20 +66,24 @@ def faults_in(code: str, arena_functions: set[str]) -> Iterator[tuple[int, str]]
                     yield check.start(), f"{check[1]}() ends the process if {call[1]}() fails; return the error, or use a region"
 
 
-def main() -> int:
-    root = pathlib.Path(sys.argv[1]) if len(sys.argv) > 1 else pathlib.Path(__file__).resolve().parents[2]
+def check_tree(root: pathlib.Path) -> Iterator[str]:
+    """Yield a line for each fault in the product's sources."""
     sources = {path.relative_to(root): code_of(path)
                for top in ("lib", "node", "tools") for path in sorted((root / top).rglob("*.[ch]"))}
     declared = {name for path, code in sources.items() if path.suffix == ".h" for name in TAKES_ARENA.findall(code)}
-    status = 0
     for path, code in sources.items():
         if path.is_relative_to("lib/program"):
             continue
         for offset, text in faults_in(code, ARENA_MACROS | declared | set(TAKES_ARENA.findall(code))):
             line = code.count("\n", 0, offset) + 1
-            print(f"{path}:{line}: {text}")
-            status = 1
-    return status
+            yield f"{path}:{line}: {text}"
+
+
+def main() -> int:
+    faults = list(check_tree(pathlib.Path(__file__).resolve().parents[2]))
+    for fault in faults:
+        print(fault)
+    return 1 if faults else 0
 
 
 if __name__ == "__main__":

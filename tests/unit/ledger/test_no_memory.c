@@ -1,14 +1,26 @@
 /* Goal: a failed allocation gives an error or a clean stop, and never an assertion, a different
  * record or a wrong yes. Method: the process forks at each allocation. In the child that one
  * allocation fails, and its exit code reports the outcome. */
+#include <jansson.h>
+#include <openssl/crypto.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <tally/receipt.h>
+#include <tally/record.h>
+#include <tally/workflow.h>
 #include <unistd.h>
 
+#include "artifact/manifest.h"
+#include "base/count.h"
+#include "crypto/digest.h"
 #include "crypto/hash.h"
+#include "ledger/storage/entries.h"
 #include "program/allocated.h"
+#include "program/region.h"
 #include "support/check_main.h"
+#include "support/folder.h"
 #include "support/ledger/ledger_history.h"
 #include "support/ledger/legacy_run.h"
 #include "support/ledger/paper_ledger.h"
@@ -18,11 +30,13 @@ enum { WRONG = 100, SILENT = 101 }; /* exit codes */
 
 static bool forks, in_arenas, is_child;
 static unsigned failures, stops;
+static unsigned countdown; /* unless 0, this allocation from now fails, without a fork */
 
 static bool fails(void)
 {
     int status = 0;
 
+    if (countdown > 0) return --countdown == 0;
     if (!forks) return false;
     forks = false;
     const pid_t child = fork();
@@ -51,6 +65,12 @@ static bool fails(void)
 WRAP(void *, malloc, true, (size_t size), (size))
 WRAP(void *, calloc, true, (size_t count, size_t size), (count, size))
 WRAP(void *, realloc, true, (void *old, size_t size), (old, size))
+WRAP(void *, reallocarray, true, (void *old, size_t count, size_t size), (old, count, size))
+WRAP(char *, strdup, true, (const char *text), (text))
+WRAP(char *, arena_strdup, in_arenas, (struct arena * arena, const char *text), (arena, text))
+WRAP(bool, arena_extend, in_arenas,
+     (struct arena * arena, void *items, uint32_t count, size_t size),
+     (arena, items, count, size))
 WRAP(void *, arena_alloc, in_arenas, (struct arena * arena, size_t size), (arena, size))
 WRAP(void *, arena_zalloc, in_arenas, (struct arena * arena, size_t count, size_t size),
      (arena, count, size))
@@ -60,12 +80,40 @@ WRAP(void *, arena_grow, in_arenas,
 WRAP(struct bytes, arena_copy, in_arenas, (struct arena * arena, struct bytes bytes),
      (arena, bytes))
 
+static void *libcrypto_malloc(size_t size, const char *file, int line)
+{
+    (void)file;
+    (void)line;
+    return mock_malloc(size);
+}
+
+/* This must precede the constructor with which libtally initialises libcrypto. */
+__attribute__((constructor(101))) static void replace_libcrypto_malloc(void)
+{
+    if (CRYPTO_set_mem_functions(libcrypto_malloc, NULL, NULL) != 1) abort();
+}
+
+/* Each test starts as a program that is no node. */
+static void reset(void)
+{
+    failures = stops = countdown = 0;
+    forks = in_arenas = false;
+    alloc_on_failure(NULL);
+}
+
 static void end(bool good)
 {
     forks = false;
     if (is_child) _exit(good ? 0 : WRONG);
     ck_assert(good);
     ck_assert_uint_gt(failures, 0);
+}
+
+/* Ends a sweep in which no child may have stopped. Only a child may have had an error. */
+static void end_without_stops(enum tally_err err, bool is_right)
+{
+    end(err == TALLY_OK ? is_right : is_child);
+    ck_assert_uint_eq(stops, 0);
 }
 
 static void expect_message(const char *line)
@@ -101,7 +149,6 @@ START_TEST(a_node_stops_or_derives_the_same_records)
     }
     ck_assert_int_eq(apply_all(&history, stores[0], &expected), TALLY_OK);
     alloc_stop_for_node(expect_message);
-    in_arenas = false;
     forks = true;
     const enum tally_err err = apply_all(&history, stores[1], &root);
 
@@ -134,9 +181,195 @@ START_TEST(a_verifier_fails_or_gives_the_same_answer)
     const bool same = err == TALLY_OK && status->answer.answer == said.answer;
 
     tally_status_free(status);
-    end(same || (is_child && err != TALLY_OK));
-    ck_assert_uint_eq(stops, 0);
+    end_without_stops(err, same);
     stage_run_close(&run);
+}
+END_TEST
+
+START_TEST(a_receipt_is_verified_and_printed_or_fails)
+{
+    static struct paper paper;
+    const struct fixture_spec spec = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR};
+    struct tally_receipt *receipt = NULL;
+    enum tally_verdict verdict;
+    char *json = NULL;
+
+    paper_open(&paper, 3);
+    const struct bytes event = fixture_event(&paper.fixture, &spec);
+    const uint64_t index = paper_events(&paper, FIXTURE_AUTHOR, &event, 1, true);
+
+    (void)paper_boundary(&paper);
+    const struct bytes proof = paper_receipt(&paper, index, PAPER_EVERYBODY);
+    const struct bytes trust = paper_trust(&paper, 0);
+
+    forks = in_arenas = true;
+    enum tally_err err = tally_receipt_verify(trust.data, trust.size, proof.data, proof.size,
+                                              NULL, &verdict, &receipt, NULL);
+
+    if (err == TALLY_OK)
+        err = tally_record_json(receipt->record, receipt->record_size, &json, NULL);
+    /* The text is not compared, because a member that Jansson cannot allocate is left out. */
+    end_without_stops(err, json != NULL && receipt->index == index);
+    tally_record_json_free(json);
+    tally_receipt_free(receipt);
+    paper_close(&paper);
+}
+END_TEST
+
+static enum tally_err sign_with(void *key, const uint8_t *message, size_t size,
+                                uint8_t ret_signature[64], struct tally_diag *diag)
+{
+    (void)diag;
+    sign_detached(key, message, size, ret_signature);
+    return TALLY_OK;
+}
+
+START_TEST(an_event_is_made_and_signed_or_fails)
+{
+    static struct fixture fixture;
+    struct sign_key *key = &fixture.people[FIXTURE_ADMIN];
+    const struct tally_signer signer = {
+        .name = "admin", .public_key = key->public_key, .sign = sign_with, .context = key};
+    const struct tally_option options[] = {{"principal", "p1"}, {"kind", "human"}};
+    const struct tally_workflow workflow = {.command = "principal register",
+                                            .options = options,
+                                            .options_count = COUNT(options),
+                                            .signers = &signer,
+                                            .signers_count = 1};
+    struct tally_batch *batch = NULL;
+    char *event = NULL;
+
+    fixture_open(&fixture, 3);
+    const struct bytes trust = paper_trust_of(&fixture, 0);
+
+    forks = in_arenas = true;
+    enum tally_err err = tally_workflow_make(NULL, &workflow, &event, NULL);
+    const char *const events[] = {event};
+
+    if (err == TALLY_OK)
+        err = tally_batch_sign(trust.data, trust.size, events, 1, &signer, 1, &batch, NULL);
+    end_without_stops(err, batch != NULL && memmem(batch->data, batch->size, "principal/p1",
+                                                   strlen("principal/p1")) != NULL);
+    tally_batch_free(batch);
+    tally_event_free(event);
+    fixture_close(&fixture);
+}
+END_TEST
+
+/* libcrypto allocates for each piece of a file. A failure there is no mismatch. This test
+ * does not fork, because a child would move its parent's position in the file. */
+START_TEST(a_true_claim_about_a_file_holds_or_fails)
+{
+    struct tally_hash pieces[2];
+    struct claim claim = {.path = "weights",
+                          .kind = digest_kind("sha256", strlen("sha256")),
+                          .piece_size = 3,
+                          .digests = bytes_of(pieces, sizeof pieces)};
+    const struct manifest_reader reader = {.claims = &(struct claims){&claim, 1}};
+    struct hash_state state;
+    char folder[256], path[512];
+
+    hash_begin(&state);
+    hash_update(&state, "abc", 3);
+    hash_finish(&state, &pieces[0]);
+    pieces[1] = pieces[0];
+    folder_make(folder, sizeof folder);
+    (void)snprintf(path, sizeof path, "%s/weights", folder);
+    FILE *file = fopen(path, "we");
+
+    ck_assert_ptr_nonnull(file);
+    ck_assert_int_ge(fputs("abcabc", file), 0);
+    ck_assert_int_eq(fclose(file), 0);
+    digest_close(digest_open(claim.kind)); /* libcrypto initialises itself */
+
+    for (bool has_failed = true; has_failed;) {
+        struct tally_manifest manifest = {0};
+
+        claim.holds = false;
+        countdown = ++failures;
+        const enum tally_err err =
+            manifest_read_with(folder, &reader, NULL, NULL, &manifest, NULL);
+
+        has_failed = countdown == 0;
+        countdown = 0;
+        ck_assert(err == TALLY_OK ? claim.holds : has_failed);
+        tally_manifest_free(&manifest);
+    }
+    ck_assert_uint_gt(failures, 1);
+    folder_remove(folder);
+}
+END_TEST
+
+START_TEST(the_keys_of_the_state_are_complete_or_exceed_the_limit)
+{
+    static struct stage_run run;
+    const struct entry_key everything = {.family = ENTRY_STATE};
+    struct entry_keys all, keys = {.count = 0};
+    enum tally_err err = TALLY_E_NO_MEMORY;
+
+    stage_run_open_level(&run, LEVEL_ROOT_KEYS);
+    struct entries entries = entries_stored(run.run.store, run.run.fixture.arena, NULL);
+
+    ck_assert_int_eq(entry_keys(&entries, &everything, &all), TALLY_OK);
+    ck_assert_uint_gt(all.count, 1);
+    for (size_t limit = 1; err == TALLY_E_NO_MEMORY; limit += 16) {
+        ck_assert_int_eq(arena_open(limit, &entries.arena), TALLY_OK);
+        err = entry_keys(&entries, &everything, &keys);
+        arena_close(entries.arena);
+    }
+    ck_assert_int_eq(err, TALLY_OK);
+    ck_assert_uint_eq(keys.count, all.count);
+    stage_run_close(&run);
+}
+END_TEST
+
+START_TEST(an_arena_with_a_limit_does_not_stop_even_a_node)
+{
+    enum { LIMIT = 1024 };
+    struct arena *arena = NULL;
+
+    alloc_stop_for_node(expect_message);
+    forks = true;
+    enum tally_err err = arena_open(LIMIT, &arena);
+
+    if (err == TALLY_OK && arena_alloc(arena, LIMIT) == NULL) err = TALLY_E_NO_MEMORY;
+    end_without_stops(err, err == TALLY_OK && arena_alloc(arena, 1) == NULL);
+    arena_close(arena);
+}
+END_TEST
+
+START_TEST(a_region_stops_at_every_failure)
+{
+    enum { WIDTH = 100000 }; /* more than a chunk, so that region_printf() calls malloc() */
+    MAP_OF(int) map = {0};
+    int *items = NULL;
+    uint32_t count = 0;
+
+    alloc_stop_for_node(expect_message);
+    alloc_on_failure(NULL); /* only the message is a node's */
+    forks = in_arenas = true;
+    struct region *region = region_open();
+    const char *key = region_strdup(region, "key");
+    const char *wide = region_printf(region, "%*s", WIDTH, key);
+    const struct bytes copy = region_copy(region, bytes_of(key, 2));
+    const int *zero = region_zalloc(region, 1, sizeof *zero);
+
+    (void)region_alloc(region, 1);
+    *REGION_MAP_PUT(region, &map, key) = 7;
+    for (int i = 0; i < 4; i++) REGION_APPEND(region, items, count, i);
+    count--;
+    const int *pushed = REGION_PUSH(region, items, count);
+
+    end(!is_child);
+    ck_assert_uint_eq(stops, failures);
+    ck_assert_uint_eq(strlen(wide), WIDTH);
+    ck_assert_str_eq((const char *)copy.data, "ke");
+    ck_assert_int_eq(*zero, 0);
+    ck_assert_int_eq(*MAP_GET(&map, "key"), 7);
+    ck_assert_int_eq(items[2], 2);
+    ck_assert_ptr_eq(pushed, &items[3]);
+    ck_assert_int_eq(*pushed, 0);
+    region_close(region);
 }
 END_TEST
 
@@ -145,8 +378,15 @@ int main(void)
     Suite *suite = suite_create("no memory");
     TCase *tcase = tcase_create("all");
 
+    json_set_alloc_funcs(mock_malloc, free);
+    tcase_add_checked_fixture(tcase, reset, NULL);
     tcase_add_loop_test(tcase, a_verifier_fails_or_gives_the_same_answer, 0, 4);
-    /* This comes last, because the process remains a node. */
+    tcase_add_test(tcase, a_receipt_is_verified_and_printed_or_fails);
+    tcase_add_test(tcase, an_event_is_made_and_signed_or_fails);
+    tcase_add_test(tcase, a_true_claim_about_a_file_holds_or_fails);
+    tcase_add_test(tcase, the_keys_of_the_state_are_complete_or_exceed_the_limit);
+    tcase_add_test(tcase, an_arena_with_a_limit_does_not_stop_even_a_node);
+    tcase_add_test(tcase, a_region_stops_at_every_failure);
     tcase_add_test(tcase, a_node_stops_or_derives_the_same_records);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
