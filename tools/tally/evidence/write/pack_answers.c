@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/verdict.h"
@@ -18,85 +17,34 @@
 
 /* ---- what was live when the interval began ----------------------------------------------- */
 
-static void remove_live(struct pack_live *live, uint32_t at)
-{
-    live->count--;
-    memmove(&live->items[at], &live->items[at + 1], (live->count - at) * sizeof *live->items);
-}
-
-/* Ends the newest deployment with this name and artifact, as the rules do. */
-static void end_deployment(struct pack_live *live, const struct event_deployment *ended)
-{
-    for (uint32_t i = live->count; i-- > 0;) {
-        if (hash_equal(&live->items[i].root, &ended->manifest_root) &&
-            strcmp(live->items[i].name, ended->deployment) == 0) {
-            remove_live(live, i);
-            return;
-        }
-    }
-}
-
-/* The item replaces an earlier deployment of its version. A rollback names no version, so it
- * may leave an item too many, which only adds a verdict. */
-static void add_live(struct pack_work *work, struct pack_live *live, struct pack_live_item item)
-{
-    struct region *region = work->report->region;
-
-    for (uint32_t i = live->count; item.version != NULL && i-- > 0;)
-        if (text_same(live->items[i].version, item.version)) remove_live(live, i);
-    item.name = region_strdup(region, item.name);
-    REGION_APPEND(region, live->items, live->count, item);
-}
-
 static void learn_alias(struct pack_work *work, const struct event *event, uint64_t index)
 {
     char place[2 * LIMIT_SUBJECT_SIZE];
 
     (void)snprintf(place, sizeof place, "%s@%s", event->subject, event->alias.alias);
-    struct pack_live *live = REGION_MAP_PUT(work->report->region, &work->live, place);
+    uint64_t *set_by = REGION_MAP_PUT(work->report->region, &work->aliases, place);
 
-    live->count = 0;
-    if (event->type == EVENT_ALIAS_SET)
-        add_live(work, live, (struct pack_live_item){.index = index, .name = ""});
-}
-
-static void learn_deployment(struct pack_work *work, const struct event *event, uint64_t index)
-{
-    const struct event_deployment *payload = &event->deployment;
-    struct region *region = work->report->region;
-    struct pack_live *live = REGION_MAP_PUT(region, &work->live, event->subject);
-    struct pack_live_item next = {.index = index, .name = payload->deployment};
-
-    if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        live->started = region_strdup(region, payload->version);
-    } else if (event->type == EVENT_DEPLOYMENT_ACTIVATED) {
-        if (payload->mode == 0) live->count = 0;
-        next.root = payload->manifest_root;
-        next.version = live->started;
-        add_live(work, live, next);
-    } else if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) {
-        end_deployment(live, payload);
-        next.root = payload->to_root;
-        add_live(work, live, next);
-    } else if (event->type == EVENT_DEPLOYMENT_RETIRED) {
-        end_deployment(live, payload);
-    }
+    *set_by = event->type == EVENT_ALIAS_SET ? index : 0;
 }
 
 void pack_learn_live(struct pack_work *work, const struct replay_item *item)
 {
     const struct event *event = &item->event;
+    const struct service_record record = {item->record.index, item->record.time_ms};
 
     if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED)
-        learn_alias(work, event, item->record.index);
-    else if (event->type >= EVENT_DEPLOYMENT_STARTED && event->type <= EVENT_DEPLOYMENT_RETIRED)
-        learn_deployment(work, event, item->record.index);
+        learn_alias(work, event, record.index);
+    else
+        (void)pack_work_ok(work, service_periods_add(&work->periods, record, event));
 }
 
 void pack_choose_live(struct pack_work *work)
 {
-    MAP_EACH (&work->live, live)
-        for (uint32_t i = 0; i < live->count; i++) pack_choose(work, live->items[i].index);
+    MAP_EACH (&work->periods.endpoints, endpoint)
+        for (uint32_t i = 0; i < endpoint->live.count; i++)
+            pack_choose(work, endpoint->live.items[i]->from.index);
+    MAP_EACH (&work->aliases, set_by)
+        if (*set_by != 0) pack_choose(work, *set_by);
 }
 
 /* ---- the records of an answer ------------------------------------------------------------ */
@@ -248,10 +196,9 @@ static void choose_for_environment(struct pack_work *work)
             choose_for_version(work, item.event.deployment.version, environment);
         if (item.event.type == EVENT_ALIAS_SET)
             choose_for_version(work, item.event.alias.version, environment);
-        if (item.event.type == EVENT_DEPLOYMENT_ACTIVATED)
-            choose_for_artifact(work, &item.event.deployment.manifest_root, environment);
-        if (item.event.type == EVENT_DEPLOYMENT_ROLLED_BACK)
-            choose_for_artifact(work, &item.event.deployment.to_root, environment);
+        const struct tally_hash *made_live = service_made_live(&item.event);
+
+        if (made_live != NULL) choose_for_artifact(work, made_live, environment);
     }
     if (work->err == TALLY_OK)
         work->err = report_serving_visit(work->report, choose_for_target);

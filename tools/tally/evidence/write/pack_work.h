@@ -12,6 +12,7 @@
 #include "evidence/write/prover.h"
 #include "formats/event/erasure_index.h"
 #include "formats/record/proof_extra.h"
+#include "ledger/views/service_periods.h"
 #include "report/report.h"
 
 enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
@@ -20,17 +21,6 @@ enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
 struct pack_asked {
     const char *version, *environment;
     struct tally_hash root;
-};
-
-/* What was live at an endpoint, or behind an alias, when the interval began. */
-struct pack_live {
-    uint32_t count;
-    struct pack_live_item {
-        uint64_t index; /* of the record that made it live */
-        struct tally_hash root;
-        const char *name, *version; /* of a deployment; the version is NULL if it is unknown */
-    } *items;
-    const char *started; /* the version of the newest rollout */
 };
 
 struct pack_work {
@@ -56,7 +46,8 @@ struct pack_work {
     bool changes_used;               /* another version was registered after them */
     bool registered;                 /* the pack's version was registered */
     struct tally_hash root;          /* its manifest root from then on */
-    MAP_OF(struct pack_live) live;   /* by endpoint or alias */
+    struct service_periods periods;  /* until the interval began */
+    MAP_OF(uint64_t) aliases;        /* the record that had set each by then; 0: removed */
     MAP_OF(struct pack_asked) asked; /* by status file */
     struct spool proofs; /* the status files, numbered by their position in `proof_names` */
     const char **proof_names;

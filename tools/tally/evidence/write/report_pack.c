@@ -31,6 +31,9 @@ static enum tally_err work_open(struct report *report)
     work->report = report;
     work->uses = (struct pack_in_use){
         .version = report->subject, .edition = PACK_EDITION, .region = report->region};
+    /* A period too many only adds a verdict, but a missing one would hide a version. */
+    work->periods = (struct service_periods){.arena = region_arena(report->region),
+                                             .keeps_ambiguous = true};
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
