@@ -24,6 +24,9 @@ enum { MODELS_PAGE_MAX = 200 };
  * A page can be short or empty without being the last, because each has a bound on its work.
  * It has `partial` if it may lack incidents, because the mirror is not available. */
 enum tally_err models_records(struct call *call);
+/* {versions}: those that were live at `endpoint` before the record `to`, and at `time_ms`. Each
+ * bound may be absent or 0. A rollback's target is omitted if it was never rolled out there. */
+enum tally_err models_live_then(struct call *call);
 /* {ENVIRONMENT: {answer, request, rejection}} for `version` and the names in `environments`,
  * which are separated by commas. `answer` is the output of `tally check --json`. */
 enum tally_err models_states(struct call *call);

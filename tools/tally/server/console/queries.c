@@ -294,6 +294,9 @@ const struct route console_queries[] = {
     OF_NODES("/api/ledger", answer_ledger),
     OF_NODES("/api/lineage", reads_lineage, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES(
+        "/api/live-then", models_live_then,
+        WITH(NEEDS("endpoint", API_TEXT), MAY("to", API_NUMBER), MAY("time_ms", API_NUMBER))),
+    OF_NODES(
         "/api/log", answer_log,
         WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
     OF_NODES("/api/names", answer_names),
