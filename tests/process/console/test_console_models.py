@@ -358,6 +358,41 @@ def queries(url):
     check(get(url + "api/version?version=model/scorer/version/99")[0] == 404, "a missing version")
 
 
+def live_in_the_past(url: str) -> None:
+    """Versions 1, 2 and 3 replaced each other at north, and version 3 was then rolled back."""
+
+    def live(bound: str) -> list[str]:
+        versions = json.loads(get(f"{url}api/live-then?endpoint=endpoint/north&{bound}")[1])["versions"]
+        return [version.removeprefix("model/scorer/version/") for version in versions]
+
+    query = "records?subject=endpoint/north&type=deployment.activated,deployment.rolled_back"
+    changes = [row["record"] for row in reversed(json.loads(get(f"{url}api/{query}")[1])["records"])]
+    before = [live(f"to={record['index']}") for record in changes]
+    check(before == [[], ["1"], ["2"], ["3"]], f"before each change, {before} were live")
+    after = [live(f"time_ms={record['time_ms']}") for record in changes]
+    check(after == [["1"], ["2"], ["3"], ["2"]], f"at the time of each change, {after} were live")
+    check(get(url + "api/live-then?endpoint=model/scorer")[0] == 400, "a model is taken for an endpoint")
+
+
+def incidents_at_an_endpoint(pages: Pages, ledger: Ledger, url: str) -> None:
+    """Each incident concerns what was live at its opening, on its own page and in the model's history."""
+
+    def incident(name: str) -> None:
+        ledger.record("officer", "incident open", incident=name, severity="low", kind="outage", about="endpoint/north")
+
+    incident("restored")
+    incident("unchanged")
+    ledger.record("deployer", "deploy start", endpoint="north", version="scorer/1")
+    ledger.record("deployer", "deploy activate", "--add", endpoint="north", root="v1")
+    incident("both")
+    ledger.publish()
+    rows = json.loads(get(f"{url}api/records?subject=model/scorer&related=1&type=incident.opened")[1])["records"]
+    concerns = {row["record"]["event"]["event"]["subject"]: row["concerns"] for row in rows}
+    for name, below in ("slow", "/version/1"), ("restored", "/version/2"), ("unchanged", "/version/2"), ("both", ""):
+        check(concerns[f"incident/{name}"] == f"model/scorer{below}", f"the incidents concern {concerns}")
+    pages.open("subject/incident%2Fslow", "scorer 1", "It was live at the endpoint")
+
+
 def incidents(ledger, url):
     """The history has the incidents of inputs and environments, like the report of the model's changes."""
     for name, about in ("leak", "dataset/new"), ("heat", "environment/production"), ("unused", "dataset/export"):
@@ -425,6 +460,7 @@ def main():
             make_history(ledger)
             with ledger.console() as url, Browser() as browser:
                 queries(url)
+                live_in_the_past(url)
                 browser.look(1200, 4000)  # everything is in view, and therefore loads
                 browser.call("Page.navigate", url=url + "#/model/scorer")
                 browser.click("#use-local")
@@ -433,6 +469,7 @@ def main():
                     part(Pages(browser))
                 incidents(ledger, url)
                 indirect_incidents(Pages(browser))
+                incidents_at_an_endpoint(Pages(browser), ledger, url)
                 people_and_recipes(Pages(browser), ledger)
                 chain(ledger, url)
                 purpose_after_compromise(Pages(browser), ledger)

@@ -153,6 +153,7 @@ ROUTES = [
     Read("/api/inherited", "?subject=dataset/suspect", "inherited"),
     Read("/api/ledger", "", "demo"),
     Read("/api/lineage", f"?subject={CHAT_VERSION}", CHAT_VERSION),
+    Read("/api/live-then", "?endpoint=endpoint/chat", CHAT_VERSION),
     Read("/api/log", f"?subject={CHAT_VERSION}", CHAT),
     Read("/api/names", "", "Example"),
     Read("/api/nodes", "", "n2"),

@@ -1,6 +1,7 @@
 // The notice about open incidents on the page of a subject. Models and versions have their own, in setbacks.js.
-import { every, registrationsOf } from '../api.js';
+import { every } from '../api.js';
 import { openIncidents } from './attention.js';
+import { incidentFilter } from './incident-links.js';
 import { subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { callout, h } from '../ui/ui.js';
@@ -9,40 +10,6 @@ import { ago, word } from '../ui/words.js';
 /** @typedef {any} Row A record as rowOf() returns it. */
 
 const UNFOLDED = 3;
-
-/** @param {any} row A row of `tally status`. @param {string} incident */
-export const warnsOf = (row, incident) =>
-  row.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${incident} `));
-
-/** Whether a record names an incident, in its payload or as its cause. @param {Row} row @param {Row[]} own Its records. */
-export const namesIncident = (row, own) =>
-  row.payload.incident === own[0].subject ||
-  (row.event.refs ?? []).some((/** @type {any} */ ref) => ref.rel === 'REL_CAUSED_BY' && own.some(({ hash }) => hash === ref.event_hash));
-
-const LOOK_UPS_MAX = 4; // each takes two requests in turn, so a long chain is read as one list
-
-/**
- * The subjects whose incidents are also those of this one: other names of its content, its sources and its environment.
- * @param {string} subject @param {Row[]} rows
- */
-async function relatives(subject, rows) {
-  const found = new Set([subject]);
-  const registration = rows.find((row) => row.subject === subject && row.type.endsWith('.registered'));
-  if (registration?.payload.environment) found.add(`environment/${registration.payload.environment}`);
-  if (!registration?.root) return found;
-  const { type } = registration;
-  /** @type {Row[] | undefined} */
-  let all;
-  for (const name of found) {
-    if (found.size > LOOK_UPS_MAX) all ??= (await every({ type })).filter((row) => row.allowed);
-    const own = all ?? (await every({ subject: name, type }));
-    const { root, payload } = own.find((row) => row.allowed && row.subject === name) ?? {};
-    for (const source of payload?.derived_from ?? []) found.add(source);
-    if (!root) continue;
-    for (const row of all?.filter((one) => one.root === root) ?? (await registrationsOf(root, type))) found.add(row.subject);
-  }
-  return found;
-}
 
 /** @param {ReturnType<typeof openIncidents>[number]} incident @param {string} subject */
 const line = ({ row, severity, status, update }, subject) =>
@@ -58,18 +25,10 @@ async function readOpen(subject, rows, serving) {
   const records = (await every({ subject: 'incident' })).filter((row) => row.allowed);
   const open = openIncidents(records);
   if (open.length === 0) return open;
-  const names = await relatives(subject, rows);
-  const here = serving.filter((row) => row.endpoint === subject || `environment/${row.environment}` === subject);
+  const concerns = await incidentFilter(subject, rows, serving);
   const isDirect = (/** @type {{row: Row}} */ { row }) => Number(row.payload.about === subject);
   open.sort((a, b) => isDirect(b) - isDirect(a));
-  return open.filter(({ row: { subject: incident, payload } }) => {
-    const own = records.filter((row) => row.subject === incident);
-    return (
-      names.has(payload.about) ||
-      here.some((row) => row.endpoint === payload.about || warnsOf(row, incident)) ||
-      rows.some((row) => namesIncident(row, own))
-    );
-  });
+  return open.filter(({ row }) => concerns(row, records.filter((one) => one.subject === row.subject)));
 }
 
 /**

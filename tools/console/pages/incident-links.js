@@ -1,0 +1,142 @@
+// The links between incidents and other subjects, for the page of an incident and for the notice on a subject's page.
+//
+// The server's views say what was live at an endpoint, what uses a subject, and about which incidents a check warns.
+// This module joins their answers with the links that single records state. The results are unverified responses.
+import { askJson, askRoute, every, registrationsOf } from '../api.js';
+import { hasUsers } from './impact.js';
+import { isVersion, modelOf, newestVersions } from './registry.js';
+
+/** @typedef {any} Row A record as rowOf() returns it. */
+/** @typedef {any} Place A row of `tally status`. */
+
+const MODEL_VERSIONS = 20; // the newest ones, for an incident about a model
+const LOOK_UPS_MAX = 4; // each takes two requests in turn, so a long chain is read as one list
+
+/** @param {Place} place @param {string} incident */
+const warnsOf = (place, incident) =>
+  place.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${incident} `));
+
+/** @param {Place} place @param {string} subject An endpoint or an environment. */
+const isAt = (place, subject) => place.endpoint === subject || `environment/${place.environment}` === subject;
+
+/**
+ * Whether a record names an incident, in its payload or as its cause.
+ * @param {Row} row @param {Row[]} own The incident's records.
+ */
+export function namesIncident(row, own) {
+  if (row.payload.incident === own[0].subject) return true;
+  /** @type {{rel: string, event_hash: string}[]} */
+  const refs = row.event.refs ?? [];
+  return refs.some((ref) => ref.rel === 'REL_CAUSED_BY' && own.some(({ hash }) => hash === ref.event_hash));
+}
+
+// ---- from an incident to its versions ----
+
+/**
+ * The versions that were live at an endpoint when the incident occurred.
+ * @param {string} endpoint @param {Row} opened @returns {Promise<string[]>}
+ */
+async function liveThen(endpoint, opened) {
+  const occurred = Math.min(Number(opened.payload.occurred_ms ?? 0), Number(opened.time)); // 0: it is unknown
+  const { versions } = await askJson('live-then', { endpoint, to: opened.index, time_ms: occurred });
+  return versions;
+}
+
+/**
+ * The versions that the subject of an incident stands for, and the reason.
+ * @param {Row} opened @param {Place[]} serving @returns {Promise<{versions: string[], reason: string}>}
+ */
+export async function versionsAbout(opened, serving) {
+  const about = opened.payload.about ?? '';
+  if (isVersion(about)) return { versions: [about], reason: 'The incident is about this version.' };
+  if (/^endpoint\/[^/]+$/.test(about)) {
+    const versions = await liveThen(about, opened);
+    return { versions, reason: 'It was live at the endpoint at the time of the incident.' };
+  }
+  if (about.startsWith('environment/')) {
+    const versions = serving.filter((place) => isAt(place, about)).map((place) => place.version);
+    return { versions, reason: 'It is serving in the environment.' };
+  }
+  if (/^model\/[^/]+$/.test(about)) {
+    const served = serving.map((place) => place.version).filter((version) => modelOf(version) === about);
+    const newest = (await newestVersions(about, MODEL_VERSIONS)).map((row) => row.subject);
+    return { versions: [...served, ...newest], reason: 'The incident is about its model.' };
+  }
+  return { versions: [], reason: '' };
+}
+
+/**
+ * The versions that an incident affects, each with the first reason that applies.
+ * @param {string} incident
+ * @param {{versions: string[], reason: string}} direct The result of versionsAbout().
+ * @param {Row[]} named The records that name the incident. A rollback has the version `from`.
+ * @param {Place[]} serving
+ */
+export function affectedVersions(incident, direct, named, serving) {
+  /** @type {Map<string, string>} */
+  const reasons = new Map();
+  const add = (/** @type {string} */ subject, /** @type {string} */ reason) => {
+    if (isVersion(subject) && !reasons.has(subject)) reasons.set(subject, reason);
+  };
+  for (const version of direct.versions) add(version, direct.reason);
+  for (const row of named) {
+    if (row.from) add(row.from, 'A rollback names the incident.');
+    else add(row.subject, 'A finding names the incident.');
+  }
+  for (const place of serving) {
+    if (warnsOf(place, incident)) add(place.version, 'The ledger warns about the incident.');
+  }
+  return reasons;
+}
+
+/**
+ * The first versions that use a subject; none while the server's copy of the log is not ready.
+ * @param {string} subject @returns {Promise<string[]>}
+ */
+export async function usersOf(subject) {
+  if (!hasUsers(subject) && !isVersion(subject)) return [];
+  const page = await askRoute('impact', { subject }).catch(() => null);
+  return page ? page.items.map((/** @type {any} */ item) => item.version) : [];
+}
+
+// ---- from a subject to its incidents ----
+
+/**
+ * The subjects whose incidents are also those of this one: other names of its content, its sources and its environment.
+ * @param {string} subject @param {Row[]} rows
+ */
+async function relatives(subject, rows) {
+  const found = new Set([subject]);
+  const registration = rows.find((row) => row.subject === subject && row.type.endsWith('.registered'));
+  if (registration?.payload.environment) found.add(`environment/${registration.payload.environment}`);
+  if (!registration?.root) return found;
+  const { type } = registration;
+  /** @type {Row[] | undefined} */
+  let all;
+  for (const name of found) {
+    if (found.size > LOOK_UPS_MAX) all ??= (await every({ type })).filter((row) => row.allowed);
+    const own = all ?? (await every({ subject: name, type }));
+    const { root, payload } = own.find((row) => row.allowed && row.subject === name) ?? {};
+    for (const source of payload?.derived_from ?? []) found.add(source);
+    if (!root) continue;
+    for (const row of all?.filter((one) => one.root === root) ?? (await registrationsOf(root, type))) found.add(row.subject);
+  }
+  return found;
+}
+
+/**
+ * Returns a function that tells whether an incident concerns a subject other than a model or a version.
+ * @param {string} subject @param {Row[]} rows Its allowed records. @param {Place[]} serving
+ * @returns {Promise<(opened: Row, own: Row[]) => boolean>} It takes the incident's opening and all its records.
+ */
+export async function incidentFilter(subject, rows, serving) {
+  const names = await relatives(subject, rows);
+  const places = serving.filter((place) => isAt(place, subject));
+  return (opened, own) => {
+    const { about } = opened.payload;
+    if (names.has(about)) return true;
+    if (places.some((place) => place.endpoint === about)) return true;
+    if (places.some((place) => warnsOf(place, opened.subject))) return true;
+    return rows.some((row) => namesIncident(row, own));
+  };
+}
