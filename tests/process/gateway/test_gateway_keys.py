@@ -18,7 +18,6 @@ TALLY, CONSOLE = Path(SOURCE, "tools/tally"), Path(SOURCE, "tools/console")
 PRINTERS = {
     "Diff": "diff/*print*.c **/cmd_diff.c",
     "Effects": "status/effects.c",
-    "Inventory": "report/inventory/*print*.c",
 }
 # The console's own queries have no schema, so their keys must be strings in the files that build them.
 BUILDERS = "server/console/*.c cluster/*.c explain/*.c status/deadlines.c ../../lib/client/read/catalog.c"

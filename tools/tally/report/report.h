@@ -24,6 +24,7 @@
 #include "log/mirror/mirror.h"
 #include "output/output.h"
 #include "program/region.h"
+#include "report/inventory/filter.h"
 #include "report/rows/event_row.h"
 #include "report/spool.h"
 #include "report/table.h"
@@ -100,12 +101,13 @@ struct report {
     char subject_buffer[LIMIT_SUBJECT_SIZE + 1]; /* storage for `subject` */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
-    struct json_t *filters;             /* the kind's own that were given, by name; or NULL */
-    bool csv;                           /* print CSV in place of text */
-    const char *trust_file;             /* that the source is opened with, or NULL */
-    const char *mirror;                 /* the folder of --state, or NULL */
-    const char *pack_folder;            /* to create for an evidence pack */
-    const struct documents *pack_store; /* replaces the store of `documents`; or NULL */
+    struct model_filter_options filter_options; /* of the inventory */
+    struct json_t *filters;                     /* the same, for the coverage; or NULL */
+    bool csv;                                   /* print CSV in place of text */
+    const char *trust_file;                     /* that the source is opened with, or NULL */
+    const char *mirror;                         /* the folder of --state, or NULL */
+    const char *pack_folder;                    /* to create for an evidence pack */
+    const struct documents *pack_store;         /* replaces the store of `documents`; or NULL */
     uint32_t pack_out_of_scope; /* receives the number of documents omitted for that reason */
     const char *pack_without;   /* the documents to omit: "personal", "documents" or NULL */
 

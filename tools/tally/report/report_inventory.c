@@ -1,67 +1,73 @@
-/* report inventory: one row for each model. */
-#include <jansson.h>
+/* report inventory: one row for each model.
+ *
+ * An item is complete when it is read, with its names and its purpose. It is therefore put into
+ * its final form at once, and the report only holds that back until the pass has succeeded. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "report/inventory/model_inventory.h"
 
 static enum tally_err inventory_begin(struct report *report)
 {
-    struct model_filter filter;
+    const char *environment = report->scopes[REPORT_ENVIRONMENT].subject;
+    struct model_filter *filter = report->state;
     const enum tally_err err =
-        model_filter_read(report->filters, "--", &filter, &report->refusal);
+        model_filter_parse(&report->filter_options, "--", filter, &report->refusal);
 
+    if (err != TALLY_OK) return output_fail(report->output, err, &report->refusal);
+    filter->model = text_or_null(report->scopes[REPORT_MODEL].subject);
+    if (environment[0] != '\0') filter->environment = environment + strlen("environment/");
     report->documents.wanted = false; /* the inventory looks up the few that it needs */
-    return err == TALLY_OK ? err : output_fail(report->output, err, &report->refusal);
+    return TALLY_OK;
 }
 
-static enum tally_err add_item(struct report *report, json_t *item)
+static enum tally_err add_json(struct report *report, const struct model_item *item)
 {
-    struct output output = *report->output;
+    return report_add_json(report, model_item_json(item));
+}
+
+static enum tally_err add_printed(struct report *report, const struct model_item *item)
+{
     char *text = NULL;
     size_t size = 0;
-    enum tally_err err = TALLY_OK;
+    struct output memory = {.out = open_memstream(&text, &size)};
 
-    if (output.json) return report_add_json(report, item);
-    output.out = allocated(open_memstream(&text, &size));
+    if (memory.out == NULL) return TALLY_E_NO_MEMORY;
     if (report->csv)
-        err = model_inventory_csv(output.out, item, report_moment(report));
+        model_item_csv(memory.out, item, report_moment(report));
     else
-        model_inventory_print(&output, item);
-    ALLOCATED(fclose(output.out) == 0);
+        model_item_print(&memory, item);
+    enum tally_err err = ferror(memory.out) ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (fclose(memory.out) != 0) err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK) err = report_add_printed(report, bytes_of(text, size));
     free(text);
-    json_decref(item);
     return err;
 }
 
 static enum tally_err inventory_state(struct report *report)
 {
-    const char *model = report->scopes[REPORT_MODEL].subject;
-    const char *environment = report->scopes[REPORT_ENVIRONMENT].subject;
     const struct report_documents *documents = &report->documents;
-    struct model_page page = {.take = add_item};
-    struct model_filter filter;
+    const struct model_filter *filter = report->state;
+    struct model_page page = {.take = report->output->json ? add_json : add_printed};
     struct documents store;
     const bool has_store =
         documents_choose(documents->client, documents->folder, replay_ledger_id(report->replay),
                          &store, NULL) == TALLY_OK;
-    const enum tally_err err =
-        model_filter_read(report->filters, "--", &filter, &report->refusal);
 
-    if (model[0] != '\0') filter.model = model;
-    if (environment[0] != '\0') filter.environment = environment + strlen("environment/");
-    return err == TALLY_OK
-               ? model_inventory_read(report, has_store ? &store : NULL, &filter, &page)
-               : err;
+    return model_inventory_read(report, has_store ? &store : NULL, filter, &page);
 }
 
 static const enum event_type no_types[] = {0};
-const struct report_kind report_inventory = {.command = "report inventory",
-                                             .uncut = true,
-                                             .needs_mirror = true,
-                                             .begin = inventory_begin,
-                                             .types = no_types,
-                                             .state = inventory_state,
-                                             .state_of_moment = true,
-                                             .print_csv_header = model_inventory_csv_header};
+const struct report_kind report_inventory = {
+    .command = "report inventory",
+    .uncut = true,
+    .needs_mirror = true,
+    .state_size = sizeof(struct model_filter),
+    .begin = inventory_begin,
+    .types = no_types,
+    .state = inventory_state,
+    .state_of_moment = true,
+    .print_csv_header = model_item_csv_header,
+};

@@ -45,14 +45,10 @@ static json_t *input_json(const struct tally_input *input)
                      out_json_hash(input->manifest_root));
 }
 
-json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
+json_t *answer_warnings_json(const struct tally_answer *answer)
 {
-    const uint64_t end_ms = answer->valid_until_ms;
-    const bool automatic = text_or_null(answer->recipe) != NULL;
-    json_t *inputs = json_array(), *warnings = json_array();
+    json_t *warnings = json_array();
 
-    for (size_t i = 0; i < answer->inputs_count; i++)
-        inputs = out_extended(inputs, input_json(&answer->inputs[i]));
     for (size_t i = 0; i < answer->warnings_count; i++) {
         const struct tally_warning *warning = &answer->warnings[i];
 
@@ -60,6 +56,17 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
                                                     "text", warning->text, "index",
                                                     out_json_number(warning->index)));
     }
+    return warnings;
+}
+
+json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
+{
+    const uint64_t end_ms = answer->valid_until_ms;
+    const bool automatic = text_or_null(answer->recipe) != NULL;
+    json_t *inputs = json_array(), *warnings = answer_warnings_json(answer);
+
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        inputs = out_extended(inputs, input_json(&answer->inputs[i]));
     json_t *members = json_pack(
         "{s:i, s:s, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:b, s:s, s:s*}", "status",
         (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,

@@ -38,6 +38,8 @@ struct json_t *answer_json(const struct tally_gate_result *found,
 /* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
  * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
 struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);
+/* Returns only the warnings, as a new array; NULL if memory runs out. */
+struct json_t *answer_warnings_json(const struct tally_answer *answer);
 /* Prints one warning on a line, with `prefix` before its text. */
 void answer_print_warning(struct output *output, const char *label, const char *prefix,
                           const char *type, const char *text);

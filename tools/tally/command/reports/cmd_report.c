@@ -101,6 +101,15 @@ static enum tally_err read_filters(struct cli *cli, struct report *report)
             : workflow_subject(&cli->context, "owner", SUBJECT_PRINCIPAL, owner, subject);
 
     if (err != TALLY_OK) return err;
+    report->filter_options = (struct model_filter_options){
+        .name = cli_text(cli, "name"),
+        .owner = owner == NULL ? NULL : region_strdup(report->region, subject),
+        .tier = cli_text(cli, "tier"),
+        .data_class = cli_text(cli, "data-class"),
+        .serving = cli_text(cli, "serving"),
+        .incidents = cli_text(cli, "incidents"),
+        .attention = cli_flag(cli, "attention"),
+    };
     report->filters = json_pack("{s:s*, s:o*}", "owner", owner == NULL ? NULL : subject,
                                 "attention", cli_flag(cli, "attention") ? json_true() : NULL);
     for (size_t i = 0; i < COUNT(names); i++) {

@@ -6,77 +6,27 @@
  * moment, which a cursor fixes, so pages neither skip nor repeat a model.
  *
  * Whatever depends on the moment lowers survey->changes_ms, until which the selection holds. */
-#include <jansson.h>
+#include <string.h>
 
 #include "base/assert.h"
-#include "base/count.h"
 #include "base/fail.h"
-#include "governance/eligibility/input_classes.h"
+#include "base/text/text.h"
 #include "governance/eligibility/inquiry.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/subject.h"
 #include "ledger/views/keys.h"
-#include "output/out.h"
-#include "program/allocated.h"
-#include "program/region.h"
 #include "report/inventory/survey.h"
-
-enum { TIER_HIGH = 3 }; /* of RiskTier */
 
 /* A yes that ends within this time needs attention. */
 static const uint64_t notice_ms = UINT64_C(45) * 24 * 60 * 60 * 1000;
 
-/* ---- the filter ---- */
-
-/* *ret_number is the position of the word, counted from 1; or 0 if the member is absent. */
-static enum tally_err read_word(const json_t *values, const char *prefix, const char *name,
-                                const char *const words[3], uint32_t *ret_number,
-                                struct tally_diag *diag)
-{
-    const char *text = out_text_or_null(values, name);
-
-    *ret_number = 0;
-    for (uint32_t i = 0; text != NULL && i < 3 && words[i] != NULL; i++)
-        if (strcmp(text, words[i]) == 0) *ret_number = i + 1;
-    if (text == NULL || *ret_number > 0) return TALLY_OK;
-    return fail(diag, TALLY_E_INVALID, "%s%s=%.64s is not valid; use %s%s%s or %s", prefix,
-                name, text, words[0], words[2] == NULL ? "" : ", ",
-                words[2] == NULL ? "" : words[1], words[words[2] == NULL ? 1 : 2]);
-}
-
-static enum tally_err check_class(const char *text, struct tally_diag *diag)
-{
-    if (text == NULL ||
-        strcmp(text, class_word((uint8_t)policy_word_value(POLICY_WORD_CLASS, text))) == 0)
-        return TALLY_OK;
-    return fail(
-        diag, TALLY_E_INVALID,
-        "'%.64s' is not a data class; use public, internal, confidential, personal or unknown",
-        text);
-}
-
-enum tally_err model_filter_read(const json_t *values, const char *prefix,
-                                 struct model_filter *ret_filter, struct tally_diag *diag)
-{
-    static const char *const tiers[3] = {"low", "medium", "high"};
-    static const char *const servings[3] = {"yes", "no", "refused"};
-    static const char *const states[3] = {"open", "none"};
-    uint32_t tier = 0, serving = 0, incidents = 0;
-    enum tally_err err = read_word(values, prefix, "tier", tiers, &tier, diag);
-
-    if (err == TALLY_OK) err = read_word(values, prefix, "serving", servings, &serving, diag);
-    if (err == TALLY_OK) err = read_word(values, prefix, "incidents", states, &incidents, diag);
-    *ret_filter = (struct model_filter){.name = out_text_or_null(values, "name"),
-                                        .owner = out_text_or_null(values, "owner"),
-                                        .data_class = out_text_or_null(values, "data_class"),
-                                        .tier = tier,
-                                        .serving = serving,
-                                        .incidents = incidents,
-                                        .attention = out_true_in(values, "attention")};
-    return err == TALLY_OK ? check_class(ret_filter->data_class, diag) : err;
-}
-
 /* ---- facts about a model ---- */
+
+/* The artifacts of no model are examined like a model, but have no name and no owner. */
+static bool is_model(const struct model_uses *model)
+{
+    return model->model[0] != '\0';
+}
 
 /* Counts the uses that serve but may not run. */
 static uint32_t count_refused(struct survey *survey, struct model_uses *model)
@@ -113,40 +63,40 @@ static bool has_tier(struct survey *survey, struct model_uses *model, uint32_t t
 {
     uint32_t highest = model->tier;
 
-    if (highest <= tier) uses_complete(survey, model);
-    for (uint32_t i = 0; i < model->uses.count && highest <= tier && highest < TIER_HIGH; i++) {
+    if (highest > tier) return false;
+    uses_complete(survey, model);
+    for (uint32_t i = 0; i < model->uses.count && highest < POLICY_TIER_HIGH; i++) {
         const uint32_t applied = use_tier(survey, &model->uses.items[i]);
 
         if (applied > highest && use_is_listed(survey, &model->uses.items[i]))
             highest = applied;
+        if (highest > tier) return false;
     }
     return highest == tier;
 }
 
-static bool has_class(struct survey *survey, struct model_uses *model, const char *data_class)
+static bool has_class(struct survey *survey, struct model_uses *model, uint8_t data_class)
 {
     uses_complete(survey, model);
     for (uint32_t i = 0; i < model->uses.count; i++) {
         struct use *use = &model->uses.items[i];
 
-        if (strcmp(use_data_class(survey, use), data_class) == 0 && use_is_listed(survey, use))
+        if (use_data_class(survey, use) == data_class && use_is_listed(survey, use))
             return true;
     }
     return false;
 }
 
-/* Returns why nobody can act as the model's owner, or NULL if somebody can. */
-static const char *owner_missing(struct survey *survey, const struct model_uses *model)
+static enum model_owner_state owner_state(struct survey *survey, const char *principal)
 {
     struct principal owner;
     bool found = false;
+    const enum tally_err err = principal_get(survey_entries(survey), principal, &found, &owner);
 
-    if (model->model[0] == '\0' ||
-        !survey_ok(survey, principal_get(survey_entries(survey), model->owner, &found, &owner)))
-        return NULL;
-    if (!found) return "unregistered";
-    if (owner.suspended) return "suspended";
-    return owner.had_key && owner.keys_count == 0 ? "keys_revoked" : NULL;
+    if (!survey_ok(survey, err) || !found) return MODEL_OWNER_UNREGISTERED;
+    if (owner.suspended) return MODEL_OWNER_SUSPENDED;
+    if (owner.had_key && owner.keys_count == 0) return MODEL_OWNER_KEYS_REVOKED;
+    return MODEL_OWNER_ACTIVE;
 }
 
 static bool ends_soon(struct survey *survey, const struct tally_answer *answer)
@@ -161,14 +111,15 @@ static bool use_needs_attention(struct survey *survey, struct use *use)
 {
     const struct tally_answer *answer = use_answer(survey, use);
 
-    return answer != NULL && use_is_listed(survey, use) &&
-           (use->differs || answer->check.answer != TALLY_OK || answer->warnings_count > 0 ||
-            ends_soon(survey, answer) || use_monitoring_is_overdue(survey, use));
+    if (answer == NULL || !use_is_listed(survey, use)) return false;
+    if (answer->check.answer != TALLY_OK || answer->warnings_count > 0) return true;
+    if (use->differs) return true;
+    return ends_soon(survey, answer) || use_monitoring_is_overdue(survey, use);
 }
 
 static bool needs_attention(struct survey *survey, struct model_uses *model)
 {
-    if (owner_missing(survey, model) != NULL) return true;
+    if (is_model(model) && owner_state(survey, model->owner) != MODEL_OWNER_ACTIVE) return true;
     uses_complete(survey, model);
     for (uint32_t i = 0; i < model->uses.count; i++)
         if (use_needs_attention(survey, &model->uses.items[i])) return true;
@@ -181,12 +132,14 @@ static bool needs_attention(struct survey *survey, struct model_uses *model)
 static bool matches_name(const struct model_filter *filter, const struct model_uses *model)
 {
     if (filter->model != NULL && strcmp(filter->model, model->model) != 0) return false;
-    if (filter->serving != SERVING_ANY &&
-        (model->serving_count == 0) != (filter->serving == SERVING_NO))
-        return false;
-    return filter->name == NULL ||
-           (model->model[0] != '\0' &&
-            strcasestr(model->model + strlen("model/"), filter->name) != NULL);
+    if (filter->serving != SERVING_ANY) {
+        const bool serves = model->serving_count > 0;
+        const bool must_serve = filter->serving != SERVING_NO;
+
+        if (serves != must_serve) return false;
+    }
+    if (filter->name == NULL) return true;
+    return is_model(model) && strcasestr(model->model + strlen("model/"), filter->name) != NULL;
 }
 
 static bool is_registered(struct survey *survey, const char *path)
@@ -217,20 +170,27 @@ static bool matches(struct survey *survey, struct model_uses *model, bool refuse
 {
     const struct model_filter *filter = survey->filter;
 
-    if ((filter->owner != NULL && strcmp(filter->owner, model->owner) != 0) ||
-        (count_refused(survey, model) > 0) != refused)
-        return false;
+    if (filter->owner != NULL && strcmp(filter->owner, model->owner) != 0) return false;
+    if ((count_refused(survey, model) > 0) != refused) return false;
     if (filter->environment != NULL && model->uses.count == 0) {
         uses_complete(survey, model);
         if (model->uses.count == 0) return false;
     }
     if (filter->tier != 0 && !has_tier(survey, model, filter->tier)) return false;
-    if (filter->data_class != NULL && !has_class(survey, model, filter->data_class))
+    if (filter->has_data_class && !has_class(survey, model, filter->data_class)) return false;
+    if (filter->incidents == INCIDENTS_OPEN && incidents_of(survey, model).count == 0)
         return false;
-    if (filter->incidents != INCIDENTS_ANY &&
-        (incidents_of(survey, model).count > 0) != (filter->incidents == INCIDENTS_OPEN))
+    if (filter->incidents == INCIDENTS_NONE && incidents_of(survey, model).count > 0)
         return false;
     return !filter->attention || needs_attention(survey, model);
+}
+
+/* Applies all conditions, and reads the model's owner and tier if it gets that far. */
+static bool is_selected(struct survey *survey, struct model_uses *model, bool refused)
+{
+    if (refused && model->serving_count == 0) return false;
+    if (!matches_name(survey->filter, model)) return false;
+    return read_model(survey, model) && matches(survey, model, refused);
 }
 
 /* ---- an item ---- */
@@ -265,108 +225,112 @@ static enum rank rank_of(struct survey *survey, struct use *use)
 }
 
 /* What may not run comes first, so that a shortened list has it. */
-static json_t *uses_json(struct survey *survey, struct model_uses *model, uint32_t uses_max)
+static void add_uses(struct survey *survey, struct model_uses *model, uint32_t uses_max,
+                     struct model_item *item)
 {
-    json_t *list = json_array();
-
     for (enum rank rank = 0; rank < RANKS; rank++) {
         for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
             struct use *use = &model->uses.items[i];
 
-            if (rank_of(survey, use) == rank &&
-                (uses_max == 0 || json_array_size(list) < uses_max))
-                survey_append(survey, list, use_json(survey, use));
+            if (rank_of(survey, use) != rank) continue;
+            if (uses_max != 0 && item->uses_count == uses_max)
+                item->uses_omitted++;
+            else
+                REGION_APPEND(survey->of_model, item->uses, item->uses_count,
+                              use_describe(survey, use));
         }
     }
-    return list;
 }
 
-static json_t *incidents_json(struct survey *survey, struct model_uses *model)
+static void add_incidents(struct survey *survey, struct model_uses *model,
+                          struct model_item *item)
 {
-    static const char *const severities[] = {"", "low", "medium", "high", "serious"};
     const struct names found = incidents_of(survey, model);
-    json_t *list = json_array();
 
     for (uint32_t i = 0; i < found.count; i++) {
         const struct incident *open = MAP_GET(&survey->incidents.all, found.items[i]);
+        const struct model_incident incident = {
+            .subject = found.items[i],
+            .about = text_or_null(open->about),
+            .severity = open->severity,
+            .index = open->index,
+            .opened_ms = open->time_ms,
+        };
 
-        out_push_pack(
-            list, "{s:s, s:s, s:s, s:o, s:o}", "incident", found.items[i], "about", open->about,
-            "severity", severities[open->severity < COUNT(severities) ? open->severity : 0],
-            "opened", out_json_time(open->time_ms), "index", out_json_number(open->index));
+        REGION_APPEND(survey->of_model, item->incidents, item->incidents_count, incident);
     }
-    return list;
 }
 
-static void add_person(struct survey *survey, json_t *item, const char *principal)
+static void add_person(struct survey *survey, const char *principal, struct model_item *item)
 {
-    if (principal[0] != '\0' && model_inventory_person(item, principal) == NULL)
-        survey_append(survey, json_object_get(item, "people"), texts_person(survey, principal));
+    if (principal[0] == '\0' || model_item_person(item, principal) != NULL) return;
+    const struct model_person person = texts_person(survey, principal);
+
+    REGION_APPEND(survey->of_model, item->people, item->people_count, person);
 }
 
-static void put_people(struct survey *survey, json_t *item)
+static void add_people(struct survey *survey, struct model_item *item)
 {
-    survey_set(survey, item, "people", json_array());
-    add_person(survey, item, out_text_in(item, "owner"));
-    JSON_EACH (json_object_get(item, "uses"), use)
-        JSON_EACH (json_object_get(use, "approvers"), each)
-            add_person(survey, item, json_string_value(each));
+    if (item->owner != NULL) add_person(survey, item->owner, item);
+    for (uint32_t i = 0; i < item->uses_count; i++) {
+        const struct tally_answer *answer = item->uses[i].answer;
+
+        if (answer == NULL) continue;
+        for (size_t k = 0; k < answer->check.approvers_count; k++)
+            add_person(survey, answer->check.approvers[k], item);
+    }
 }
 
 /* Sets the members that the model's own events state. */
-static void put_facts(struct survey *survey, const struct model_uses *model, json_t *item)
+static void add_own_facts(struct survey *survey, const struct model_uses *model,
+                          struct model_item *item)
 {
-    const char *missing = owner_missing(survey, model);
     struct subject_state state;
 
+    item->model = model->model;
+    item->owner = model->owner;
+    item->owner_state = owner_state(survey, model->owner);
+    item->tier = model->tier;
     if (!survey_ok(survey, subject_state_of(survey_entries(survey), model->model, &state)))
         return;
     const struct replay_item *created = survey_event(survey, &state.registration);
 
     if (created == NULL) return;
-    json_t *payload = report_payload(created);
-
-    (void)survey_has(survey, payload);
-    survey_merge(survey, item,
-                 json_pack("{s:s, s:s, s:s*, s:s, s:o, s:b}", "name",
-                           out_text_in(payload, "name"), "owner", model->owner, "owner_missing",
-                           missing, "tier", policy_word_text(POLICY_WORD_TIER, model->tier),
-                           "created", out_json_time(created->record.time_ms), "archived",
-                           state.ended));
-    json_decref(payload);
+    item->name = region_strdup(survey->of_model, survey_field(survey, created, "name"));
+    item->created_ms = created->record.time_ms;
+    item->archived = state.ended;
 }
 
-static const char *status_of(struct survey *survey, struct model_uses *model, uint32_t refused)
+static enum model_status status_of(struct survey *survey, struct model_uses *model)
 {
-    if (model->serving_count > 0) return refused > 0 ? "refused" : "serving";
-    if (model->uses.count == 0) return "empty";
-    if (model->uses.items[0].environment[0] == '\0') return "registered";
+    if (count_refused(survey, model) > 0) return MODEL_REFUSED;
+    if (model->serving_count > 0) return MODEL_SERVING;
+    if (model->uses.count == 0) return MODEL_EMPTY;
+    if (model->uses.items[0].environment[0] == '\0') return MODEL_REGISTERED;
     for (uint32_t i = 0; i < model->uses.count; i++)
-        if (!use_is_refused(survey, &model->uses.items[i])) return "approved";
-    return "ineligible";
+        if (!use_is_refused(survey, &model->uses.items[i])) return MODEL_APPROVED;
+    return MODEL_INELIGIBLE;
 }
 
-static json_t *item_json(struct survey *survey, struct model_uses *model, uint32_t uses_max)
+static struct model_item describe(struct survey *survey, struct model_uses *model,
+                                  uint32_t uses_max)
 {
     uses_complete(survey, model);
-    const uint32_t older = drop_unlisted(survey, model), refused = count_refused(survey, model);
-    const bool attention = needs_attention(survey, model);
-    const char *status = status_of(survey, model, refused);
-    json_t *uses = uses_json(survey, model, uses_max);
-    const json_int_t omitted = (json_int_t)(model->uses.count - json_array_size(uses));
-    json_t *item = json_pack(
-        "{s:s, s:s, s:s, s:b, s:s, s:s, s:n, s:b, s:n, s:I, s:I, s:I, s:I, s:I, s:o, s:o}",
-        "model", model->model, "name", "", "status", status, "attention", attention, "owner",
-        "", "tier", "", "created", "archived", false, "purpose", "versions_count",
-        (json_int_t)model->versions_count, "serving_count", (json_int_t)model->serving_count,
-        "refused_count", (json_int_t)refused, "older_approvals", (json_int_t)older,
-        "uses_omitted", omitted, "uses", uses, "incidents", incidents_json(survey, model));
+    /* This comes first, because everything below is about the listed uses. */
+    struct model_item item = {.older_approvals = drop_unlisted(survey, model)};
 
-    if (model->model[0] != '\0') {
-        put_facts(survey, model, item);
-        survey_set(survey, item, "purpose", texts_purpose(survey, model->model, uses_max != 0));
+    item.status = status_of(survey, model);
+    item.attention = needs_attention(survey, model);
+    item.versions_count = model->versions_count;
+    item.serving_count = model->serving_count;
+    item.refused_count = count_refused(survey, model);
+    add_uses(survey, model, uses_max, &item);
+    add_incidents(survey, model, &item);
+    if (is_model(model)) {
+        add_own_facts(survey, model, &item);
+        item.purpose = texts_purpose(survey, model->model, uses_max != 0);
     }
-    put_people(survey, item);
+    add_people(survey, &item);
     return item;
 }
 
@@ -375,12 +339,11 @@ static json_t *item_json(struct survey *survey, struct model_uses *model, uint32
 static void add_item(struct survey *survey, struct model_uses *model,
                      const struct model_page *page)
 {
-    json_t *item = item_json(survey, model, page->uses_max);
+    const struct model_item item = describe(survey, model, page->uses_max);
 
-    if (survey_has(survey, item) && survey_ok(survey, survey->naming.err))
-        (void)survey_ok(survey, page->take(survey->report, item));
-    else
-        json_decref(item);
+    /* After any error the item is incomplete, and must not be shown. */
+    if (!survey_ok(survey, survey->naming.err)) return;
+    (void)survey_ok(survey, page->take(survey->report, &item));
 }
 
 /* Adds the matching models that serve something which may not run, or else the others. A
@@ -395,10 +358,7 @@ static void add_models(struct survey *survey, const struct state_keys *paths, bo
         bool *selected = &page->selection.selected[position];
 
         region_reset(survey->of_model);
-        if (survey->selecting)
-            *selected = (!refused || model.serving_count > 0) &&
-                        matches_name(survey->filter, &model) && read_model(survey, &model) &&
-                        matches(survey, &model, refused);
+        if (survey->selecting) *selected = is_selected(survey, &model, refused);
         if (!*selected) continue;
         page->total++;
         if (position < page->first || page->next != 0) continue;
@@ -422,9 +382,9 @@ static void add_items(struct survey *survey, struct model_page *page)
                                             report->arena, &paths, &report->refusal));
     if (survey->selecting) {
         selection->count = 2 * (size_t)paths.count;
-        selection->selected = arena_zalloc(report->arena, selection->count, sizeof(bool));
+        selection->selected = region_zalloc(report->region, selection->count, sizeof(bool));
     }
-    if (!survey_has(survey, selection->selected)) return;
+    if (survey->err != TALLY_OK) return;
     ASSERT(selection->count == 2 * (size_t)paths.count);
     add_models(survey, &paths, true, page);
     if (unknown.uses.count > 0 && matches_name(survey->filter, &unknown) &&
@@ -447,11 +407,11 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                             .selecting = page->selection.selected == NULL,
                             .incidents.arena = report->arena,
                             .naming = {.load = texts_load_subject, .context = &survey},
-                            .people = json_object()};
+                            .scratch = region_open(),
+                            .of_model = region_open()};
 
     page->next = page->total = 0;
-    survey.entries.arena = arena_or_stop();
-    survey.of_model = region_open();
+    survey.entries.arena = region_arena(survey.scratch);
     uses_read_serving(&survey);
     survey_read_incidents(&survey);
     add_items(&survey, page);
@@ -463,13 +423,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
                  "the owner %s is not a registered principal at the inventory's moment",
                  filter->owner);
     naming_free(&survey.naming);
-    json_decref(survey.people);
-    arena_close(survey.entries.arena);
+    region_close(survey.scratch);
     region_close(survey.of_model);
     return survey.err;
-}
-
-const json_t *model_inventory_person(const json_t *item, const char *principal)
-{
-    return out_find(json_object_get(item, "people"), "principal", principal);
 }

@@ -4,10 +4,9 @@
  * the cost of an item does not depend on the length of the log. */
 #include "report/inventory/survey.h"
 
-#include <jansson.h>
+#include <string.h>
 
-#include "output/out.h"
-#include "program/region.h"
+#include "formats/event/event_values.h"
 #include "review/document_view.h"
 
 /* ---- survey ---------------------------------------------------------------------------- */
@@ -24,21 +23,6 @@ bool survey_has(struct survey *survey, const void *allocation)
            allocation != NULL;
 }
 
-void survey_set(struct survey *survey, json_t *object, const char *name, json_t *value)
-{
-    if (json_object_set_new(object, name, value) != 0) (void)survey_has(survey, NULL);
-}
-
-void survey_merge(struct survey *survey, json_t *object, json_t *members)
-{
-    if (json_object_update_new(object, members) != 0) (void)survey_has(survey, NULL);
-}
-
-void survey_append(struct survey *survey, json_t *array, json_t *value)
-{
-    if (json_array_append_new(array, value) != 0) (void)survey_has(survey, NULL);
-}
-
 const char *survey_copy(struct region *region, struct bytes text)
 {
     return text.size == 0 ? "" : (const char *)region_copy(region, text).data;
@@ -46,7 +30,7 @@ const char *survey_copy(struct region *region, struct bytes text)
 
 const struct entries *survey_entries(struct survey *survey)
 {
-    arena_reset(survey->entries.arena);
+    region_reset(survey->scratch);
     return &survey->entries;
 }
 
@@ -68,9 +52,8 @@ const struct replay_item *survey_record(struct survey *survey, uint64_t index)
 {
     struct report *report = survey->report;
     struct arena *arena = survey->entries.arena;
-    struct replay_item *item = arena_alloc(arena, sizeof *item);
+    struct replay_item *item = region_alloc(survey->scratch, sizeof *item);
 
-    if (item == NULL) survey->err = TALLY_E_NO_MEMORY;
     if (survey->err == TALLY_OK)
         survey->err = mirror_record(report->reader, index, arena, item, &report->refusal);
     return survey->err == TALLY_OK ? item : NULL;
@@ -88,6 +71,14 @@ const struct replay_item *survey_event(struct survey *survey, const struct tally
     return survey_ok(survey, err) ? survey_record(survey, index) : NULL;
 }
 
+const char *survey_field(struct survey *survey, const struct replay_item *item,
+                         const char *name)
+{
+    const char *text = event_value_text(item->record.event.event, name, survey->entries.arena);
+
+    return survey_has(survey, text) ? text : "";
+}
+
 static void learn_incident(struct survey *survey, const struct replay_item *item)
 {
     if (item != NULL) (void)survey_ok(survey, incidents_learn(&survey->incidents, item));
@@ -100,7 +91,7 @@ void survey_read_incidents(struct survey *survey)
     (void)survey_ok(survey,
                     incidents_read(&survey->incidents, report->replay, true, &report->refusal));
     MAP_EACH (&survey->incidents.all, incident) {
-        (void)survey_entries(survey);
+        region_reset(survey->scratch);
         learn_incident(survey, survey_event(survey, &incident->opening));
         const struct mirror_matches named = survey_find(
             survey, (struct mirror_query){MIRROR_INPUT_SUBJECT, .text = map_key(incident)});
@@ -141,56 +132,58 @@ enum tally_err texts_load_subject(void *context, struct naming_index *index,
 
 /* ---- purposes ---- */
 
-static json_t *purpose_json(const char *state, const char *text, size_t size, bool truncated,
-                            const struct tally_hash *hash)
+/* Keeps as much of a document's text as fits, without the white space at its end. */
+static void keep_text(struct survey *survey, const char *text, struct model_purpose *purpose)
 {
-    return json_pack("{s:s, s:s%, s:b, s:o}", "state", state, "text", text, size, "truncated",
-                     truncated, "hash",
-                     hash == NULL ? json_null() : out_json_hash(hash->bytes));
-}
-
-static json_t *purpose_of_note(struct survey *survey, const struct replay_item *note)
-{
-    struct event_documents all;
-    const bool listed =
-        survey_ok(survey, event_documents(&note->event, survey->entries.arena, &all));
-    const struct event_document *named = listed ? event_document(&all, "digest") : NULL;
-
-    if (named == NULL) return purpose_json("unavailable", "", 0, false, NULL);
-    const bool erased = naming_is_erased(&survey->naming, &note->event, &named->id.hash);
-    json_t *view =
-        document_view(survey->store, &(struct event_document){named->id, "purpose"}, erased);
-    const char *text = out_text_in(view, "text");
     size_t size = strnlen(text, PURPOSE_SIZE_MAX);
 
+    /* The cut must not fall inside a UTF-8 sequence. */
     while (size > 0 && ((unsigned char)text[size] & 0xc0) == 0x80) size--;
-    const bool truncated = text[size] != '\0';
-
+    purpose->truncated = text[size] != '\0';
     while (size > 0 && strchr(" \n", text[size - 1]) != NULL) size--;
-    json_t *purpose =
-        purpose_json(erased                                          ? "erased"
-                     : size > 0                                      ? "present"
-                     : out_is(view, "state", DOCUMENTS_OUT_OF_SCOPE) ? DOCUMENTS_OUT_OF_SCOPE
-                                                                     : "unavailable",
-                     text, size, truncated, &named->id.hash);
+    if (size == 0) return;
+    purpose->state = MODEL_PURPOSE_PRESENT;
+    purpose->text = survey_copy(survey->of_model, bytes_of(text, size));
+}
 
-    (void)survey_has(survey, view);
-    json_decref(view);
+static struct model_purpose purpose_of_note(struct survey *survey, const struct event *note)
+{
+    struct arena *scratch = region_arena(survey->scratch);
+    struct model_purpose purpose = {.state = MODEL_PURPOSE_UNAVAILABLE};
+    struct event_documents all;
+
+    if (!survey_ok(survey, event_documents(note, scratch, &all))) return purpose;
+    const struct event_document *digest = event_document(&all, "digest");
+
+    if (digest == NULL) return purpose;
+    const struct event_document named = {.id = digest->id, .role = "purpose"};
+    const bool erased = naming_is_erased(&survey->naming, note, &named.id.hash);
+    const struct document_view *view =
+        document_view_read(survey->store, &named, erased, scratch);
+
+    if (!survey_has(survey, view)) return purpose;
+    purpose.has_hash = true;
+    purpose.hash = view->hash;
+    if (view->state == DOCUMENT_VIEW_ERASED)
+        purpose.state = MODEL_PURPOSE_ERASED;
+    else if (view->state == DOCUMENT_VIEW_OUT_OF_SCOPE)
+        purpose.state = MODEL_PURPOSE_OUT_OF_SCOPE;
+    else if (view->text != NULL)
+        keep_text(survey, view->text, &purpose);
     return purpose;
 }
 
+/* The state has no authorisation chain for a note, so a compromise affects it as it affects a
+ * name. */
 static bool states_purpose(struct survey *survey, const struct replay_item *note)
 {
-    json_t *payload = note == NULL ? NULL : report_payload(note);
-    const bool states = survey_has(survey, payload) && out_is(payload, "kind", "purpose");
-
-    json_decref(payload);
-    return states;
+    if (strcmp(survey_field(survey, note, "kind"), "purpose") != 0) return false;
+    return !naming_is_compromised(&survey->naming, note->event.actor, note->record.index,
+                                  survey->size);
 }
 
-/* No index has the kinds of notes, so they are read from the newest on. The state has no
- * authorisation chain for a note, so a compromise affects it as it affects a name. */
-json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
+/* No index has the kinds of notes, so they are read from the newest on. */
+struct model_purpose texts_purpose(struct survey *survey, const char *model, bool bounded)
 {
     const struct mirror_query query = {MIRROR_SUBJECT, .text = model,
                                        .type = EVENT_ANNOTATION_ADDED, .allowed = true,
@@ -202,32 +195,30 @@ json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
                                         &notes, &report->refusal));
     for (size_t seen = 0; seen < notes.count && survey->err == TALLY_OK; seen++) {
         if (bounded && seen == NOTES_READ_MAX)
-            return purpose_json("unavailable", "", 0, false, NULL);
-        (void)survey_entries(survey);
+            return (struct model_purpose){.state = MODEL_PURPOSE_UNAVAILABLE};
+        region_reset(survey->scratch);
         const struct replay_item *note =
             survey_record(survey, notes.items[notes.count - 1 - seen].index);
 
-        if (states_purpose(survey, note) &&
-            !naming_is_compromised(&survey->naming, note->event.actor, note->record.index,
-                                   survey->size))
-            return purpose_of_note(survey, note);
+        if (note != NULL && states_purpose(survey, note))
+            return purpose_of_note(survey, &note->event);
     }
-    return purpose_json("none", "", 0, false, NULL);
+    return (struct model_purpose){.state = MODEL_PURPOSE_NONE};
 }
 
 /* ---- names ---- */
 
-json_t *texts_person(struct survey *survey, const char *principal)
+struct model_person texts_person(struct survey *survey, const char *principal)
 {
-    char name[NAMES_SIZE_MAX + 1] = "";
+    struct region *region = survey->report->region;
+    struct model_person *person = MAP_GET(&survey->people, principal);
+    char name[NAMES_SIZE_MAX + 1];
 
-    if (json_object_get(survey->people, principal) == NULL) {
-        (void)survey_entries(survey);
-        const char *state = document_view_name(&survey->naming, survey->store, principal, name);
-
-        survey_set(
-            survey, survey->people, principal,
-            json_pack("{s:s, s:s, s:s}", "principal", principal, "state", state, "name", name));
-    }
-    return json_incref(json_object_get(survey->people, principal));
+    if (person != NULL) return *person;
+    region_reset(survey->scratch);
+    person = REGION_MAP_PUT(region, &survey->people, principal);
+    person->principal = map_key(person);
+    person->state = people_name_read(&survey->naming, survey->store, principal, name);
+    if (person->state == PEOPLE_NAME_PRESENT) person->name = region_strdup(region, name);
+    return *person;
 }

@@ -1,7 +1,7 @@
 /* survey - The working state of model_inventory_read(), for the files of this folder.
  *
  * The first error is kept in `err`. After it, the functions return empty or partial results,
- * which the caller discards. New JSON values belong to the caller. One thread. */
+ * which the caller discards. One thread. */
 #ifndef INVENTORY_SURVEY_H
 #define INVENTORY_SURVEY_H
 
@@ -12,7 +12,8 @@
 #include "report/monitoring.h"
 #include "report/serving.h"
 
-/* A version or an artifact in one place. Strings are never NULL. */
+/* A version or an artifact in one place, with as much as a filter has needed to know about it.
+ * Only one that is shown becomes a struct model_use. Strings are never NULL. */
 struct use {
     const char *model, *version; /* "": no version has the artifact */
     const char *environment;     /* "": the version is only registered */
@@ -47,15 +48,16 @@ struct survey {
     const struct model_filter *filter;
     enum tally_err err;
     uint64_t size;              /* of the replay */
-    struct entries entries;     /* its arena is scratch space, which survey_entries() resets */
-    struct region *of_model;    /* for the model that is being examined */
+    struct region *scratch;     /* survey_entries() resets it */
+    struct entries entries;     /* the state, which is read into `scratch` */
+    struct region *of_model;    /* for the model that is being examined, and for its item */
     struct uses serving;        /* in the filter's environment, ordered by model */
     uint64_t changes_ms;        /* when a fact that was read can next change; 0: never */
     bool selecting;             /* the page has no earlier selection */
     uint32_t taken;             /* items of the page */
     struct incidents incidents; /* the open ones */
     struct naming_index naming; /* it loads with texts_load_subject() */
-    struct json_t *people;      /* principal/<id> -> its description */
+    MAP_OF(struct model_person) people; /* that were read, by principal */
 };
 
 /* ---- survey.c ---- */
@@ -63,20 +65,18 @@ struct survey {
 /* Keep the first error. They return whether there was none so far. */
 bool survey_ok(struct survey *survey, enum tally_err err);
 bool survey_has(struct survey *survey, const void *allocation);
-/* Set a member, add all members or append an element, and release the value. */
-void survey_set(struct survey *survey, struct json_t *object, const char *name,
-                struct json_t *value);
-void survey_merge(struct survey *survey, struct json_t *object, struct json_t *members);
-void survey_append(struct survey *survey, struct json_t *array, struct json_t *value);
 /* Returns a copy of a name or a subject, with a NUL. */
 const char *survey_copy(struct region *region, struct bytes text);
 /* Returns the state. Whatever was read from it before, and any record, becomes invalid. */
 const struct entries *survey_entries(struct survey *survey);
-/* Lists the allowed events in the scratch arena; only those before the moment if `to` is 0. */
+/* Lists the allowed events in the scratch region; only those before the moment if `to` is 0. */
 struct mirror_matches survey_find(struct survey *survey, struct mirror_query query);
-/* Decode a record into the scratch arena. They return NULL after an error. */
+/* Decode a record into the scratch region. They return NULL after an error. */
 const struct replay_item *survey_record(struct survey *survey, uint64_t index);
 const struct replay_item *survey_event(struct survey *survey, const struct tally_hash *hash);
+/* Returns a required text field of an allowed event's payload, in the scratch region. */
+const char *survey_field(struct survey *survey, const struct replay_item *item,
+                         const char *name);
 /* Fills survey->incidents. */
 void survey_read_incidents(struct survey *survey);
 
@@ -97,13 +97,14 @@ bool use_is_refused(struct survey *survey, struct use *use);
 bool use_is_listed(struct survey *survey, struct use *use);
 /* Returns the RiskTier that applies to its version, or 0. */
 uint32_t use_tier(struct survey *survey, struct use *use);
-/* Returns the static word for the data class of its version. */
-const char *use_data_class(struct survey *survey, struct use *use);
+/* Returns the DataClass of its version, or 0. */
+uint8_t use_data_class(struct survey *survey, struct use *use);
 /* Does it serve at an endpoint where its monitoring is overdue (report/monitoring.h)? */
 bool use_monitoring_is_overdue(struct survey *survey, struct use *use);
 /* Adds the open incidents that concern it to a list in survey->of_model. */
 void use_incidents(struct survey *survey, const struct use *use, struct names *found);
-struct json_t *use_json(struct survey *survey, struct use *use);
+/* Describes it in survey->of_model. */
+struct model_use use_describe(struct survey *survey, struct use *use);
 
 /* ---- survey.c: texts ---- */
 
@@ -111,9 +112,9 @@ struct json_t *use_json(struct survey *survey, struct use *use);
 enum tally_err texts_load_subject(void *context, struct naming_index *index,
                                   const char *subject);
 /* Returns the purpose of a model. If `bounded` is set, one that many later notes follow is
- * unavailable. Both functions reset the scratch arena. */
-struct json_t *texts_purpose(struct survey *survey, const char *model, bool bounded);
-/* Returns {principal, state, name}. */
-struct json_t *texts_person(struct survey *survey, const char *principal);
+ * unavailable. Both functions reset the scratch region. */
+struct model_purpose texts_purpose(struct survey *survey, const char *model, bool bounded);
+/* Returns a principal with its name, which is read once for all models. */
+struct model_person texts_person(struct survey *survey, const char *principal);
 
 #endif

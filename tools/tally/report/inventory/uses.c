@@ -5,10 +5,10 @@
  * most expensive fact, so it is asked late and only once. Everything that may run is listed: an
  * approval is left out only if its version has ended, if it serves in that environment, or if
  * it is superseded and may not run. */
-#include <jansson.h>
 #include <stdlib.h>
 
-#include "base/count.h"
+#include "base/text/text.h"
+#include "formats/event/outcome.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_classes.h"
 #include "governance/eligibility/input_licences.h"
@@ -16,16 +16,11 @@
 #include "governance/eligibility/verdict.h"
 #include "ledger/views/judged_results.h"
 #include "ledger/views/serving.h"
-#include "ledger/views/version_inputs.h"
-#include "output/out.h"
-#include "program/region.h"
 #include "report/inventory/survey.h"
-#include "status/answer.h"
 
-static void append_use(struct survey *survey, struct arena *arena, struct uses *uses,
-                       struct use use)
+static void append_use(struct region *region, struct uses *uses, struct use use)
 {
-    (void)survey_ok(survey, ARENA_APPEND(arena, uses->items, uses->count, use));
+    REGION_APPEND(region, uses->items, uses->count, use);
 }
 
 static bool is_wanted(const struct survey *survey, struct bytes environment)
@@ -38,28 +33,34 @@ static bool is_wanted(const struct survey *survey, struct bytes environment)
 
 /* ---- facts about a use ---- */
 
-const struct tally_answer *use_answer(struct survey *survey, struct use *use)
+static enum tally_err ask(struct report *report, const struct use *use,
+                          struct eligibility *ret_eligibility)
 {
-    struct report *report = survey->report;
+    if (use->target != NULL)
+        return report_serving_answer(report, use->target, use->item, ret_eligibility);
     const struct eligibility_question question = {.root = use->root,
                                                   .environment = text_bytes(use->environment),
                                                   .version = use->version,
                                                   .time_ms = report_moment(report)};
-    struct answer_copier copier = {.arena = use->target == NULL ? region_arena(survey->of_model)
-                                                                : report->arena};
+
+    return replay_eligibility(report->replay, &question, ret_eligibility, &report->refusal);
+}
+
+const struct tally_answer *use_answer(struct survey *survey, struct use *use)
+{
+    struct report *report = survey->report;
+    /* A use that serves is kept for the whole survey. */
+    struct region *region = use->target != NULL ? report->region : survey->of_model;
+    struct answer_copier copier = {.arena = region_arena(region)};
     struct eligibility eligibility;
 
-    if (use->answer != NULL || use->environment[0] == '\0') return use->answer;
-    if (!survey_ok(survey, report_continues(report)) ||
-        !survey_ok(
-            survey,
-            use->target == NULL
-                ? replay_eligibility(report->replay, &question, &eligibility, &report->refusal)
-                : report_serving_answer(report, use->target, use->item, &eligibility)))
-        return NULL;
+    if (use->answer != NULL) return use->answer;
+    if (use->environment[0] == '\0') return NULL;
+    if (!survey_ok(survey, report_continues(report))) return NULL;
+    if (!survey_ok(survey, ask(report, use, &eligibility))) return NULL;
     survey->changes_ms = time_earlier(survey->changes_ms, eligibility.changes_ms);
     use->answer = answer_copy(&copier, &eligibility.answer);
-    if (copier.no_memory) (void)survey_has(survey, NULL);
+    if (copier.no_memory) (void)survey_ok(survey, TALLY_E_NO_MEMORY);
     return use->answer;
 }
 
@@ -84,7 +85,7 @@ static const char *checked_version(struct survey *survey, struct use *use)
                                                               : use->version;
 }
 
-/* What the rules find for the checked version. It lives in the scratch arena. */
+/* What the rules find for the checked version. It lives in the scratch region. */
 struct version_facts {
     struct inquiry inquiry;
     struct verdict verdict;
@@ -98,13 +99,15 @@ static bool read_facts(struct survey *survey, struct use *use, struct version_fa
     struct inquiry *inquiry = &ret_facts->inquiry;
     struct verdict *verdict = &ret_facts->verdict;
 
-    return version[0] != '\0' &&
-           survey_ok(survey, inquiry_open(survey_entries(survey), report_moment(survey->report),
-                                          inquiry)) &&
-           survey_ok(survey,
-                     verdict_find(inquiry, version, text_bytes(use->environment), verdict)) &&
-           survey_ok(survey,
-                     ancestry_applied_tier(inquiry, &verdict->concerns, &ret_facts->tier));
+    if (version[0] == '\0' || survey->err != TALLY_OK) return false;
+    enum tally_err err =
+        inquiry_open(survey_entries(survey), report_moment(survey->report), inquiry);
+
+    if (err == TALLY_OK)
+        err = verdict_find(inquiry, version, text_bytes(use->environment), verdict);
+    if (err == TALLY_OK)
+        err = ancestry_applied_tier(inquiry, &verdict->concerns, &ret_facts->tier);
+    return survey_ok(survey, err);
 }
 
 uint32_t use_tier(struct survey *survey, struct use *use)
@@ -116,22 +119,21 @@ uint32_t use_tier(struct survey *survey, struct use *use)
     return facts.tier;
 }
 
-static const char *class_of(struct survey *survey, const struct provenance *provenance)
+static uint8_t class_of(struct survey *survey, const struct provenance *provenance)
 {
     struct input_classes classes;
-    const bool found =
-        survey_ok(survey, input_classes_find(&survey->entries, provenance, &classes));
 
-    return class_word(found ? class_value_class(&classes.value) : 0);
+    if (!survey_ok(survey, input_classes_find(&survey->entries, provenance, &classes)))
+        return 0;
+    return class_value_class(&classes.value);
 }
 
-const char *use_data_class(struct survey *survey, struct use *use)
+uint8_t use_data_class(struct survey *survey, struct use *use)
 {
     struct version_facts facts;
 
-    return read_facts(survey, use, &facts)
-               ? class_of(survey, &facts.verdict.concerns.provenance)
-               : class_word(0);
+    if (!read_facts(survey, use, &facts)) return 0;
+    return class_of(survey, &facts.verdict.concerns.provenance);
 }
 
 void use_incidents(struct survey *survey, const struct use *use, struct names *found)
@@ -143,6 +145,29 @@ void use_incidents(struct survey *survey, const struct use *use, struct names *f
 
     (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
                                            region_arena(survey->of_model), found));
+}
+
+/* Returns false if the use is not at an endpoint, and after an error. */
+static bool read_monitoring(struct survey *survey, struct use *use)
+{
+    const struct report_target *target = use->target;
+
+    if (target == NULL || target->endpoint[0] == '\0' || survey->err != TALLY_OK) return false;
+    return use->monitoring.index != 0 ||
+           survey_ok(survey, monitoring_read(survey->report->reader, survey_entries(survey),
+                                             survey->size, target->endpoint,
+                                             monitoring_item(&target->served, use->item),
+                                             &use->monitoring));
+}
+
+bool use_monitoring_is_overdue(struct survey *survey, struct use *use)
+{
+    if (!read_monitoring(survey, use)) return false;
+    const uint64_t due_ms = monitoring_due_ms(&use->monitoring, survey->report->max_age_ms);
+
+    if (report_moment(survey->report) > due_ms) return true;
+    survey->changes_ms = time_earlier(survey->changes_ms, due_ms + 1);
+    return false;
 }
 
 /* ---- what serves ---- */
@@ -161,16 +186,14 @@ static const char *version_of(struct survey *survey, struct use *use)
     if (approved.count > 1 && checked_version(survey, use)[0] != '\0')
         return checked_version(survey, use);
     if (approved.count > 0) return approved.items[0];
-    return survey_ok(survey, content_get(entries, &use->root, &content)) &&
-                   content.versions.count > 0
-               ? content.versions.items[0]
-               : "";
+    if (!survey_ok(survey, content_get(entries, &use->root, &content))) return "";
+    return content.versions.count > 0 ? content.versions.items[0] : "";
 }
 
 static void add_served(struct survey *survey, const struct report_target *target,
                        const struct served *item, bool differs)
 {
-    struct arena *arena = survey->report->arena;
+    struct region *region = survey->report->region;
     struct use use = {.model = "",
                       .version = item->version,
                       .environment = target->environment,
@@ -184,9 +207,9 @@ static void add_served(struct survey *survey, const struct report_target *target
                       .differs = differs};
 
     if (item->how == SERVED_OBSERVED)
-        use.version = survey_copy(survey->report->region, text_bytes(version_of(survey, &use)));
-    if (use.version[0] != '\0') use.model = subject_top(arena, use.version);
-    if (survey_has(survey, use.model)) append_use(survey, arena, &survey->serving, use);
+        use.version = region_strdup(region, version_of(survey, &use));
+    if (use.version[0] != '\0') use.model = region_strdup(region, SUBJECT_TOP(use.version));
+    append_use(region, &survey->serving, use);
 }
 
 /* Does the endpoint serve an artifact that is not deployed there? */
@@ -274,7 +297,7 @@ static bool take_version(void *context, struct bytes key, struct bytes value)
     if (!subject_state_decode(value, &state))
         return survey_ok(survey, entry_damaged(&survey->entries, "state of a version"));
     if (state.registered)
-        append_use(survey, region_arena(survey->of_model), &versions->registered,
+        append_use(survey->of_model, &versions->registered,
                    (struct use){.model = versions->model->model,
                                 .version = survey_copy(survey->of_model,
                                                        bytes_of(key.data + 1, key.size - 1)),
@@ -306,8 +329,7 @@ static bool take_stage(void *context, struct bytes key, struct bytes value)
     use.environment = survey_copy(survey->of_model, environment);
     use.index = stage.index;
     use.time_ms = stage.time_ms;
-    if (!use.ended)
-        append_use(survey, region_arena(survey->of_model), &versions->approvals, use);
+    if (!use.ended) append_use(survey->of_model, &versions->approvals, use);
     return survey->err == TALLY_OK;
 }
 
@@ -339,12 +361,17 @@ static void add_approvals(struct survey *survey, struct model_uses *model,
 
         use->superseded = i > 0 && strcmp(use[-1].environment, use->environment) == 0;
         (void)snprintf(key, sizeof key, "%s %s", use->environment, use->version);
-        if (MAP_GET(&serving, key) == NULL)
-            append_use(survey, region_arena(survey->of_model), &model->uses, *use);
+        if (MAP_GET(&serving, key) == NULL) append_use(survey->of_model, &model->uses, *use);
     }
 }
 
-/* A version that has not ended takes precedence. */
+/* A version that has not ended takes precedence, and then the newer one. */
+static bool takes_precedence(const struct use *use, const struct use *other)
+{
+    if (use->ended != other->ended) return other->ended;
+    return use->index > other->index;
+}
+
 static void add_newest(struct survey *survey, struct model_uses *model, struct uses registered)
 {
     const struct use *newest = NULL;
@@ -357,12 +384,9 @@ static void add_newest(struct survey *survey, struct model_uses *model, struct u
                        registration_get(survey_entries(survey), use->version, &registration)))
             return;
         use->index = registration.index;
-        if (newest == NULL ||
-            (use->ended == newest->ended ? use->index > newest->index : newest->ended))
-            newest = use;
+        if (newest == NULL || takes_precedence(use, newest)) newest = use;
     }
-    if (newest != NULL)
-        append_use(survey, region_arena(survey->of_model), &model->uses, *newest);
+    if (newest != NULL) append_use(survey->of_model, &model->uses, *newest);
 }
 
 /* Visits the model's versions among the entries with this tag. */
@@ -389,7 +413,7 @@ void uses_complete(struct survey *survey, struct model_uses *model)
     model->complete = true;
     model->uses = (struct uses){.count = 0};
     for (uint32_t i = 0; i < serving.count; i++)
-        append_use(survey, region_arena(survey->of_model), &model->uses, serving.items[i]);
+        append_use(survey->of_model, &model->uses, serving.items[i]);
     model->serving_count = model->uses.count;
     scan_versions(&versions, 's', take_version);
     scan_versions(&versions, 'x', take_stage);
@@ -399,197 +423,167 @@ void uses_complete(struct survey *survey, struct model_uses *model)
         add_newest(survey, model, versions.registered);
 }
 
-/* ---- the answer as JSON ---- */
+/* ---- the description of a use ---- */
 
-static void put_answer(struct survey *survey, const struct tally_answer *found, json_t *object)
+/* Copies a text from the scratch region for the item. */
+static const char *keep(struct survey *survey, const char *text)
 {
-    static const char *const kept[] = {"reason", "why", "valid_until", "warnings", "recipe"};
-    const struct tally_check_result *check = &found->check;
-    json_t *answer = answer_add_json(json_object(), found);
-
-    for (size_t i = 0; i < COUNT(kept); i++)
-        survey_set(survey, object, kept[i], json_incref(json_object_get(answer, kept[i])));
-    json_decref(answer);
-    for (size_t i = 0; i < check->approvers_count; i++)
-        out_append(object, "approvers", json_string(check->approvers[i]));
-    survey_merge(survey, object,
-                 json_pack("{s:b, s:s, s:o}", "may_run", check->answer == TALLY_OK,
-                           "checked_version", check->version, "approved",
-                           out_json_time_or_null(check->index == 0 ? 0 : check->time_ms)));
+    return region_strdup(survey->of_model, text);
 }
 
-/* ---- lineage ---- */
-
-/* A version is listed as its own input if its weights have the licence of a base. */
-static void put_inputs(struct survey *survey, const struct provenance *provenance, json_t *list)
+static const char *keep_if_any(struct survey *survey, const char *text)
 {
-    static const char *const kinds[] = {
-        [ITEM_VERSION] = "version", [ITEM_BASE] = "base", [ITEM_DATA] = "dataset"};
+    return text_or_null(text) == NULL ? NULL : keep(survey, text);
+}
+
+static void add_inputs(struct survey *survey, const struct provenance *provenance,
+                       struct model_facts *facts)
+{
+    static const enum model_input_kind kinds[] = {
+        [ITEM_VERSION] = MODEL_INPUT_VERSION,
+        [ITEM_BASE] = MODEL_INPUT_BASE,
+        [ITEM_DATA] = MODEL_INPUT_DATASET,
+    };
     struct input_licences licences;
-    uint32_t at = 0;
+    uint32_t at = 0; /* in `licences`, which have the order of the provenance */
 
     if (!survey_ok(survey, input_licences_find(&survey->entries, provenance, &licences)))
         return;
     for (uint32_t i = 0; i < provenance->count; i++) {
         const struct provenance_item *item = &provenance->items[i];
-        json_t *texts = json_array();
+        struct model_input input = {
+            .subject = keep(survey, item->subject),
+            .kind = kinds[item->what],
+            .link = item->link,
+        };
 
         for (; at < licences.count && licences.items[at].input == item->subject; at++)
-            survey_append(survey, texts, json_string(licences.items[at].text));
-        if (i > 0 || json_array_size(texts) > 0)
-            survey_append(survey, list,
-                          json_pack("{s:s, s:s, s:s, s:O}", "subject", item->subject, "kind",
-                                    kinds[item->what], "link", version_link_word(item->link),
-                                    "licences", texts));
-        json_decref(texts);
+            REGION_APPEND(survey->of_model, input.licences.items, input.licences.count,
+                          keep(survey, licences.items[at].text));
+        /* The version itself is listed only if its weights have the licence of a base. */
+        if (i == 0 && input.licences.count == 0) continue;
+        REGION_APPEND(survey->of_model, facts->inputs, facts->inputs_count, input);
     }
 }
 
-/* ---- evaluations ---- */
-
-static void put_evaluations(struct survey *survey, struct inquiry *inquiry,
-                            const struct verdict *verdict, json_t *list)
+static void add_evaluations(struct survey *survey, struct version_facts *found,
+                            struct model_facts *facts)
 {
     struct judged_suites suites;
 
-    if (!survey_ok(survey, judged_suites_find(inquiry, verdict, &suites))) return;
+    if (!survey_ok(survey, judged_suites_find(&found->inquiry, &found->verdict, &suites)))
+        return;
     for (uint32_t i = 0; i < suites.count; i++) {
         const struct judged_suite *suite = &suites.items[i];
+        const struct model_evaluation evaluation = {
+            .category = suite->shown->kind,
+            .suite = keep(survey, suite->name),
+            .outcome = keep(survey, suite->outcome),
+            .missed_threshold = keep_if_any(survey, suite->miss),
+            .index = suite->shown->index,
+            .time_ms = suite->shown->time_ms,
+        };
 
-        survey_append(survey, list,
-                      json_pack("{s:s, s:s, s:s, s:s, s:o, s:o}", "category",
-                                policy_word_text(POLICY_WORD_EVIDENCE, suite->shown->kind),
-                                "suite", suite->name, "result", suite->outcome,
-                                "missed_threshold", suite->miss, "time",
-                                out_json_time(suite->shown->time_ms), "index",
-                                out_json_number(suite->shown->index)));
+        REGION_APPEND(survey->of_model, facts->evaluations, facts->evaluations_count,
+                      evaluation);
     }
 }
 
-/* ---- monitoring ---- */
-
-static void put_breaches(struct survey *survey, const struct concerns *concerns, json_t *list)
+static void add_breaches(struct survey *survey, const struct concerns *concerns,
+                         struct model_facts *facts)
 {
     for (uint32_t i = 0; i < concerns->count; i++) {
         const struct finding *finding = concerns->items[i].finding;
 
-        if (finding->kind == FINDING_BREACH)
-            survey_append(survey, list,
-                          json_pack("{s:s, s:s, s:s, s:o}", "kind",
-                                    policy_word_text(POLICY_WORD_MONITORING, finding->detail),
-                                    "endpoint", finding->subject, "missed_threshold",
-                                    finding->label, "index", out_json_number(finding->index)));
+        if (finding->kind != FINDING_BREACH) continue;
+        const struct model_breach breach = {
+            .kind = finding->detail,
+            .endpoint = keep(survey, finding->subject),
+            .missed_threshold = keep_if_any(survey, finding->label),
+            .index = finding->index,
+        };
+
+        REGION_APPEND(survey->of_model, facts->breaches, facts->breaches_count, breach);
     }
 }
 
-/* Returns false if the use is not at an endpoint, and after an error. */
-static bool read_monitoring(struct survey *survey, struct use *use)
+static struct model_facts describe_version(struct survey *survey, struct use *use)
 {
-    const struct report_target *target = use->target;
+    struct version_facts found;
 
-    if (target == NULL || target->endpoint[0] == '\0' || survey->err != TALLY_OK) return false;
-    return use->monitoring.index != 0 ||
-           survey_ok(survey, monitoring_read(survey->report->reader, survey_entries(survey),
-                                             survey->size, target->endpoint,
-                                             monitoring_item(&target->served, use->item),
-                                             &use->monitoring));
+    if (!read_facts(survey, use, &found)) return (struct model_facts){.known = false};
+    const struct verdict *verdict = &found.verdict;
+    struct model_facts facts = {
+        .known = true,
+        .approval_expires_ms = verdict->stage.approved ? verdict->terms.expires_ms : 0,
+        .tier = found.tier,
+        .data_class = class_of(survey, &verdict->concerns.provenance),
+        .hosted = keep_if_any(survey, verdict->registration.hosted),
+    };
+
+    add_inputs(survey, &verdict->concerns.provenance, &facts);
+    add_evaluations(survey, &found, &facts);
+    add_breaches(survey, &verdict->concerns, &facts);
+    if (found.inquiry.out_of_memory) (void)survey_ok(survey, TALLY_E_NO_MEMORY);
+    return facts;
 }
 
-bool use_monitoring_is_overdue(struct survey *survey, struct use *use)
+static void add_report(struct survey *survey, uint64_t index,
+                       struct model_monitoring *monitoring)
 {
-    if (!read_monitoring(survey, use)) return false;
-    const uint64_t due_ms = monitoring_due_ms(&use->monitoring, survey->report->max_age_ms);
-
-    if (report_moment(survey->report) > due_ms) return true;
-    survey->changes_ms = time_earlier(survey->changes_ms, due_ms + 1);
-    return false;
-}
-
-static json_t *report_json(struct survey *survey, uint64_t index)
-{
-    static const char *const outcomes[] = {"", "within", "warning", "breach", "measured"};
+    const struct replay_item *item = survey_record(survey, index);
     struct judgement judgement;
-    const struct replay_item *item = index == 0 ? NULL : survey_record(survey, index);
 
-    if (item == NULL ||
-        !survey_ok(survey, judgement_of(&survey->entries, &item->event, index, &judgement)))
-        return json_null();
-    const uint32_t outcome = item->event.monitoring.outcome;
-
-    return json_pack(
-        "{s:s, s:s, s:o, s:o, s:o}", "kind",
-        policy_word_text(POLICY_WORD_MONITORING, item->event.monitoring.kind), "outcome",
-        judgement.adverse ? "breach" : outcomes[outcome < COUNT(outcomes) ? outcome : 0],
-        "period_end", out_json_time(item->event.monitoring.to_ms), "time",
-        out_json_time(item->record.time_ms), "index", out_json_number(index));
+    if (item == NULL) return;
+    if (!survey_ok(survey, judgement_of(&survey->entries, &item->event, index, &judgement)))
+        return;
+    monitoring->has_report = true;
+    monitoring->kind = item->event.monitoring.kind;
+    /* A policy's thresholds can overrule the outcome that the report states. */
+    monitoring->outcome = judgement.adverse ? OUTCOME_BREACH : item->event.monitoring.outcome;
+    monitoring->period_end_ms = item->event.monitoring.to_ms;
+    monitoring->index = index;
+    monitoring->time_ms = item->record.time_ms;
 }
 
-static void put_monitoring(struct survey *survey, struct use *use, json_t *object)
+static struct model_monitoring describe_monitoring(struct survey *survey, struct use *use)
 {
-    const uint64_t due_ms =
-        read_monitoring(survey, use)
-            ? monitoring_due_ms(&use->monitoring, survey->report->max_age_ms)
-            : 0;
+    struct model_monitoring monitoring = {.has_report = false};
 
-    survey_set(survey, object, "monitoring", report_json(survey, use->monitoring.newest));
-    survey_set(survey, object, "monitoring_due", out_json_time_or_null(due_ms));
-    survey_set(survey, object, "monitoring_overdue",
-               json_boolean(use_monitoring_is_overdue(survey, use)));
+    if (!read_monitoring(survey, use)) return monitoring;
+    monitoring.due_ms = monitoring_due_ms(&use->monitoring, survey->report->max_age_ms);
+    monitoring.overdue = use_monitoring_is_overdue(survey, use);
+    if (use->monitoring.newest != 0) add_report(survey, use->monitoring.newest, &monitoring);
+    return monitoring;
 }
 
-/* ---- the use ---- */
-
-static void put_version(struct survey *survey, struct version_facts *facts, json_t *object)
+struct model_use use_describe(struct survey *survey, struct use *use)
 {
-    const struct verdict *verdict = &facts->verdict;
-    const char *hosted = verdict->registration.hosted;
+    const struct tally_answer *answer = use_answer(survey, use);
+    struct model_use shown = {
+        .version = text_or_null(use->version),
+        .manifest_root = use->root,
+        .facts = describe_version(survey, use),
+        .environment = text_or_null(use->environment),
+        .since_ms = use->time_ms,
+        .answer = answer,
+    };
 
-    survey_merge(survey, object,
-                 json_pack("{s:o, s:s, s:s}", "approval_expires",
-                           out_json_time_or_null(
-                               verdict->stage.approved ? verdict->terms.expires_ms : 0),
-                           "tier", policy_word_text(POLICY_WORD_TIER, facts->tier), "hosted",
-                           hosted == NULL ? "" : hosted));
-    survey_set(survey, object, "data_class",
-               json_string(class_of(survey, &verdict->concerns.provenance)));
-    put_inputs(survey, &verdict->concerns.provenance, json_object_get(object, "inputs"));
-    put_evaluations(survey, &facts->inquiry, verdict, json_object_get(object, "evaluations"));
-    put_breaches(survey, &verdict->concerns, json_object_get(object, "breaches"));
-    if (facts->inquiry.out_of_memory) (void)survey_has(survey, NULL);
-}
-
-static const char *how_of(const struct use *use)
-{
-    if (use->target != NULL)
-        return tally_serving_how_name((enum tally_serving_how)use->item->how);
-    return use->environment[0] != '\0' ? "approved" : "registered";
-}
-
-json_t *use_json(struct survey *survey, struct use *use)
-{
-    const struct report_target *target = use->target;
-    struct names incidents = {.count = 0};
-    struct version_facts facts;
-    json_t *object = json_pack(
-        "{s:s, s:b, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:n, s:s, s:s, s:n, s:[], s:s, "
-        "s:[], s:s, s:n, s:n, s:s, s:s, s:s, s:[], s:[], s:n, s:[], s:[]}",
-        "how", how_of(use), "serving", target != NULL, "environment", use->environment,
-        "endpoint", target == NULL ? "" : target->endpoint, "alias",
-        target == NULL ? "" : target->alias, "version", use->version, "manifest_root",
-        out_json_hash(use->root.bytes), "since", out_json_time_or_null(use->time_ms),
-        "observed", out_json_time_or_null(use->seen == NULL ? 0 : use->seen->time_ms),
-        "differs", use->differs, "may_run", "reason", "", "why", "", "valid_until", "warnings",
-        "checked_version", "", "approvers", "recipe", "", "approved", "approval_expires",
-        "tier", "", "data_class", class_word(0), "hosted", "", "inputs", "evaluations",
-        "monitoring", "breaches", "incidents");
-
-    if (use_answer(survey, use) != NULL) put_answer(survey, use->answer, object);
-    if (use->ended && use->environment[0] == '\0')
-        survey_set(survey, object, "why", json_string("the version is revoked or retired"));
-    if (read_facts(survey, use, &facts)) put_version(survey, &facts, object);
-    put_monitoring(survey, use, object);
-    use_incidents(survey, use, &incidents);
-    for (uint32_t i = 0; i < incidents.count; i++)
-        out_append(object, "incidents", json_string(incidents.items[i]));
-    return object;
+    if (answer != NULL && answer->check.index != 0) shown.approved_ms = answer->check.time_ms;
+    if (use->target != NULL) {
+        shown.kind = MODEL_USE_SERVING;
+        shown.how = (enum tally_serving_how)use->item->how;
+        shown.endpoint = text_or_null(use->target->endpoint);
+        shown.alias = text_or_null(use->target->alias);
+        shown.observed_ms = use->seen == NULL ? 0 : use->seen->time_ms;
+        shown.differs = use->differs;
+        shown.monitoring = describe_monitoring(survey, use);
+    } else if (shown.environment != NULL) {
+        shown.kind = MODEL_USE_APPROVED;
+    } else {
+        shown.kind = MODEL_USE_REGISTERED;
+        shown.ended = use->ended;
+    }
+    use_incidents(survey, use, &shown.incidents);
+    return shown;
 }

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "output/out.h"
+#include "program/region.h"
 #include "report/inventory/model_inventory.h"
 #include "report/monitoring.h"
 #include "server/api/guard.h"
@@ -155,13 +157,13 @@ enum { SELECTIONS_MAX = 16 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the variables below */
 static struct kept_selection {
-    json_t *key; /* NULL: the slot is free */
+    char *key; /* NULL: the slot is free */
     struct model_selection selection;
 } selections[SELECTIONS_MAX];
 static size_t oldest;
 
-/* Copies a selection that holds at the report's moment into the report's arena. */
-static struct model_selection recall(const json_t *key, struct report *report)
+/* Copies a selection that holds at the report's moment into the report's region. */
+static struct model_selection recall(const char *key, struct report *report)
 {
     const uint64_t moment_ms = report_moment(report);
     struct model_selection found = {.selected = NULL};
@@ -170,20 +172,18 @@ static struct model_selection recall(const json_t *key, struct report *report)
     for (size_t i = 0; i < SELECTIONS_MAX && found.selected == NULL; i++) {
         const struct model_selection *kept = &selections[i].selection;
 
-        if (!json_equal(key, selections[i].key) || moment_ms < kept->from_ms ||
-            moment_ms >= kept->until_ms)
-            continue;
+        if (!text_same(key, selections[i].key)) continue;
+        if (moment_ms < kept->from_ms || moment_ms >= kept->until_ms) continue;
         found = *kept;
-        found.selected = arena_alloc(report->arena, kept->count * sizeof(bool));
-        if (found.selected != NULL)
-            memcpy(found.selected, kept->selected, kept->count * sizeof(bool));
+        found.selected = region_alloc(report->region, kept->count * sizeof(bool));
+        memcpy(found.selected, kept->selected, kept->count * sizeof(bool));
     }
     (void)pthread_mutex_unlock(&lock);
     return found;
 }
 
-/* The call's thread still uses the key, so it is copied. Without memory, nothing is kept. */
-static void remember(const json_t *key, const struct model_selection *selection)
+/* Keeps copies, which outlive the call. Without memory, nothing is kept. */
+static void remember(const char *key, const struct model_selection *selection)
 {
     const size_t size = selection->count * sizeof(bool);
     struct kept_selection copy = {NULL, *selection};
@@ -191,9 +191,9 @@ static void remember(const json_t *key, const struct model_selection *selection)
     copy.selection.selected = malloc(size + 1);
     if (copy.selection.selected == NULL) return;
     memcpy(copy.selection.selected, selection->selected, size);
-    copy.key = json_deep_copy(key);
+    copy.key = strdup(key);
     (void)pthread_mutex_lock(&lock);
-    json_decref(selections[oldest].key);
+    free(selections[oldest].key);
     free(selections[oldest].selection.selected);
     selections[oldest] = copy;
     oldest = (oldest + 1) % SELECTIONS_MAX;
@@ -207,8 +207,13 @@ struct request {
     struct report report;
     struct model_filter filter;
     struct list_cursor cursor;
-    json_t *page; /* of /v1/inventory */
-    FILE *csv;    /* of /v1/inventory.csv */
+
+    /* Of /v1/inventory: */
+    json_t *items;                 /* the models */
+    json_t *unregistered;          /* the uses of no model */
+    uint32_t unregistered_omitted; /* those beyond USES_MAX */
+    /* Of /v1/inventory.csv: */
+    FILE *csv;
 };
 
 static bool is_abandoned(void *context)
@@ -235,6 +240,24 @@ static enum tally_err require_environment(struct request *request)
                : call_fail(call, TALLY_E_NOT_FOUND, "the log does not contain %s", subject);
 }
 
+static enum tally_err read_filter(struct call *call, struct model_filter *ret_filter)
+{
+    const struct model_filter_options options = {
+        .name = call_text(call, "name"),
+        .tier = call_text(call, "tier"),
+        .data_class = call_text(call, "data_class"),
+        .serving = call_text(call, "serving"),
+        .incidents = call_text(call, "incidents"),
+        .attention = call_flag(call, "attention"),
+    };
+    enum tally_err err = model_filter_parse(&options, "", ret_filter, &call->diag);
+
+    if (err == TALLY_OK)
+        err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &ret_filter->owner);
+    if (err == TALLY_OK) err = call_environment(call, &ret_filter->environment);
+    return err;
+}
+
 static enum tally_err read_max_age(struct call *call, struct report *report)
 {
     const char *given = call_text(call, "max_age");
@@ -249,17 +272,16 @@ static enum tally_err read_max_age(struct call *call, struct report *report)
 static enum tally_err read_models(struct request *request, struct model_page *page)
 {
     struct call *call = request->call;
+    struct region *region = request->report.region;
     const struct model_filter *filter = &request->filter;
     const struct merkle_reader tree = mirror_tree(call->reader, &call->diag);
     struct tally_hash root;
     enum tally_err err = merkle_root_at(&tree, replay_size(call->replay), &root);
 
     if (err != TALLY_OK) return err;
-    json_t *key =
-        json_pack("[s, s?, s?, s?, s?, s?, i, i, i, b, I]", OUT_HEX(root.bytes), filter->model,
-                  filter->owner, filter->name, filter->data_class, filter->environment,
-                  (int)filter->tier, (int)filter->serving, (int)filter->incidents,
-                  filter->attention, (json_int_t)request->report.max_age_ms);
+    const char *key = region_printf(region, "%s %llu %s", OUT_HEX(root.bytes),
+                                    (unsigned long long)request->report.max_age_ms,
+                                    model_filter_key(filter, region));
 
     page->selection = recall(key, &request->report);
     const bool is_new = page->selection.selected == NULL;
@@ -267,7 +289,6 @@ static enum tally_err read_models(struct request *request, struct model_page *pa
     err = model_inventory_read(&request->report, call_documents(call), filter, page);
     if (err == TALLY_OK && is_new) remember(key, &page->selection);
     if (err != TALLY_OK) call->diag = request->report.refusal;
-    json_decref(key);
     return err;
 }
 
@@ -276,14 +297,11 @@ static enum tally_err serve(struct call *call,
                             enum tally_err (*respond)(struct request *request))
 {
     struct request request = {.call = call};
-    struct model_filter *filter = &request.filter;
     enum tally_err err = report_open(&call->output, NULL, &request.report);
 
     request.report.context = &request;
     request.report.abandoned = is_abandoned;
-    if (err == TALLY_OK) err = model_filter_read(call->parameters, "", filter, &call->diag);
-    if (err == TALLY_OK) err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &filter->owner);
-    if (err == TALLY_OK) err = call_environment(call, &filter->environment);
+    if (err == TALLY_OK) err = read_filter(call, &request.filter);
     if (err == TALLY_OK) err = read_max_age(call, &request.report);
     if (err == TALLY_OK) err = list_open(call, &request.cursor);
     if (err == TALLY_OK) err = require_environment(&request);
@@ -298,18 +316,18 @@ static enum tally_err serve(struct call *call,
 
 /* ---- JSON ---- */
 
-static enum tally_err take_item(struct report *report, json_t *item)
+static enum tally_err take_item(struct report *report, const struct model_item *item)
 {
-    json_t *page = ((const struct request *)report->context)->page;
-    const int status =
-        out_text_in(item, "model")[0] != '\0'
-            ? json_array_append(json_object_get(page, "items"), item)
-            : json_object_set(page, "unregistered", json_object_get(item, "uses")) |
-                  json_object_set(page, "unregistered_omitted",
-                                  json_object_get(item, "uses_omitted"));
+    struct request *request = report->context;
 
-    json_decref(item);
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (item->model == NULL) {
+        request->unregistered = call_keep(request->call, model_item_uses_json(item));
+        request->unregistered_omitted = item->uses_omitted;
+        return request->unregistered == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    }
+    if (json_array_append_new(request->items, model_item_json(item)) != 0)
+        return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }
 
 static enum tally_err respond_json(struct request *request)
@@ -327,15 +345,20 @@ static enum tally_err respond_json(struct request *request)
         mirror_find(call->reader, &recovered, call->arena, &recoveries, &call->diag);
 
     if (err != TALLY_OK) return err;
-    request->page =
-        json_pack("{s:[], s:[], s:i, s:o, s:b, s:o}", "items", "unregistered",
-                  "unregistered_omitted", 0, "time", out_json_time(cursor->time_ms), "verified",
-                  api_has_trust(call->api), "recoveries", out_json_number(recoveries.count));
+    request->items = call_keep(call, json_array());
+    request->unregistered = call_keep(call, json_array());
     err = read_models(request, &page);
-    out_put(request->page, "total", out_json_number(page.total));
-    if (err == TALLY_OK) return list_respond(call, cursor, page.next, request->page);
-    json_decref(request->page);
-    return err;
+    if (err != TALLY_OK) return err;
+    json_t *response = json_object();
+
+    out_put(response, "items", json_incref(request->items));
+    out_put(response, "unregistered", json_incref(request->unregistered));
+    out_put(response, "unregistered_omitted", out_json_number(request->unregistered_omitted));
+    out_put(response, "time", out_json_time(cursor->time_ms));
+    out_put(response, "verified", json_boolean(api_has_trust(call->api)));
+    out_put(response, "recoveries", out_json_number(recoveries.count));
+    out_put(response, "total", out_json_number(page.total));
+    return list_respond(call, cursor, page.next, response);
 }
 
 static enum tally_err get_inventory(struct call *call)
@@ -356,13 +379,12 @@ READ_ROUTE(
 
 /* ---- CSV ---- */
 
-static enum tally_err take_rows(struct report *report, json_t *item)
+static enum tally_err take_rows(struct report *report, const struct model_item *item)
 {
     const struct request *request = report->context;
-    const enum tally_err err = model_inventory_csv(request->csv, item, report_moment(report));
 
-    json_decref(item);
-    return err;
+    model_item_csv(request->csv, item, report_moment(report));
+    return TALLY_OK;
 }
 
 /* The response is sent only when it is complete, so a failure never looks like a short list. */
@@ -379,7 +401,7 @@ static enum tally_err respond_csv(struct request *request)
                    "attachment; filename=\"inventory-%.10s.csv\"",
                    OUT_TIME_MS(request->cursor.time_ms - ends_day));
     http_response_header(&call->response, "Content-Disposition", disposition);
-    model_inventory_csv_header(request->csv);
+    model_item_csv_header(request->csv);
     return read_models(request, &page);
 }
 
