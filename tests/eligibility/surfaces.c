@@ -16,7 +16,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
 #include "ledger/storage/entries.h"
-#include "report/impact/impact.h"
+#include "report/impact/impact_json.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
 
@@ -211,6 +211,7 @@ static void list_serving(struct driver *driver, bool preview)
 
 static void list_users(struct driver *driver, const char *subject)
 {
+    struct region *region = region_open();
     struct impact impact;
 
     if (driver->replay == NULL) driver->replay = ledger_run_replay(&driver->run);
@@ -218,14 +219,17 @@ static void list_users(struct driver *driver, const char *subject)
 
     driver_must(driver, impact_open(&query, &impact));
     for (uint32_t i = 0; i < impact.count; i++) {
-        json_t *item = NULL;
+        struct impact_item item;
 
-        driver_must(driver, impact_view_item(&impact, &impact.users[i],
-                                             driver->run.chain.time_ms, &item));
-        ASSERT(json_dumpf(item, stdout, JSON_COMPACT) == 0);
+        driver_must(driver, impact_describe(&impact, &impact.users[i],
+                                            driver->run.chain.time_ms, region, &item));
+        json_t *json = impact_item_json(&item);
+
+        ASSERT(json_dumpf(json, stdout, JSON_COMPACT) == 0);
         (void)putchar('\t');
-        json_decref(item);
+        json_decref(json);
     }
+    region_close(region);
     impact_close(&impact);
 }
 

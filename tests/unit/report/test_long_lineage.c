@@ -7,7 +7,7 @@
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "output/out.h"
-#include "report/impact/impact.h"
+#include "report/impact/graph.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -85,16 +85,15 @@ static void check_graph(struct ledger_replay *replay)
 {
     const struct impact_query query = {.replay = replay, .subject = VERSION};
     struct impact impact;
-    json_t *graph = NULL;
+    struct impact_graph graph;
+    struct region *region = region_open();
 
     ck_assert_int_eq(impact_open(&query, &impact), TALLY_OK);
-    ck_assert_int_eq(impact_view_graph(&impact, NULL, &graph), TALLY_OK);
-    json_t *nodes = json_object_get(graph, "nodes");
-
-    ck_assert(out_true_in(graph, "cut"));
-    ck_assert_uint_eq(json_array_size(nodes), IMPACT_INPUT_NODES_MAX + 1);
-    ck_assert_ptr_nonnull(out_find(nodes, "id", "dataset/e1"));
-    json_decref(graph);
+    ck_assert_int_eq(impact_graph_read(&impact, NULL, 0, region, &graph), TALLY_OK);
+    ck_assert(graph.cut);
+    ck_assert_uint_eq(graph.nodes_count, IMPACT_INPUT_NODES_MAX + 1);
+    ck_assert_str_eq(graph.nodes[IMPACT_INPUT_NODES_MAX].subject, "dataset/e1");
+    region_close(region);
     impact_close(&impact);
 }
 

@@ -1,7 +1,6 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
-#include <jansson.h>
+#include <string.h>
 
-#include "base/text/out_values.h"
 #include "report/impact/impact.h"
 #include "report/report.h"
 
@@ -10,7 +9,7 @@ struct derived_row {
     struct row_texts derived_from;   /* its origins that lead to the subject */
     struct tally_hash manifest_root; /* of the version */
     const char *tests;               /* "failed", or NULL */
-    const char *use, *link;          /* see impact.h */
+    const char *use, *link;          /* as in struct impact_item */
     struct row_texts serving;        /* ENVIRONMENT:NAME for each place */
     struct row_texts answers;        /* ENVIRONMENT:yes or ENVIRONMENT:REASON */
 };
@@ -96,7 +95,7 @@ static enum tally_err derived_record(struct report *report, const struct replay_
 /* Lists the origins that the registration names and that lead to the subject. If there are
  * none, the first step of the path takes their place. */
 static enum tally_err add_origins(struct report *report, const struct replay_item *item,
-                                  const json_t *path, struct row_texts *origins)
+                                  const struct impact_path *path, struct row_texts *origins)
 {
     struct derived *derived = report->state;
     const struct event *event = &item->event;
@@ -120,26 +119,26 @@ static enum tally_err add_origins(struct report *report, const struct replay_ite
             REGION_APPEND(report->of_row, origins->items, origins->count, map_key(each));
     }
     if (origins->count == 0)
-        REGION_APPEND(report->of_row, origins->items, origins->count,
-                      out_text_in(json_array_get(path, 0), "to"));
+        REGION_APPEND(report->of_row, origins->items, origins->count, path->steps[0].to);
     return TALLY_OK;
 }
 
-/* Adds the places as ENVIRONMENT:NAME, and the answers as ENVIRONMENT:REASON. */
-static void add_cells(struct derived_row *row, const json_t *view, struct region *region)
+static void add_places_and_answers(const struct impact_item *version, struct region *region,
+                                   struct derived_row *row)
 {
-    (void)out_hash_in(view, "manifest_root", &row->manifest_root);
-    row->use = out_text_in(view, "use");
-    row->link = out_text_in(view, "link");
-    JSON_EACH (json_object_get(view, "serving"), each)
+    for (uint32_t i = 0; i < version->serving.count; i++) {
+        const struct impact_place *place = &version->serving.items[i];
+
         REGION_APPEND(region, row->serving.items, row->serving.count,
-                      region_printf(region, "%s:%s", out_text_in(each, "environment"),
-                                    out_text_in(each, "name")));
-    JSON_EACH (json_object_get(view, "answers"), each)
-        REGION_APPEND(
-            region, row->answers.items, row->answers.count,
-            region_printf(region, "%s:%s", out_text_in(each, "environment"),
-                          out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason")));
+                      region_printf(region, "%s:%s", place->environment, place->name));
+    }
+    for (uint32_t i = 0; i < version->answers_count; i++) {
+        const struct tally_answer *answer = version->answers[i].answer;
+        const char *word = answer->check.answer == TALLY_OK ? "yes" : answer->reason;
+
+        REGION_APPEND(region, row->answers.items, row->answers.count,
+                      region_printf(region, "%s:%s", version->answers[i].environment, word));
+    }
 }
 
 /* Returns the user that the record registered, or NULL. Records come in log order. */
@@ -162,20 +161,25 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
 
     if (user == NULL) return TALLY_OK;
     const uint64_t time_ms = report->of_moment ? report_moment(report) : report_now(report);
-    struct derived_row row = {.event = event_row_of(report, item)};
-    json_t *view = NULL;
+    struct impact_item version;
     bool failed = false;
-    enum tally_err err = impact_view_item(&derived->impact, user, time_ms, &view);
+    enum tally_err err =
+        impact_describe(&derived->impact, user, time_ms, report->of_row, &version);
 
-    if (err == TALLY_OK) add_cells(&row, view, report->of_row);
-    if (err == TALLY_OK)
-        err = add_origins(report, item, json_object_get(view, "path"), &row.derived_from);
     if (err == TALLY_OK)
         err = replay_failed(report->replay, user->version, &failed, &report->refusal);
-    if (failed) row.tests = "failed";
-    if (err == TALLY_OK) err = report_add(report, &row);
-    json_decref(view);
-    return err;
+    if (err != TALLY_OK) return err;
+    struct derived_row row = {
+        .event = event_row_of(report, item),
+        .manifest_root = version.manifest_root,
+        .tests = failed ? "failed" : NULL,
+        .use = version.use,
+        .link = version_link_word(version.link),
+    };
+
+    add_places_and_answers(&version, report->of_row, &row);
+    err = add_origins(report, item, &version.path, &row.derived_from);
+    return err == TALLY_OK ? report_add(report, &row) : err;
 }
 
 /* The rows are in the order of the log, on which readers of the released report rely. */

@@ -10,12 +10,23 @@
 #ifndef IMPACT_IMPACT_H
 #define IMPACT_IMPACT_H
 
+#include <tally/eligibility.h>
+
 #include "base/map.h"
 #include "ledger/views/version_inputs.h"
-#include "program/region.h"
+#include "report/impact/path.h"
 #include "report/needs.h"
 
-struct json_t;
+/* An endpoint or an alias at which a version serves. */
+struct impact_place {
+    const char *environment;    /* its name */
+    const char *name;           /* endpoint/<name> or model/<name>@<alias> */
+    enum tally_serving_how how; /* the way in which it serves */
+};
+struct impact_places {
+    struct impact_place *items;
+    uint32_t count;
+};
 
 struct impact_user {
     const char *version;
@@ -36,14 +47,16 @@ struct impact {
     struct impact_user *users; /* those that serve, then the others; each newest first */
     uint32_t count, serving_count;
 
-    /* The rest belongs to impact.c. */
-    struct arena *arena;    /* lives as long as the impact */
-    struct entries entries; /* its arena is reset by impact_provenance() */
+    /* The rest belongs to the files of this folder. */
+    struct region *region;  /* lives as long as the impact */
+    struct region *scratch; /* impact_provenance() resets it */
+    struct entries entries; /* the state, which is read into `scratch` */
     struct arena *copies;   /* of `copied`; NULL if the entries did not fit */
     struct impact_entry *copied;
     uint32_t copied_count;
     struct input_reach reach;
-    struct json_t *places; /* version, or root of an observed artifact -> where it serves */
+    /* By version, or for an artifact that is only observed, by its root in hexadecimal. */
+    MAP_OF(struct impact_places) places;
 };
 
 /* Is the subject of a kind that versions use? */
@@ -57,13 +70,16 @@ void impact_close(struct impact *impact);
 /* Reads the provenance of any subject. It is valid until the next call. */
 TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const char *subject,
                                                  struct provenance *ret_provenance);
+/* Is the version deployed or behind an alias, or is its artifact observed anywhere? */
+bool impact_is_serving(const struct impact *impact, const char *version,
+                       const struct tally_hash *root);
 
 /* ---- code ------------------------------------------------------------------------------ */
 
 /* Finds, in the records, the versions whose run names a piece of code.
  *
  * The state has this link only for code that was registered at feature level 5 or later. Zero
- * the struct, and give it a region. */
+ * the struct, and set its region. */
 struct ran_code {
     struct region *region;
     MAP_OF(bool) known; /* the code's registrations, by hash, and the runs that name one */
@@ -77,22 +93,31 @@ void impact_code_learn(struct ran_code *ran_code, const char *code,
 void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
                       struct ran_code *ran_code);
 
-/* ---- view ------------------------------------------------------------------------------ */
+/* ---- the description of a user --------------------------------------------------------- */
 
-/* Describes the users of an impact, and draws its graph, as the JSON of
- * GET /v1/impact. The caller releases the results even after an error. */
+struct impact_answer {
+    const char *environment;           /* its name */
+    const struct tally_answer *answer; /* of `tally check` */
+};
 
-/* Of the subject and its inputs, and of the whole graph. Inputs with a finding exceed both. */
-enum { IMPACT_INPUT_NODES_MAX = 100, IMPACT_NODES_MAX = 250 };
+/* How a version uses the subject, where it serves, and whether it may run. */
+struct impact_item {
+    const char *version;             /* its subject */
+    uint64_t index;                  /* of its registration */
+    struct tally_hash manifest_root; /* of its artifact */
+    enum provenance_link link;       /* who named the input through which it uses the subject */
+    struct impact_path path;         /* from the version to the subject; at least one step */
+    const char *use;                 /* that path as a sentence */
+    struct impact_places serving;    /* its deployments and aliases, then its observations */
+    struct impact_answer *answers;   /* for each environment where it serves or was approved */
+    uint32_t answers_count;
+};
 
-/* Tells how a user uses the subject, where it serves, and its answers at this time. */
-TALLY_NODISCARD enum tally_err impact_view_item(struct impact *impact,
-                                                const struct impact_user *user,
-                                                uint64_t time_ms, struct json_t **ret_item);
-/* Draws the subject's inputs, and the paths of the items in this array. The graph is `cut` if
- * it lacks an input or a user. */
-TALLY_NODISCARD enum tally_err impact_view_graph(struct impact *impact,
-                                                 const struct json_t *items,
-                                                 struct json_t **ret_graph);
+/* Describes one of impact->users, with its answers at this time. The item is in the region, and
+ * also borrows from the impact. */
+TALLY_NODISCARD enum tally_err impact_describe(struct impact *impact,
+                                               const struct impact_user *user, uint64_t time_ms,
+                                               struct region *region,
+                                               struct impact_item *ret_item);
 
 #endif

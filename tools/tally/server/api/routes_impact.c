@@ -3,8 +3,7 @@
 
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "program/region.h"
-#include "report/impact/impact.h"
+#include "report/impact/impact_json.h"
 #include "server/api/list_cursor.h"
 #include "server/api/reads.h"
 #include "server/api/schemas.h"
@@ -60,39 +59,69 @@ static enum tally_err require_registered(struct call *call, const struct impact_
                                                    : "was not registered at that time");
 }
 
-static enum tally_err respond(struct call *call, const struct list_cursor *cursor,
-                              struct impact *impact)
+/* Responds with the graph of the subject's inputs alone. */
+static enum tally_err respond_lineage(struct call *call, const struct list_cursor *cursor,
+                                      struct impact *impact)
 {
-    json_t *items = call_keep(call, json_array()), *graph = NULL;
-    uint64_t next = cursor->position;
-    enum tally_err err = TALLY_OK;
+    struct impact_graph graph;
+    const enum tally_err err = impact_graph_read(impact, NULL, 0, call->region, &graph);
 
-    for (; next < impact->count && json_array_size(items) < cursor->limit && err == TALLY_OK;
-         next++) {
-        json_t *item = NULL;
+    if (err != TALLY_OK) return err;
+    json_t *response = json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "graph",
+                                 impact_graph_json(&graph));
 
-        err = impact_view_item(impact, &impact->users[next], cursor->time_ms, &item);
-        if (json_array_append_new(items, item) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
+    return list_respond(call, cursor, 0, response);
+}
+
+struct page {
+    struct impact_item *items;
+    uint32_t count;
+    struct impact_graph graph; /* with the paths of those items */
+    uint64_t next;             /* the position of the next page; 0: none follows */
+};
+
+static enum tally_err read_page(struct impact *impact, const struct list_cursor *cursor,
+                                struct region *region, struct page *page)
+{
+    uint64_t at = cursor->position;
+
+    for (; at < impact->count && page->count < cursor->limit; at++) {
+        struct impact_item *item = REGION_PUSH(region, page->items, page->count);
+        const enum tally_err err =
+            impact_describe(impact, &impact->users[at], cursor->time_ms, region, item);
+
+        if (err != TALLY_OK) return err;
     }
-    if (err == TALLY_OK) err = impact_view_graph(impact, items, &graph);
-    if (err == TALLY_OK && impact->query.without_users)
-        err = list_respond(
-            call, cursor, 0,
-            json_pack("{s:o, s:O}", "time", out_json_time(cursor->time_ms), "graph", graph));
-    else if (err == TALLY_OK)
-        err = list_respond(
-            call, cursor, next < impact->count ? next : 0,
-            json_pack("{s:s, s:o, s:o, s:o, s:O, s:O}", "subject", impact->query.subject,
-                      "time", out_json_time(cursor->time_ms), "total",
-                      out_json_number(impact->count), "serving_total",
-                      out_json_number(impact->serving_count), "items", items, "graph", graph));
-    json_decref(graph);
-    return err;
+    page->next = at < impact->count ? at : 0;
+    return impact_graph_read(impact, page->items, page->count, region, &page->graph);
+}
+
+static enum tally_err respond_users(struct call *call, const struct list_cursor *cursor,
+                                    struct impact *impact)
+{
+    struct page page = {.count = 0};
+    const enum tally_err err = read_page(impact, cursor, call->region, &page);
+
+    if (err != TALLY_OK) return err;
+    json_t *items = json_array();
+
+    for (uint32_t i = 0; i < page.count; i++)
+        items = out_extended(items, impact_item_json(&page.items[i]));
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    json_t *response = json_object();
+
+    out_put(response, "subject", json_string(impact->query.subject));
+    out_put(response, "time", out_json_time(cursor->time_ms));
+    out_put(response, "total", out_json_number(impact->count));
+    out_put(response, "serving_total", out_json_number(impact->serving_count));
+    out_put(response, "items", items);
+    out_put(response, "graph", impact_graph_json(&page.graph));
+    return list_respond(call, cursor, page.next, response);
 }
 
 static enum tally_err answer(struct call *call, bool without_users)
 {
-    struct ran_code ran_code = {.region = NULL};
+    struct ran_code ran_code = {.region = call->region};
     struct impact_query query = {.subject = call_text(call, "subject"),
                                  .ran_code = &ran_code,
                                  .diag = &call->diag,
@@ -106,7 +135,6 @@ static enum tally_err answer(struct call *call, bool without_users)
                          "dataset/NAME, code/NAME or model/NAME/version/VERSION");
     enum tally_err err = list_open(call, &cursor);
 
-    ran_code.region = region_open();
     query.replay = call->replay;
     if (err == TALLY_OK) err = require_registered(call, &query);
     if (err == TALLY_OK && event_subject_kind(query.subject, NULL) == SUBJECT_CODE) {
@@ -118,9 +146,10 @@ static enum tally_err answer(struct call *call, bool without_users)
         needs_close(&needs);
     }
     if (err == TALLY_OK) err = impact_open(&query, &impact);
-    if (err == TALLY_OK) err = respond(call, &cursor, &impact);
+    if (err == TALLY_OK)
+        err = without_users ? respond_lineage(call, &cursor, &impact)
+                            : respond_users(call, &cursor, &impact);
     impact_close(&impact);
-    region_close(ran_code.region);
     return err;
 }
 
