@@ -200,7 +200,7 @@ END_TEST
 
 /* Generates the page of c/3 from the files that the pack has now, as its sender could. Returns
  * NULL if they are no pack; free() the text. */
-static char *generate_page(struct arena *arena, struct pack *pack)
+static char *generate_page(struct region *region, struct pack *pack)
 {
     struct output output = {.out = stdout, .err = stderr, .json = true};
     struct pack_hunks hunks = {0};
@@ -208,7 +208,7 @@ static char *generate_page(struct arena *arena, struct pack *pack)
 
     *pack = (struct pack){.directory = "pack",
                           .trust = cli_run_read("trust"),
-                          .arena = arena,
+                          .region = region,
                           .faults = json_array(),
                           .edition = PACK_EDITION,
                           .question.subject = "model/c/version/3",
@@ -224,7 +224,7 @@ static char *generate_page(struct arena *arena, struct pack *pack)
 /* c/3 was trained on d2, which is derived from d1. */
 START_TEST(no_removed_receipt_hides_an_input)
 {
-    struct arena *arena = NULL;
+    struct region *region = region_open();
     struct pack whole, reduced;
     char name[PACK_PATH_SIZE], path[2 * PACK_PATH_SIZE];
     uint32_t noticed = 0;
@@ -243,12 +243,11 @@ START_TEST(no_removed_receipt_hides_an_input)
     cli_fleet_approve("c/3");
     has(page_of("pack --out=pack --version=c/3 --without=documents"), "Added: <bdi>dataset/d1",
         true);
-    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
-    free(generate_page(arena, &whole));
+    free(generate_page(region, &whole));
     for (uint32_t i = 0; i < whole.count; i++) {
         (void)snprintf(path, sizeof path, "pack/%s", pack_path(whole.records[i].index, name));
         ck_assert_int_eq(rename(path, "removed"), 0);
-        char *page = generate_page(arena, &reduced);
+        char *page = generate_page(region, &reduced);
         const bool lacks = page != NULL && strstr(page, "lacks a record that the") != NULL;
 
         if (page != NULL && !lacks && strstr(page, "<dt>Inputs</dt>") != NULL)
@@ -258,7 +257,7 @@ START_TEST(no_removed_receipt_hides_an_input)
         ck_assert_int_eq(rename("removed", path), 0);
     }
     ck_assert_uint_ge(noticed, 3);
-    arena_close(arena);
+    region_close(region);
 }
 END_TEST
 
