@@ -24,25 +24,25 @@ _Noreturn void alloc_stop(void);
 /* Hide the functions that allocate from an arena until the end of the block, so that a call to
  * one does not compile. tools/dev/exits.py finds the results that arrive indirectly. */
 #define FORBID_ARENA_CALLS                                                                     \
-    enum {                                                                                     \
-        arena_open,                                                                            \
-        arena_alloc,                                                                           \
-        arena_zalloc,                                                                          \
-        arena_copy,                                                                            \
-        arena_strdup,                                                                          \
-        arena_printf,                                                                          \
-        arena_vprintf,                                                                         \
-        arena_list,                                                                            \
-        arena_grow,                                                                            \
-        arena_extend,                                                                          \
-        map_put                                                                                \
-    }
+    HIDE_FUNCTION(arena_open);                                                                 \
+    HIDE_FUNCTION(arena_alloc);                                                                \
+    HIDE_FUNCTION(arena_zalloc);                                                               \
+    HIDE_FUNCTION(arena_copy);                                                                 \
+    HIDE_FUNCTION(arena_strdup);                                                               \
+    HIDE_FUNCTION(arena_printf);                                                               \
+    HIDE_FUNCTION(arena_vprintf);                                                              \
+    HIDE_FUNCTION(arena_list);                                                                 \
+    HIDE_FUNCTION(arena_grow);                                                                 \
+    HIDE_FUNCTION(arena_extend);                                                               \
+    HIDE_FUNCTION(map_put)
+
+#define HIDE_FUNCTION(name) __attribute__((unused)) const char(name) = 0
 
 /* Exit unless the condition holds. */
 #define ALLOCATED(condition)                                                                   \
     do {                                                                                       \
         FORBID_ARENA_CALLS;                                                                    \
-        if (!(condition)) alloc_stop();                                                        \
+        (condition) ? (void)0 : alloc_stop();                                                  \
     } while (0)
 
 /* Yield `pointer`, or exit if it is NULL. Uses cannot be nested. */

@@ -36,9 +36,8 @@ struct index_buffer {
 
 struct index_buffer *index_buffer_open(void)
 {
-    struct index_buffer *index_buffer = calloc(1, sizeof *index_buffer);
+    struct index_buffer *index_buffer = allocated(calloc(1, sizeof *index_buffer));
 
-    ALLOCATED(index_buffer != NULL);
     index_buffer->region = region_open();
     (void)pthread_mutex_init(&index_buffer->writing, NULL);
     (void)pthread_mutex_init(&index_buffer->lock, NULL);

@@ -21,6 +21,7 @@ EXIT = re.compile(r"\b(ALLOCATED|allocated|ASSERT)\(")
 # A condition that holds only after a success. Its group is the variable.
 SUCCESS = re.compile(r"([\w.>*\[\]-]+?)(?:\.data)?(?: != NULL| == TALLY_OK| != TALLY_E_NO_MEMORY)?")
 FORBIDDEN = re.compile(r"\(struct region \*\)|\b(alloc_stop|pointer_or_stop|alloc_on_failure)\((?!void)")
+REMEDY = "return the error, or use a region"
 
 
 def code_of(path: pathlib.Path) -> str:
@@ -61,9 +62,10 @@ def faults_in(code: str, arena_functions: set[str]) -> Iterator[tuple[int, str]]
                 if check[1] == "ASSERT":
                     is_fault = call[1] in arena_functions or call[1] in HEAP_FUNCTIONS
                 else:
-                    is_fault = call[1] in arena_functions and "region_arena(" not in expression_at(source, call.end(), ")")
+                    arguments = expression_at(source, call.end(), ")")
+                    is_fault = call[1] in arena_functions and "region_arena(" not in arguments
                 if is_fault:
-                    yield check.start(), f"{check[1]}() ends the process if {call[1]}() fails; return the error, or use a region"
+                    yield check.start(), f"{check[1]}() ends the process if {call[1]}() fails; {REMEDY}"
 
 
 def check_tree(root: pathlib.Path) -> Iterator[str]:
