@@ -6,8 +6,8 @@
 
 #include "review/dossier.h"
 
-/* The records that say the same about one subject. Monitoring and nightly evaluations repeat, and
- * a single breach must stay visible among a year of ordinary reports. */
+/* The records that say the same about one subject. Monitoring and nightly evaluations repeat,
+ * and a single breach must stay visible among a year of ordinary reports. */
 struct renewal_entry {
     enum event_type type;   /* of their events */
     const char *subject;    /* of their events */
@@ -23,8 +23,9 @@ struct renewal {
     struct dossier_act approval; /* the stage.transitioned event */
     const char *recipe;          /* by which the version was approved, or NULL */
     const char *stopped;         /* why the version may not run there now, or NULL */
-    /* The approval was not withdrawn, does not depend on a compromised key, and no other version
-     * has taken the version's place. An expired approval is still about the same files. */
+    /* The approval was not withdrawn, does not depend on a compromised key, and no other
+     * version has taken the version's place. An expired approval is still about the same
+     * files. */
     bool is_unchanged;
     struct renewal_entry *since; /* the oldest first */
     size_t since_count;

@@ -1,8 +1,9 @@
-/* review - The open approval requests, with everything that an approver needs to decide on them.
+/* review - The open approval requests, with everything that an approver needs to decide on
+ * them.
  *
- * The facts are unverified responses of a node. A review owns all that it points to, and borrows
- * its client and its document store until it is closed. review_json.h makes the released JSON,
- * and review_print.h the text. One thread for each client. */
+ * The facts are unverified responses of a node. A review owns all that it points to, and
+ * borrows its client and its document store until it is closed. review_json.h makes the
+ * released JSON, and review_print.h the text. One thread for each client. */
 #ifndef REVIEW_REVIEW_H
 #define REVIEW_REVIEW_H
 
@@ -32,8 +33,7 @@ struct review_demand {
 };
 
 struct review_warning {
-    const char
-        *type; /* such as "other_base"; a newer node may send types that are unknown here */
+    const char *type; /* such as "other_base"; a newer node may send unknown ones */
     const char *text; /* a sentence for people */
     bool has_index;
     uint64_t index; /* of the record that causes the warning */

@@ -48,8 +48,8 @@ static enum tally_err reader_close(struct reader *reader)
     return reader->err;
 }
 
-/* Returns NULL if the reader lacks the event. The functions below take NULL for an event without
- * documents. */
+/* Returns NULL if the reader lacks the event. The functions below take NULL for an event
+ * without documents. */
 static const struct history_event *event_of(const struct reader *reader,
                                             const struct dossier_act *act)
 {

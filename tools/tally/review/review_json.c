@@ -1,5 +1,5 @@
-/* The keys are set in their released order. out_put() and out_set_text() leave out a member whose
- * value is absent. */
+/* The keys are set in their released order. out_put() and out_set_text() leave out a member
+ * whose value is absent. */
 #include "review/review_json.h"
 
 #include <jansson.h>

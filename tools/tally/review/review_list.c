@@ -1,8 +1,8 @@
 /* Lists the requests and the tasks of a review.
  *
  * The node decides everything that is stated here about a request: whom it waits for, what the
- * policy still lacks, which tier applies, and how each metric is judged. This file selects those
- * responses, copies them into the review, and adds each request's discussion. */
+ * policy still lacks, which tier applies, and how each metric is judged. This file selects
+ * those responses, copies them into the review, and adds each request's discussion. */
 #include <string.h>
 
 #include "base/text/text.h"
@@ -144,9 +144,9 @@ static struct review_heading heading_of(const struct review_work *work,
     return heading;
 }
 
-/* Returns whether the text of a demand is a notice, and if so adds it to the request. Its prefix
- * and the type of its warning are part of the protocol (notice.h), and the rest of its text is
- * never searched. */
+/* Returns whether the text of a demand is a notice, and if so adds it to the request. Its
+ * prefix and the type of its warning are part of the protocol (notice.h), and the rest of its
+ * text is never searched. */
 static bool take_notice(const struct review_work *work, struct review_request *request,
                         const char *text)
 {

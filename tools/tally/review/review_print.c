@@ -1,5 +1,6 @@
-/* The functions here print a person as principal/<id>, and the output puts in the name. Documents
- * and compared files are written to the stream itself, so their texts stay as they are. */
+/* The functions here print a person as principal/<id>, and the output puts in the name.
+ * Documents and compared files are written to the stream itself, so their texts stay as they
+ * are. */
 #include "review/review_print.h"
 
 #include <jansson.h>
