@@ -1,7 +1,7 @@
 /* overview - What is serving and what needs attention, for 'tally status' and its routes.
  *
- * The facts are unverified responses of a node. Times are in milliseconds since 1970. One thread
- * for each client. */
+ * The facts are unverified responses of a node. Times are in milliseconds since 1970. One
+ * thread for each client. */
 #ifndef STATUS_OVERVIEW_H
 #define STATUS_OVERVIEW_H
 
@@ -75,8 +75,8 @@ const char *overview_duty_event(const struct overview_duty *duty);
 
 /* ---- overview_json.c ---- */
 
-/* Returns a new object for 'tally status --json', or without `notices` for GET /v1/live. NULL if
- * an entry cannot be made. */
+/* Returns a new object for 'tally status --json', or without `notices` for GET /v1/live. NULL
+ * if an entry cannot be made. */
 struct json_t *overview_json(const struct overview_serving *serving,
                              const struct overview_notices *notices);
 

@@ -18,8 +18,8 @@ TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_
                                             struct tally_serving_query query,
                                             serving_visit *visit, void *context);
 
-/* Returns the version of an item with at least one answer. For an observation, it is the version
- * that the answer is about, or "". */
+/* Returns the version of an item with at least one answer. For an observation, it is the
+ * version that the answer is about, or "". */
 const char *serving_version(const struct tally_serving *item);
 
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */

@@ -1,5 +1,5 @@
-/* Builds a graph of limited size. The subject's nearest inputs come first, then the other inputs
- * that have a finding, and then as many paths of users as fit. */
+/* Builds a graph of limited size. The subject's nearest inputs come first, then the other
+ * inputs that have a finding, and then as many paths of users as fit. */
 #include "report/impact/graph.h"
 
 #include <stdio.h>

@@ -37,8 +37,8 @@ struct model_filter {
     bool attention;                  /* somebody should act on it */
 };
 
-/* Parses the options into a filter for any model and environment. Errors: TALLY_E_INVALID, whose
- * text puts `prefix` before the name of an option. */
+/* Parses the options into a filter for any model and environment. Errors: TALLY_E_INVALID,
+ * whose text puts `prefix` before the name of an option. */
 TALLY_NODISCARD enum tally_err model_filter_parse(const struct model_filter_options *options,
                                                   const char *prefix,
                                                   struct model_filter *ret_filter,

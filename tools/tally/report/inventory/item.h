@@ -48,9 +48,9 @@ struct model_breach {
 struct model_facts {
     bool known;                   /* false: no version has the artifact, and the rest is zero */
     uint64_t approval_expires_ms; /* it may have passed; 0: there is no expiry or no approval */
-    enum policy_tier tier; /* the highest of its model, its assessments and its sources */
-    uint8_t data_class;    /* enum policy_class; 0: unknown */
-    const char *hosted;    /* the identifier of a hosted model, or NULL */
+    enum policy_tier tier;        /* the highest of its model, assessments and sources */
+    uint8_t data_class;           /* enum policy_class; 0: unknown */
+    const char *hosted;           /* the identifier of a hosted model, or NULL */
 
     struct model_input *inputs; /* in the order of its provenance */
     uint32_t inputs_count;

@@ -1,4 +1,4 @@
-/* Prints an item for people: the model's own facts, its incidents, and a paragraph for each use.
+/* Prints an item for people: the model's facts, its incidents, and a paragraph for each use.
  *
  * Texts from the log are untrusted, so they pass through out_line(). A purpose is inert. */
 #include "base/text/text.h"

@@ -1,7 +1,8 @@
 /* model_inventory - Describes each model of a ledger at one moment (item.h).
  *
- * `tally report inventory` and the API share it. It reads the state of a mirror, and only a few records for each item. The cost of an item
- * therefore depends on the model's versions, and not on the length of the log. One thread. */
+ * `tally report inventory` and the API share it. It reads the state of a mirror, and only a few
+ * records for each item. The cost of an item therefore depends on the model's versions, and not
+ * on the length of the log. One thread. */
 #ifndef INVENTORY_MODEL_INVENTORY_H
 #define INVENTORY_MODEL_INVENTORY_H
 
