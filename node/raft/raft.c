@@ -97,7 +97,7 @@ void raft_campaign_later(struct raft *raft)
     raft->campaign_at_ms = raft->now_ms + wait_ms + raft->random % wait_ms;
 }
 
-void raft_step_down(struct raft *raft, uint64_t reason)
+void raft_step_down(struct raft *raft, enum step_down_reason reason)
 {
     if (raft->role == RAFT_LEADER) {
         raft->fx->stepped_down = true;
@@ -118,7 +118,7 @@ static void adopt_term(struct raft *raft, uint64_t term, uint32_t from)
     const bool led = raft->role == RAFT_LEADER;
     const uint64_t campaign_at_ms = raft->campaign_at_ms;
 
-    raft_step_down(raft, 0);
+    raft_step_down(raft, STEP_DOWN_NEWER_TERM);
     /* Only the leader's message or our own vote resets the timer; a newer term does not. */
     if (!led) raft->campaign_at_ms = campaign_at_ms;
     raft->term = term;
@@ -210,7 +210,7 @@ static void check_quorum(struct raft *raft)
             heard++;
         }
     }
-    if (heard < raft_majority(raft)) raft_step_down(raft, 1);
+    if (heard < raft_majority(raft)) raft_step_down(raft, STEP_DOWN_NO_QUORUM);
 }
 
 static void check_disk(struct raft *raft)
@@ -218,7 +218,8 @@ static void check_disk(struct raft *raft)
     const uint64_t patience_ms = (uint64_t)raft->config.election_ms * RAFT_DISK_ELECTIONS;
 
     if (raft->durable == raft->last) raft->disk_moved_ms = raft->now_ms;
-    if (raft->now_ms - raft->disk_moved_ms >= patience_ms) raft_step_down(raft, 3);
+    if (raft->now_ms - raft->disk_moved_ms >= patience_ms)
+        raft_step_down(raft, STEP_DOWN_DISK_STALLED);
 }
 
 static void on_tick(struct raft *raft)
@@ -352,7 +353,7 @@ static void remove_invalid_block(struct raft *raft, uint64_t index)
     raft_note(raft, RAFT_NOTE_BLOCK_REFUSED, index, raft_term_at(raft, index));
     if (of_leader) raft->distrusted_term = raft->term;
     /* Any votes for us were cast for a log that included this block. */
-    if (of_leader || raft->role != RAFT_FOLLOWER) raft_step_down(raft, 2);
+    if (of_leader || raft->role != RAFT_FOLLOWER) raft_step_down(raft, STEP_DOWN_INVALID_BLOCK);
     raft_log_truncate(raft, index);
 }
 

@@ -255,7 +255,7 @@ void raft_transfer_advance(struct raft *raft)
         raft->transfer_until_ms = 0;
         raft->heartbeat_at_ms = raft->now_ms;
         if (raft->unfit && others_suffice(raft))
-            raft_step_down(raft, 6); /* force an election without a successor */
+            raft_step_down(raft, STEP_DOWN_UNFIT); /* force an election without a successor */
         return;
     }
     if (raft->transfer_sent || !raft->term_started || peer->match < raft->last) return;

@@ -106,7 +106,7 @@ void raft_on_remembered(struct raft *raft, const struct raft_lost *lost)
 {
     if (lost->index == 0) raft->mute = false;
     if (lost->index <= raft->lost.index && lost->term <= raft->lost.term) return;
-    if (raft->role != RAFT_FOLLOWER) raft_step_down(raft, 5);
+    if (raft->role != RAFT_FOLLOWER) raft_step_down(raft, STEP_DOWN_ROLLED_BACK);
     raft->lost = (struct raft_lost){
         .index = lost->index > raft->lost.index ? lost->index : raft->lost.index,
         .term = lost->term > raft->lost.term ? lost->term : raft->lost.term,
@@ -121,7 +121,7 @@ static void contradiction(struct raft *raft, const struct raft_message *m, uint6
     raft->fx->halt_index = index;
     raft_note(raft, RAFT_NOTE_EVIDENCE, index, m->from);
     raft->distrusted_term = m->term;
-    raft_step_down(raft, 0);
+    raft_step_down(raft, STEP_DOWN_INVALID_BLOCK);
 }
 
 static void reject(struct raft *raft, const struct raft_message *m, uint64_t hint_index,

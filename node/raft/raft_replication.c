@@ -223,7 +223,7 @@ void raft_commit_advance(struct raft *raft)
         return;
     /* The Config that removes us is committed, so step down (4.2.2). */
     raft_heartbeats(raft);
-    raft_step_down(raft, 4);
+    raft_step_down(raft, STEP_DOWN_NOT_VOTER);
 }
 
 /* The follower's log differs at prev_index. Go back to its hint, skipping all our entries
