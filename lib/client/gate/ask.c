@@ -119,6 +119,12 @@ static enum tally_err check_node_ledger(struct cluster cluster, const struct tru
     return fail(diag, err, "%s", why.text);
 }
 
+/* Does the question ask for more than the first feature level with status proofs can prove? */
+static bool needs_later_level(const struct tally_question *question)
+{
+    return question->strict || question->base_root != NULL || question->weights_count > 0;
+}
+
 /* Returns an error if the round's yes contradicts the file. That is either its defect, and
  * `why` is unchanged, or TALLY_E_STALE or TALLY_E_PROOF. */
 static enum tally_err find_contradiction(const struct asking *asking, struct round *round)
@@ -142,9 +148,8 @@ static enum tally_err find_contradiction(const struct asking *asking, struct rou
     case TALLY_E_BUSY:
         return TALLY_OK;
     case TALLY_E_LEVEL: /* members have TLS keys only at levels that have status proofs */
-        if (round->sent_proof || trust->tls_count == 0 || asking->asked->strict ||
-            asking->asked->base_root != NULL || asking->asked->weights_count > 0)
-            return TALLY_OK;
+        if (round->sent_proof || trust->tls_count == 0) return TALLY_OK;
+        if (needs_later_level(asking->asked)) return TALLY_OK;
         return fail(diag, TALLY_E_PROOF,
                     "the node sent no status proof, although the trust file is "
                     "of a feature level that has them; check the node's URL, "
@@ -244,15 +249,15 @@ static enum tally_err ask_node(const struct asking *asking, bool proof, uint32_t
     const struct cluster cluster = asking->cluster;
     struct tally_question question = *asking->asked;
     const struct tally_answer *answer = NULL;
+    enum tally_err err;
 
     question.check.proof = proof;
     cluster_set_terms(cluster, (struct client_terms){left_ms(asking, limit_ms), true});
-    const enum tally_err err =
-        proof && cluster.calls->answer_proven != NULL
-            ? cluster.calls->answer_proven(cluster.client, &question, asking->terms, &answer,
-                                           diag)
-            : cluster.calls->answer(cluster.client, &question, &answer, diag);
-
+    if (proof && cluster.calls->answer_proven != NULL)
+        err = cluster.calls->answer_proven(cluster.client, &question, asking->terms, &answer,
+                                           diag);
+    else
+        err = cluster.calls->answer(cluster.client, &question, &answer, diag);
     if (err != TALLY_OK) return err;
     gate_reply_free(reply);
     *reply = (struct gate_reply){answer, cluster.calls->free_result};
@@ -412,8 +417,8 @@ static enum tally_err take_no(struct asking *asking, struct round *round)
 /* Returns true if the node's answer or its proof says that the artifact is not deployed. */
 static bool node_warns_of_mismatch(const struct round *round)
 {
-    return mismatch_is_warned(round->reply.answer) ||
-           (round->result != NULL && mismatch_is_warned(&round->result->answer));
+    if (mismatch_is_warned(round->reply.answer)) return true;
+    return round->result != NULL && mismatch_is_warned(&round->result->answer);
 }
 
 static enum tally_err take_witnessed_yes(const struct asking *asking, struct round *round)
@@ -466,7 +471,8 @@ static enum tally_err take_unverified_yes(struct asking *asking, struct round *r
     if (defect == TALLY_E_STALE) round->rounds_max = ROUNDS_STALE;
     if (defect == TALLY_E_TIMEOUT || defect == TALLY_E_BUSY)
         round->rounds_max = asking->lenient ? 2 : UINT32_MAX;
-    if (!asking->lenient || (asking->keeps_proof && !round->sent_proof)) return defect;
+    if (!asking->lenient) return defect;
+    if (asking->keeps_proof && !round->sent_proof) return defect; /* there is none to keep */
     cluster_set_terms(asking->cluster,
                       (struct client_terms){left_ms(asking, UINT32_MAX), false});
     if (!round->sent_proof)
@@ -513,9 +519,8 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
         return take_unverified_yes(asking, round);
     else if (round->result->status->feature_level < LEVEL_ELIGIBILITY && !asking->keeps_proof)
         err = add_legacy_details(asking, round);
-    if (err != TALLY_OK || !gate_is_yes(round->result) || round->result->public.verified ||
-        !asking->trust->needs_proofs)
-        return err;
+    if (err != TALLY_OK || !gate_is_yes(round->result)) return err;
+    if (round->result->public.verified || !asking->trust->needs_proofs) return TALLY_OK;
     /* The proof is valid, but it does not cover the whole question. */
     round->rounds_max = 1;
     round->why = round->result->unverified;
@@ -528,6 +533,13 @@ static bool has_no(const struct asking *asking)
     return asking->fallback != NULL && !gate_is_yes(asking->fallback);
 }
 
+/* Returns true if the node's answer or its proof is a no. */
+static bool node_says_no(const struct round *round)
+{
+    if (round->reply.answer->check.answer != TALLY_OK) return true;
+    return round->result != NULL && !gate_is_yes(round->result);
+}
+
 static enum tally_err run_round(struct asking *asking, struct round *round)
 {
     const enum tally_err err = get_reply(asking, round);
@@ -535,9 +547,7 @@ static enum tally_err run_round(struct asking *asking, struct round *round)
     if (err != TALLY_OK) return err;
     if (round->sent_proof) verify_reply(asking, round);
     if (round->defect == TALLY_E_WRONG_LEDGER) return round->defect;
-    if (round->reply.answer->check.answer != TALLY_OK ||
-        (round->result != NULL && !gate_is_yes(round->result)))
-        return take_no(asking, round);
+    if (node_says_no(round)) return take_no(asking, round);
     return has_no(asking) ? TALLY_E_STALE : take_yes(asking, round);
 }
 

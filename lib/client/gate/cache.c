@@ -72,7 +72,8 @@ static enum order compare_checkpoints(const struct tally_receipt *a,
 {
     if (receipt_recovered_ms(a) != receipt_recovered_ms(b))
         return receipt_recovered_ms(a) > receipt_recovered_ms(b) ? NEWER : OLDER;
-    return a->size == b->size ? SAME : a->size > b->size ? NEWER : OLDER;
+    if (a->size == b->size) return SAME;
+    return a->size > b->size ? NEWER : OLDER;
 }
 
 /* Returns how the proof in a file compares with `status`, whatever its question was. */
@@ -187,15 +188,21 @@ static enum tally_err fail_on_cache(const struct slot *slot, const char *verb,
                 strerror(errno), file_remedy(errno));
 }
 
+/* Returns false, with errno set, if a missing directory cannot be created. */
+static bool make_directories(const struct slot *slot)
+{
+    if (mkdir(slot->gate->cache, 0755) != 0 && errno != EEXIST) return false;
+    return mkdir(slot->directory, 0755) == 0 || errno == EEXIST;
+}
+
 static enum tally_err slot_lock(struct slot *slot, bool to_write, struct tally_diag *diag)
 {
-    if (to_write && ((mkdir(slot->gate->cache, 0755) != 0 && errno != EEXIST) ||
-                     (mkdir(slot->directory, 0755) != 0 && errno != EEXIST)))
-        return fail_on_cache(slot, "write to", diag);
+    if (to_write && !make_directories(slot)) return fail_on_cache(slot, "write to", diag);
     slot->locked = opendir(slot->directory);
-    if (slot->locked == NULL)
-        return !to_write && errno == ENOENT ? TALLY_E_NOT_FOUND
-                                            : fail_on_cache(slot, "open", diag);
+    if (slot->locked == NULL) {
+        if (!to_write && errno == ENOENT) return TALLY_E_NOT_FOUND;
+        return fail_on_cache(slot, "open", diag);
+    }
     while (flock(dirfd(slot->locked), to_write ? LOCK_EX : LOCK_SH) != 0)
         if (errno != EINTR) return fail_on_cache(slot, "lock", diag);
     return TALLY_OK;
@@ -266,10 +273,11 @@ static enum tally_err forget_slot(struct slot *slot, const struct tally_status *
     struct tally_diag why = {""};
     enum tally_err err = slot_lock(slot, true, &why);
 
-    if (err == TALLY_OK)
-        err = no != NULL && order_of(slot, slot->newest, no) >= SAME
-                  ? remove_each_yes(slot, &why)
-                  : invalidate(slot, &why);
+    if (err == TALLY_OK) {
+        const bool reflects_cause = no != NULL && order_of(slot, slot->newest, no) >= SAME;
+
+        err = reflects_cause ? remove_each_yes(slot, &why) : invalidate(slot, &why);
+    }
     slot_unlock(slot);
     return err == TALLY_OK ? err : yes_may_remain(&why, diag);
 }
@@ -334,10 +342,46 @@ static enum tally_err check_not_reversed(const struct slot *slot, const char *pa
                 "was replaced in a recovery");
 }
 
+/* Does the cache know of something later than the live answer? `newest` and `superseded` are
+ * the orders of those two files relative to it. */
+static bool is_outdated(const struct slot *slot, const struct gate_result *live,
+                        enum order newest, enum order superseded)
+{
+    if (newest == NEWER || superseded >= SAME) return true;
+    return gate_is_yes(live) && order_of(slot, slot->stop, live->status) == NEWER;
+}
+
+/* Must every stored yes be removed before the live answer is stored? */
+static bool ends_each_yes(const struct slot *slot, const struct gate_result *live,
+                          enum order newest)
+{
+    if (!gate_is_yes(live)) return true;
+    if (newest == UNUSABLE) return true; /* that file may have been a no */
+    /* The caller of a strict check gets a no for this warning. */
+    return slot->question->strict && mismatch_is_warned(&live->answer);
+}
+
+/* Writes the proof to each file that should hold it. An outdated proof replaces nothing. */
+static enum tally_err write_proof(const struct slot *slot, const struct gate_result *live,
+                                  bool outdated, struct tally_diag *diag)
+{
+    const struct bytes proof = bytes_of(live->public.proof.data, live->public.proof.size);
+
+    if (!outdated) {
+        const enum tally_err err = file_write(slot->newest, proof, 0644, diag);
+
+        if (err != TALLY_OK) return err;
+    }
+    if (gate_is_yes(live))
+        return outdated ? TALLY_OK : file_write(slot->yes, proof, 0644, diag);
+    if (slot->question->weights_count == 0) return TALLY_OK;
+    if (outdated && disk_exists(slot->no)) return TALLY_OK;
+    return file_write(slot->no, proof, 0644, diag);
+}
+
 static enum tally_err store_in_slot(struct slot *slot, struct gate_result *live,
                                     struct tally_diag *diag)
 {
-    const struct bytes proof = bytes_of(live->public.proof.data, live->public.proof.size);
     const bool yes = gate_is_yes(live);
     struct tally_diag *why = &live->warning;
     enum tally_err err = slot_lock(slot, true, why);
@@ -345,24 +389,18 @@ static enum tally_err store_in_slot(struct slot *slot, struct gate_result *live,
     if (err != TALLY_OK) return yes ? TALLY_OK : yes_may_remain(why, diag);
     const enum order newest = order_of(slot, slot->newest, live->status);
     const enum order superseded = order_of(slot, slot->superseded, live->status);
-    const bool outdated = newest == NEWER || superseded >= SAME ||
-                          (yes && order_of(slot, slot->stop, live->status) == NEWER);
+    const bool outdated = is_outdated(slot, live, newest, superseded);
 
     if (yes && newest == NEWER) return check_not_reversed(slot, slot->newest, live, diag);
     if (yes && superseded == NEWER &&
         check_not_reversed(slot, slot->superseded, live, diag) != TALLY_OK)
         return TALLY_E_STALE;
-    /* An unusable file may have been a no, and the caller of a strict check gets one. */
-    if (!yes || newest == UNUSABLE ||
-        (slot->question->strict && mismatch_is_warned(&live->answer)))
-        err = remove_each_yes(slot, why);
-    if (err == TALLY_OK && !outdated) err = file_write(slot->newest, proof, 0644, why);
-    if (err == TALLY_OK && !outdated && yes) err = file_write(slot->yes, proof, 0644, why);
-    if (err == TALLY_OK && (!outdated || !disk_exists(slot->no)) && !yes &&
-        slot->question->weights_count > 0)
-        err = file_write(slot->no, proof, 0644, why);
-    if (err == TALLY_OK || invalidate(slot, why) == TALLY_OK || yes) return TALLY_OK;
-    return yes_may_remain(why, diag);
+    if (ends_each_yes(slot, live, newest)) err = remove_each_yes(slot, why);
+    if (err == TALLY_OK) err = write_proof(slot, live, outdated, why);
+    if (err == TALLY_OK) return TALLY_OK;
+    /* A failed update is an error only if an older yes could outlast this no. */
+    if (invalidate(slot, why) == TALLY_OK) return TALLY_OK;
+    return yes ? TALLY_OK : yes_may_remain(why, diag);
 }
 
 /* The file comes first, so that a concurrent yes either sees it or is removed afterwards. */
@@ -442,7 +480,9 @@ static enum tally_err load_from_slot(struct slot *slot, struct gate_result **ret
     /* A cache that cannot be written may have missed a no. */
     if (eaccess(slot->directory, W_OK) != 0) return fail_on_cache(slot, "write to", diag);
     err = verify_file(slot, slot->newest, max_age_ms, ret_result, diag);
-    if (err == TALLY_E_MISMATCH || (err == TALLY_E_LEVEL && slot->question->weights_count > 0))
+    const bool cannot_cover_digests = err == TALLY_E_LEVEL && slot->question->weights_count > 0;
+
+    if (err == TALLY_E_MISMATCH || cannot_cover_digests)
         return verify_file(slot, slot->yes, max_age_ms, ret_result, diag);
     if (err != TALLY_E_NOT_FOUND) return err;
     /* A superseded proof may have missed a no, so it is used only if its own answer is a no. */

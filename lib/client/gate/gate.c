@@ -191,16 +191,17 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
     const struct cache cache = {gate, question};
     struct tally_diag why = {"the nodes are taken to be unreachable"};
     struct gate_result *result = NULL;
-    enum tally_err err = gate_in_outage(gate) && !nodes->reachable
-                             ? TALLY_E_TIMEOUT
-                             : gate_ask(nodes->cluster, gate, question, seen, &result, &why);
+    const bool asks_nodes = !gate_in_outage(gate) || nodes->reachable;
+    enum tally_err err = TALLY_E_TIMEOUT;
 
+    if (asks_nodes) err = gate_ask(nodes->cluster, gate, question, seen, &result, &why);
     nodes->reachable = seen->yes || seen->no;
     nodes->outage = err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE;
     if (err == TALLY_OK)
         return gate_result_return(result, cache_store(&cache, result, diag), ret_result);
-    if ((err == TALLY_E_TOO_LARGE || seen->no) &&
-        cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, diag) != TALLY_OK)
+    const bool may_be_no = err == TALLY_E_TOO_LARGE || seen->no;
+
+    if (may_be_no && cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, diag) != TALLY_OK)
         return TALLY_E_IO;
     if (!nodes->outage) return fail(diag, err, "%s", why.text);
     if (nodes->silent) return cache_load(&cache, why.text, ret_result, diag);

@@ -146,8 +146,10 @@ static enum tally_err compare_folder(struct gate_folder *folder, struct tally_co
         prompts_root(&folder->prompts_for, &manifest->root, &root);
     const size_t roots = hash_among(&root, listed.keys, listed.count) ? 1 : 0;
     const size_t others = listed.count - names - roots;
+    const bool lacks_digests = roots > 0 || others == 0;
+    const bool needs_files = strict || lacks_digests;
 
-    if (!folder->read && (strict || roots > 0 || others == 0)) {
+    if (needs_files && !folder->read) {
         err = read_files(folder, strict, weights, diag);
         folder->read = err == TALLY_OK;
     }
@@ -389,7 +391,8 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
             err = find_behaviour(&checking->folders[ARTIFACT], checking->question.strict, diag);
         const bool added = checking->question.weights_count != asked;
 
-        if (err != TALLY_OK || (!added && folders_read(checking) == read)) return err;
+        if (err != TALLY_OK) return err;
+        if (!added && folders_read(checking) == read) return TALLY_OK; /* the yes is complete */
         if (checking->result->public.cached)
             checking->gate.source = TALLY_CACHE_OFFLINE;
         else if (added)
@@ -576,6 +579,12 @@ static bool is_unknown(const struct gate_result *result)
     return result->answer.check.answer == TALLY_E_ABSENT;
 }
 
+/* Does the gate answer from its cache after this error from the nodes? */
+static bool turns_to_cache(const struct tally_gate *gate, enum tally_err err)
+{
+    return gate->cache != NULL && gate->source != TALLY_CACHE_ONLINE && err == TALLY_E_TIMEOUT;
+}
+
 /* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
  * proof may have an answer about the version only. */
 static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
@@ -584,16 +593,21 @@ static bool may_be_prompts(struct gate_source source, const struct tally_gate *g
 {
     const struct tally_manifest *manifest = gate->artifact.manifest;
 
-    if (question->base_root == NULL || question->check.manifest_root == NULL ||
-        hosted_is_asked(question->check.manifest_root, question->weights,
-                        question->weights_count) ||
-        (manifest != NULL && prompts_weights_file(manifest) != NULL))
+    if (question->base_root == NULL || question->check.manifest_root == NULL) return false;
+    if (hosted_is_asked(question->check.manifest_root, question->weights,
+                        question->weights_count))
         return false;
-    if (plain == NULL)
-        return !source.has_nodes ||
-               (gate->cache != NULL && gate->source != TALLY_CACHE_ONLINE &&
-                err == TALLY_E_TIMEOUT);
-    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
+    if (manifest != NULL && prompts_weights_file(manifest) != NULL) return false;
+    if (plain == NULL) return !source.has_nodes || turns_to_cache(gate, err);
+    if (gate_is_yes(plain)) return false;
+    return manifest != NULL || is_unknown(plain);
+}
+
+/* Did a node itself say that the files are not registered? `plain` may be NULL. */
+static bool is_unknown_to_nodes(struct gate_source source, const struct gate_result *plain)
+{
+    if (plain == NULL || !is_unknown(plain)) return false;
+    return source.has_nodes && !plain->public.cached;
 }
 
 enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
@@ -624,8 +638,7 @@ enum tally_err gate_prompts_decide(struct gate_source source, const struct tally
         }
         gate_result_free(prompts);
         /* Without the second answer, it is not known that the files are unregistered. */
-        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
-            !plain->public.cached) {
+        if (second != TALLY_OK && is_unknown_to_nodes(source, plain)) {
             gate_result_free(plain);
             return fail(diag, second, "%s", why.text);
         }

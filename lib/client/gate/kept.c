@@ -53,12 +53,23 @@ static bool make_folders(char *path, const char *directory)
     for (char *end = strchr(path + 1, '/'); end != NULL; end = strchr(end + 1, '/')) {
         *end = '\0';
         if (has_trusted_owner(&status)) (void)mkdir(path, 0700);
-        if (stat(path, &status) != 0 ||
-            (status.st_dev == model.st_dev && status.st_ino == model.st_ino))
-            return false;
+        if (stat(path, &status) != 0) return false;
+        if (status.st_dev == model.st_dev && status.st_ino == model.st_ino) return false;
         *end = '/';
     }
     return true;
+}
+
+/* A default folder must be private. Others may read the one that TALLY_DIGESTS names. */
+static bool is_trusted_folder(DIR *folder, bool is_default)
+{
+    /* Kubernetes mounts a ConfigMap read-only, with mode 0777. */
+    const bool read_only = faccessat(dirfd(folder), ".", W_OK, 0) != 0 && errno == EROFS;
+    struct stat status;
+
+    if (fstat(dirfd(folder), &status) != 0 || !has_trusted_owner(&status)) return false;
+    if (is_default) return (status.st_mode & 0077) == 0;
+    return read_only || (status.st_mode & 0022) == 0;
 }
 
 /* Returns the folder for the model of `size` bytes in `directory`, or NULL. */
@@ -68,26 +79,20 @@ static DIR *open_folder(const char *directory, uint64_t size)
                                             {"XDG_DATA_HOME", "/tally/digests"},
                                             {"HOME", "/.local/share/tally/digests"}};
     char path[PATH_MAX];
-    struct stat status;
     size_t at = 0;
 
     while (at + 1 < COUNT(places) && text_or_null(getenv(places[at][0])) == NULL) at++;
     const char *top = getenv(places[at][0]);
 
-    if (size < MODEL_SIZE_MIN || top == NULL || top[0] != '/' ||
-        snprintf(path, sizeof path, "%s%s/", top, places[at][1]) >= (int)sizeof path ||
-        !make_folders(path, directory))
+    if (size < MODEL_SIZE_MIN) return NULL;
+    if (top == NULL || top[0] != '/') return NULL;
+    if (snprintf(path, sizeof path, "%s%s/", top, places[at][1]) >= (int)sizeof path)
         return NULL;
+    if (!make_folders(path, directory)) return NULL;
     DIR *folder = opendir(path);
 
     if (folder == NULL) return NULL;
-    /* Kubernetes mounts a ConfigMap read-only, with mode 0777. */
-    const bool read_only = faccessat(dirfd(folder), ".", W_OK, 0) != 0 && errno == EROFS;
-    const mode_t forbidden = at > 0 ? 0077 : read_only ? 0 : 0022;
-
-    if (fstat(dirfd(folder), &status) == 0 && has_trusted_owner(&status) &&
-        (status.st_mode & forbidden) == 0)
-        return folder;
+    if (is_trusted_folder(folder, at > 0)) return folder;
     (void)closedir(folder);
     return NULL;
 }

@@ -18,11 +18,11 @@ static void take_answer(void *context, const struct tally_answer *answer)
 {
     struct own_states *states = context;
     const struct tally_answer *no = states->no.answer;
+    const bool is_newer = no == NULL || answer->check.size > no->check.size;
 
     if (mismatch_is_warned(answer))
         states->mismatch_size = max_u64(states->mismatch_size, answer->check.size);
-    if (answer->check.answer == TALLY_OK ||
-        (no != NULL && no->check.size >= answer->check.size)) {
+    if (answer->check.answer == TALLY_OK || !is_newer) {
         states->no.free(answer);
         return;
     }
@@ -49,9 +49,9 @@ static bool overrules(const struct tally_answer *no, const struct gate_result *c
 /* Returns true if a strict check would accept the cached yes, but not that of a node. */
 static bool hides_mismatch(const struct own_states *states, const struct gate_result *cached)
 {
-    return cached != NULL && cached->question.strict && gate_is_yes(cached) &&
-           !mismatch_is_warned(&cached->answer) &&
-           states->mismatch_size > cached->answer.check.size;
+    if (cached == NULL || !cached->question.strict) return false;
+    if (!gate_is_yes(cached) || mismatch_is_warned(&cached->answer)) return false;
+    return states->mismatch_size > cached->answer.check.size;
 }
 
 static enum tally_err take_no(const struct cache *cache, struct gate_reply *no,

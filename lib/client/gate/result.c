@@ -178,6 +178,15 @@ static enum tally_err verify_proof(struct gate_result *to, const struct tally_an
     return TALLY_OK;
 }
 
+/* Like the endpoint's lookups, a mismatch is the node's statement below LEVEL_ENDPOINTS. */
+static bool has_unproven_mismatch(const struct gate_result *proven,
+                                  const struct tally_answer *reply)
+{
+    if (proven->status->feature_level >= LEVEL_ENDPOINTS) return false;
+    if (proven->question.check.endpoint == NULL) return false;
+    return reply != NULL && mismatch_is_warned(reply);
+}
+
 enum tally_err gate_result_of_proof(const struct tally_question *question,
                                     const struct tally_answer *reply, struct bytes trust,
                                     struct trust_memo *memo, struct bytes proof,
@@ -191,9 +200,7 @@ enum tally_err gate_result_of_proof(const struct tally_question *question,
     err = gate_result_keep_proof(to, proof);
     if (err == TALLY_OK) err = verify_proof(to, reply, trust, memo, now_ms, diag);
     if (err == TALLY_OK) to->answer = *to->status->details;
-    /* Like the endpoint's lookups, a mismatch is the node's statement below this level. */
-    if (err == TALLY_OK && to->status->feature_level < LEVEL_ENDPOINTS && reply != NULL &&
-        to->question.check.endpoint != NULL && mismatch_is_warned(reply))
+    if (err == TALLY_OK && has_unproven_mismatch(to, reply))
         err = mismatch_warn(to->question.check.endpoint, NULL, to->arena, &to->answer);
     if (err != TALLY_OK) return gate_result_return(to, err, ret_result);
     to->public.status = to->status;
