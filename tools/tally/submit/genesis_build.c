@@ -192,6 +192,15 @@ static void check_role(struct config *config, const struct policy *policy,
                      role->text);
 }
 
+/* The values are those of PrincipalKind in proto/event.proto. The parser reports any other
+ * text. */
+static uint8_t principal_kind_of(const char *text)
+{
+    if (text_same(text, "human")) return POLICY_ACTOR_HUMAN;
+    if (text_same(text, "service")) return POLICY_ACTOR_SERVICE;
+    return POLICY_ACTOR_ROBOT;
+}
+
 static enum tally_err build_principal(struct config *config, const struct policy *policy,
                                       const struct genesis_config_principal *from,
                                       struct arena *arena, struct event_principal *to)
@@ -207,10 +216,7 @@ static enum tally_err build_principal(struct config *config, const struct policy
     }
     *to = (struct event_principal){
         .id = from->id.text,
-        /* PrincipalKind in proto/event.proto. The parser reports any other text. */
-        .kind = text_same(from->kind.text, "human")     ? 1
-                : text_same(from->kind.text, "service") ? 2
-                                                        : 3,
+        .kind = principal_kind_of(from->kind.text),
         .keys_count = from->keys.count,
         .public_keys = (const uint8_t(*)[EVENT_KEY_BYTES])keys,
         .roles_count = from->roles.count,

@@ -70,9 +70,8 @@ static enum tally_err note_undoing(void *context, const struct history_event *la
 {
     const struct event *stop = context;
 
-    return later->event.type != stop->type || may_replace(&later->event, stop)
-               ? TALLY_E_CONFLICT
-               : TALLY_OK;
+    if (later->event.type != stop->type) return TALLY_E_CONFLICT;
+    return may_replace(&later->event, stop) ? TALLY_E_CONFLICT : TALLY_OK;
 }
 
 /* The same for an event that has made the artifact of a retired deployment live again. */
@@ -94,10 +93,10 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index,
                                    struct tally_diag *diag)
 {
     struct event *stop = &submit->pending.event;
+    const bool is_result =
+        stop->type == EVENT_EVALUATION_RECORDED || stop->type == EVENT_ATTESTATION_ATTACHED;
     /* A pass of a copy, under any name, can clear a failure. */
-    const bool anywhere =
-        (stop->type == EVENT_EVALUATION_RECORDED || stop->type == EVENT_ATTESTATION_ATTACHED) &&
-        stop_is_stated(stop);
+    const bool anywhere = is_result && stop_is_stated(stop);
     const struct tally_log_query later[] = {
         {.from = index + 1, .subject = stop->subject, .type = opposite_of(stop->type)},
         {.from = index + 1, .subject = stop->subject, .type = EVENT_CORRECTION_RECORDED},
@@ -122,8 +121,8 @@ static enum tally_err find_undoing(struct submit *submit, uint64_t index,
 
 bool leftover_yields_to(const struct submit *submit, const struct event *event)
 {
-    return submit->options.restarts &&
-           (submit->options.names_out ? stop_is_rebuilt(event) : event_is_stop(event));
+    if (!submit->options.restarts) return false;
+    return submit->options.names_out ? stop_is_rebuilt(event) : event_is_stop(event);
 }
 
 enum tally_err leftover_pass_over(struct submit *submit, const char *holds, const char *remedy)
@@ -179,6 +178,17 @@ static bool may_renew(const struct submit *submit)
            leftover_yields_to(submit, &submit->pending.event);
 }
 
+/* Should a new stop replace the recorded one? Without `found_undoing`, the later events could
+ * not be read. */
+static bool needs_new_stop(struct submit *submit, bool found_undoing)
+{
+    const struct event *stop = &submit->pending.event;
+
+    if (!may_renew(submit) || !stop_is_stated(stop)) return false;
+    if (stop_is_rebuilt(stop)) return true;
+    return found_undoing && may_stop_again(submit);
+}
+
 /* In doubt a stop is recorded again, unless stop_is_rebuilt() explains why it must not be. */
 static enum tally_err check_recorded(struct submit *submit, uint64_t index)
 {
@@ -187,8 +197,7 @@ static enum tally_err check_recorded(struct submit *submit, uint64_t index)
     const enum tally_err err = find_undoing(submit, index, &diag);
 
     if (err == TALLY_OK) return TALLY_OK;
-    if (may_renew(submit) && stop_is_stated(stop) &&
-        (stop_is_rebuilt(stop) || (err == TALLY_E_CONFLICT && may_stop_again(submit))))
+    if (needs_new_stop(submit, err == TALLY_E_CONFLICT))
         return leftover_pass_over(submit, "a stop that may have been undone",
                                   "delete the file");
     if (!stop_is_stated(stop) || submit->options.dry_run) {
@@ -222,9 +231,9 @@ static bool is_spent(const struct tally_outcome *denial)
 
 enum tally_err leftover_check(struct submit *submit, const struct tally_outcome *outcome)
 {
+    if (!event_is_stop(&submit->pending.event)) return TALLY_OK;
     /* A new event can be a repeat only through the client's own retry. */
-    if (!event_is_stop(&submit->pending.event) || (!submit->resumed && !submit->has_own_id))
-        return TALLY_OK;
+    if (!submit->resumed && !submit->has_own_id) return TALLY_OK;
     if (outcome->allowed)
         return outcome->repeated ? check_recorded(submit, outcome->index) : TALLY_OK;
     if (!may_renew(submit) || !is_spent(outcome) || !may_stop_again(submit)) return TALLY_OK;

@@ -88,8 +88,9 @@ enum tally_err members_ask_stable(struct submit *submit, struct members *members
         err = history_scan_type(cluster_of(submit->client), EVENT_LEDGER_MEMBER_CHANGED,
                                 note_change, members, NULL);
         /* An unreadable log must not prevent a change. */
-        if (!awaits_log_key(members->status, &members->config) &&
-            (err != TALLY_OK || !members->pending || !waits))
+        const bool awaits_change = err == TALLY_OK && members->pending && waits;
+
+        if (!awaits_log_key(members->status, &members->config) && !awaits_change)
             return TALLY_OK;
         members_free(members);
         members_pause();
@@ -171,8 +172,9 @@ bool members_changed_elsewhere(struct submit *submit, const struct members *befo
         for (uint32_t i = 0; i < before->config.members_count && !successor.complete; i++) {
             const uint32_t id = before->config.members[i].id;
 
-            if (id != status->node_id &&
-                (id == status->leader_id || status->leader_id == status->node_id))
+            if (id == status->node_id) continue;
+            /* The leader is asked, or every other member if this node was the leader. */
+            if (id == status->leader_id || status->leader_id == status->node_id)
                 ask_member(submit, &before->config, id, ask_successor, &successor);
         }
     } while (!successor.complete && successor.responded && clock_monotonic_ms() < until);
@@ -237,6 +239,16 @@ struct lag {
     uint64_t blocks; /* UINT64_MAX: unknown, or the learner has no contact with the leader */
 };
 
+/* Is this the learner's own status, and can it be compared with that of another node? */
+static bool shows_own_lag(const struct lag *lag, const struct tally_status_result *status)
+{
+    const struct tally_status_result *other = lag->now->status;
+
+    if (status->node_id != lag->id || other->node_id == lag->id) return false;
+    if (other->leader_id == 0 || status->leader_id == 0) return false;
+    return status->blocks_last > 1;
+}
+
 /* The leader tracks every member's progress, and the learner knows its own. Other nodes know
  * neither. Returns whether another node must be asked. */
 static bool ask_lag(void *context, struct tally_client *client)
@@ -256,8 +268,7 @@ static bool ask_lag(void *context, struct tally_client *client)
             if (status->members[i].id == lag->id && match != 0)
                 lag->blocks = max_u64(status->blocks_last, match) - match;
         }
-    } else if (same && status->node_id == lag->id && other->node_id != lag->id &&
-               other->leader_id != 0 && status->leader_id != 0 && status->blocks_last > 1) {
+    } else if (same && shows_own_lag(lag, status)) {
         lag->known = true;
         lag->blocks =
             max_u64(other->blocks_committed, status->blocks_last) - status->blocks_last;

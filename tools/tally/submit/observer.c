@@ -34,6 +34,13 @@ static bool may_retry(enum tally_err err)
     return err != TALLY_E_DENIED && err != TALLY_E_INVALID && err != TALLY_E_NOT_FOUND;
 }
 
+/* Is the ledger's feature level too low to record the replica? The note then says so, and
+ * repeating the call would record nothing more. */
+static bool is_limited_by_level(const struct tally_replica_result *result)
+{
+    return result->note[0] != '\0';
+}
+
 static void report(const struct observer *observer, enum tally_err err,
                    const struct tally_replica_result *result, const struct tally_diag *diag)
 {
@@ -50,7 +57,7 @@ static void report(const struct observer *observer, enum tally_err err,
                         "--key must be the key of a service that has a delegation for "
                         "deployment.observed; see 'tally help delegation grant'%s",
                         start && !may_retry(err) ? ", and then restart this command" : "");
-    } else if (result->note[0] != '\0') {
+    } else if (is_limited_by_level(result)) {
         if (start) output_note(observer->output, "%s", result->note);
     } else if (!observer->output->quiet && result->started + result->stopped > 0) {
         output_note(observer->output, "recorded the %s of replica %s at %s", change,
@@ -78,7 +85,9 @@ static void record(struct observer *observer)
         (void)pthread_mutex_lock(&observer->lock);
         if (observer->abandoned) return;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
-        if (err == TALLY_OK ? !start || result.note[0] != '\0' : !may_retry(err)) return;
+        if (err != TALLY_OK && !may_retry(err)) return;
+        if (err == TALLY_OK && !start) return; /* only a start is repeated */
+        if (err == TALLY_OK && is_limited_by_level(&result)) return;
         if (observer->stopping && !tally_err_retry(err)) return;
         reported = err;
         observer->recorded |= err == TALLY_OK;

@@ -83,7 +83,8 @@ static enum tally_err see_record(void *context, const struct replay_item *item)
     const struct recovery_build *build = context;
     const enum tally_err err = take_record(context, item);
 
-    return err == TALLY_OK && build->see != NULL ? build->see(build->see_context, item) : err;
+    if (err != TALLY_OK || build->see == NULL) return err;
+    return build->see(build->see_context, item);
 }
 
 static enum tally_err complete_config(struct recovery_build *build, struct tally_diag *diag)

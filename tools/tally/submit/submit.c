@@ -146,10 +146,11 @@ static enum tally_err refuse_precondition(struct submit *submit,
     output_note(output, "the event was not recorded, because it would be %s",
                 denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                                 decision, sizeof decision));
-    if ((resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
-         resumed_fails(submit, outcome, RULE_HEAD_MISMATCH)) &&
-        denial_overtaken(submit->client, submit->arena, &submit->pending.event, outcome) ==
-            NULL) {
+    const bool is_out_of_date = resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
+                                resumed_fails(submit, outcome, RULE_HEAD_MISMATCH);
+
+    if (is_out_of_date && denial_overtaken(submit->client, submit->arena,
+                                           &submit->pending.event, outcome) == NULL) {
         output_note(output,
                     "the event in %s is out of date; delete that file, review what has "
                     "changed, and create the event again",
@@ -204,8 +205,8 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     submit->notes = notes_of(result);
     if (result->slip && !submit->options.record_denial)
         return refuse_precondition(submit, &result->outcome);
-    return submit->has_key && !submit->resumed ? confirm_changes(submit->output, result)
-                                               : TALLY_OK;
+    if (!submit->has_key || submit->resumed) return TALLY_OK;
+    return confirm_changes(submit->output, result);
 }
 
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
@@ -318,9 +319,9 @@ static enum tally_err refuse_unreadable(struct submit *submit)
 static enum tally_err open_output(struct submit *submit)
 {
     struct output *output = submit->output;
+    const bool needs_receipt = submit->ack != TALLY_ACK_COMMITTED && !submit->options.dry_run;
 
-    if (submit->out == NULL && (submit->ack == TALLY_ACK_COMMITTED || submit->options.dry_run))
-        return TALLY_OK;
+    if (submit->out == NULL && !needs_receipt) return TALLY_OK;
     if (submit->ack == TALLY_ACK_COMMITTED)
         return output_failf(
             output, TALLY_E_INVALID,
@@ -342,9 +343,8 @@ static enum tally_err open_output(struct submit *submit)
         return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
     if (err != TALLY_OK) {
         submit->unreadable = err;
-        return submit->options.restarts && !disk_exists(submit->out)
-                   ? TALLY_OK
-                   : refuse_unreadable(submit);
+        if (submit->options.restarts && !disk_exists(submit->out)) return TALLY_OK;
+        return refuse_unreadable(submit);
     }
     submit->has_pending = submit->resumed = true;
     return TALLY_OK;
@@ -441,6 +441,17 @@ static enum tally_err require_same_event(struct submit *submit, struct bytes eve
         submit->pending_path);
 }
 
+/* Is the event sent although reserving OUT failed with `err`? A stop is, unless another command
+ * holds the name that the user chose. `obstructed`: an earlier file could not be renamed. */
+static bool goes_without_receipt(const struct submit *submit, enum tally_err err,
+                                 bool obstructed)
+{
+    const bool is_taken = err == TALLY_E_CONFLICT && !obstructed;
+
+    if (is_taken && submit->options.names_out) return false;
+    return event_is_stop(&submit->pending.event);
+}
+
 /* Creates OUT.pending, which reserves OUT for this event among concurrent commands. */
 static enum tally_err reserve_output(struct submit *submit)
 {
@@ -459,8 +470,7 @@ static enum tally_err reserve_output(struct submit *submit)
     }
     submit->has_pending = err == TALLY_OK;
     if (err == TALLY_OK) return TALLY_OK;
-    if (event_is_stop(&submit->pending.event) &&
-        (err != TALLY_E_CONFLICT || !submit->options.names_out || obstructed)) {
+    if (goes_without_receipt(submit, err, obstructed)) {
         output_note(
             submit->output,
             "warning: the command goes on without a receipt, which cannot be saved: %s; "
@@ -522,9 +532,9 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     if (submit->unreadable != TALLY_OK && !leftover_yields_to(submit, &submit->pending.event))
         return refuse_unreadable(submit);
     enum tally_err err = run_dry(submit);
+    const bool may_pass = !submit->expects_denial || submit->pending.event.signers_count > 1;
 
-    if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
-        err = store_documents(submit);
+    if (err == TALLY_OK && may_pass) err = store_documents(submit);
     if (err != TALLY_OK) return err;
     err = sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
     for (uint32_t i = 0; i < submit->signers_count && err == TALLY_OK; i++)

@@ -47,28 +47,36 @@ static bool read_extra(struct bytes file, struct arena *arena, struct proof_extr
 /* An encrypted key has no seed line. The saved verifier quotes the marker of a trust file. */
 static bool is_key_or_trust_file(const char *text)
 {
-    return redact_find(text) != NULL || strstr(text, "tally-key v2") != NULL ||
-           (strstr(text, "# tally ledger ") != NULL && !text_begins(text, "<!doctype html>"));
+    if (redact_find(text) != NULL || strstr(text, "tally-key v2") != NULL) return true;
+    return strstr(text, "# tally ledger ") != NULL && !text_begins(text, "<!doctype html>");
 }
 
-/* A status proof is not a receipt: a newer one must replace it, above all if it says no. */
-static enum content classify_file(const char *path, struct bytes proof)
+static enum content classify_text(uint8_t *data, size_t *size, struct bytes proof,
+                                  struct arena *arena)
 {
     struct proof_extra there, ours;
+
+    if (is_key_or_trust_file((const char *)data)) return MUST_STAY;
+    if (lines_tidy(data, size, true, NULL) != TALLY_OK) return REPLACEABLE;
+    if (!read_extra(bytes_of(data, *size), arena, &there)) return REPLACEABLE;
+    /* A status proof is not a receipt: a newer one must replace it, above all if it says no. */
+    if (there.shown_count > 0) return REPLACEABLE;
+    if (!read_extra(proof, arena, &ours)) return OTHER_RECORD;
+    return bytes_equal(ours.record, there.record) ? SAME_RECORD : OTHER_RECORD;
+}
+
+static enum content classify_file(const char *path, struct bytes proof)
+{
     enum content content = REPLACEABLE;
     struct arena *arena = NULL;
     uint8_t *data = NULL;
     size_t size = 0;
     const enum tally_err err = file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL);
 
-    if (err == TALLY_E_IO || arena_open(0, &arena) != TALLY_OK ||
-        (err == TALLY_OK && is_key_or_trust_file((const char *)data)))
+    if (err == TALLY_E_IO || arena_open(0, &arena) != TALLY_OK)
         content = MUST_STAY; /* an unreadable file may be a receipt */
-    else if (err == TALLY_OK && lines_tidy(data, &size, true, NULL) == TALLY_OK &&
-             read_extra(bytes_of(data, size), arena, &there) && there.shown_count == 0)
-        content = read_extra(proof, arena, &ours) && bytes_equal(ours.record, there.record)
-                      ? SAME_RECORD
-                      : OTHER_RECORD;
+    else if (err == TALLY_OK)
+        content = classify_text(data, &size, proof, arena);
     arena_close(arena);
     if (data != NULL) explicit_bzero(data, size);
     free(data);
@@ -192,8 +200,8 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     receipt_judge_assume_outsiders(judge, receipt_renew_expected(receipt_judge_trust(judge)));
     err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
-    for (uint32_t tries = 0;
-         err == TALLY_E_QUORUM || (err == TALLY_E_SIGNATURE && try_another(client, &tries));) {
+    for (uint32_t tries = 0; err == TALLY_E_QUORUM || err == TALLY_E_SIGNATURE;) {
+        if (err == TALLY_E_SIGNATURE && !try_another(client, &tries)) break;
         const uint64_t now_ms = clock_monotonic_ms();
         const uint32_t cosigners = err == TALLY_E_QUORUM ? receipt_judge_cosigners(judge) : 0;
         struct tally_diag why = {""};
@@ -270,6 +278,17 @@ static bool is_overtaken_data(const struct submit *submit, const struct tally_ou
            outcome->failed_rules_count == 1 && outcome->failed_rules[0] == RULE_HEAD_MISMATCH;
 }
 
+/* Did a new stop fail only because another event came first, and can it be built again? */
+static bool is_overtaken_stop(const struct submit *submit, const struct tally_outcome *outcome)
+{
+    if (!submit->may_race || submit->resumed) return false;
+    /* Its pending file already occupies the name that the user chose. */
+    if (submit->has_pending && submit->options.names_out) return false;
+    if (outcome->failed_rules_count != 1) return false;
+    return outcome->failed_rules[0] == RULE_HEAD_MISMATCH &&
+           event_is_stop(&submit->pending.event);
+}
+
 bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome)
 {
     if (is_overtaken_data(submit, outcome)) {
@@ -277,11 +296,7 @@ bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome
         submit->passed_over = true;
         return true;
     }
-    submit->passed_over = submit->may_race && !submit->resumed &&
-                          (!submit->has_pending || !submit->options.names_out) &&
-                          outcome->failed_rules_count == 1 &&
-                          outcome->failed_rules[0] == RULE_HEAD_MISMATCH &&
-                          event_is_stop(&submit->pending.event);
+    submit->passed_over = is_overtaken_stop(submit, outcome);
     if (submit->passed_over)
         output_note(submit->output, "another event changed %s first; trying again",
                     submit->pending.event.subject);
@@ -332,6 +347,12 @@ static enum tally_err settle_effects(struct submit *submit, const struct tally_o
     return TALLY_OK;
 }
 
+static const char *verification_text(const struct submit *submit)
+{
+    if (submit->unwitnessed) return "signed by the members but not yet witnessed";
+    return submit->has_trust ? "verified" : "not verified (no --trust)";
+}
+
 static enum tally_err print_outcome(struct submit *submit, const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
@@ -351,10 +372,8 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
                       (unsigned long long)outcome->index, OUT_TIME_MS(outcome->time_ms),
                       decision, outcome->repeated ? " (already recorded earlier)" : "");
         if (submit->out != NULL)
-            (void)fprintf(output->out, "receipt in %s%s\n", submit->out,
-                          submit->unwitnessed ? ", signed by the members but not yet witnessed"
-                          : submit->has_trust ? ", verified"
-                                              : ", not verified (no --trust)");
+            (void)fprintf(output->out, "receipt in %s, %s\n", submit->out,
+                          verification_text(submit));
         if (outcome->allowed && submit->pending.event.type == EVENT_ERASURE_EXECUTED)
             out_line(
                 output, "documents",

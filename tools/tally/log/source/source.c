@@ -255,9 +255,8 @@ static enum tally_err page_of_server(struct source_remote *reader,
         const struct timespec pause = {remote_log_retry_after_s(reader->log),
                                        attempt * PAUSE_MS * 1000000};
 
-        if ((err != TALLY_E_BUSY && err != TALLY_E_IO) || attempt == ATTEMPTS ||
-            pause.tv_sec > RETRY_AFTER_MAX_S)
-            return err;
+        if (err != TALLY_E_BUSY && err != TALLY_E_IO) return err;
+        if (attempt == ATTEMPTS || pause.tv_sec > RETRY_AFTER_MAX_S) return err;
         source_page_free(page);
         (void)nanosleep(&pause, NULL);
     }
@@ -331,7 +330,8 @@ enum tally_err source_check_members(struct source *source, struct tally_diag *di
         err = check_signed(source, diag);
     }
     if (err != TALLY_OK && unread != TALLY_OK) return fail(diag, unread, "%s", why.text);
-    return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
+    if (source->asked == SOURCE_ANY && err == TALLY_E_QUORUM) return TALLY_OK;
+    return err;
 }
 
 /* Checks that the checkpoint satisfies the trust file and is not older than the saved one. */
@@ -403,6 +403,12 @@ enum tally_err source_open_directory(struct output *output,
     return err == TALLY_OK ? TALLY_OK : output_fail(output, err, &diag);
 }
 
+/* Is the checkpoint wanted for a new trust file? */
+static bool renews_trust(const struct source *source)
+{
+    return source->asked == SOURCE_LATER || source->asked == SOURCE_ANY;
+}
+
 /* Fetches the node's newest checkpoint. If the members may differ from those in the trust file,
  * prefers the newest checkpoint that all voters cosigned; if `current`, only one that covers
  * the reported Config. */
@@ -412,13 +418,12 @@ static enum tally_err ask_checkpoint(struct source *source, bool current,
     const struct tally_status_result *status = NULL;
     struct bytes note = {0};
 
-    if (source->remote != NULL)
-        return remote_log_note(source->remote,
-                               source->latest || source->asked == SOURCE_LATER ||
-                                       source->asked == SOURCE_ANY
-                                   ? REMOTE_LATEST
-                                   : REMOTE_CHECKPOINT,
+    if (source->remote != NULL) {
+        const bool wants_latest = source->latest || renews_trust(source);
+
+        return remote_log_note(source->remote, wants_latest ? REMOTE_LATEST : REMOTE_CHECKPOINT,
                                source->arena, &source->checkpoint, diag);
+    }
     const enum tally_err err = tally_client_status(source->client, &status, diag);
     if (err != TALLY_OK) return err;
     note_reported(source, status);
@@ -467,49 +472,69 @@ static bool is_transient(const struct source *source, enum tally_err err,
     return true;
 }
 
+/* Notes how many records a leader confirms, if one does. */
+static void ask_confirmation(struct source *source)
+{
+    const struct tally_status_result *status = confirm_status(source->client);
+
+    if (status == NULL) return;
+    source->confirmed = status->records;
+    note_reported(source, status);
+    tally_client_result_free(status);
+}
+
+/* Is there no reason to wait for a newer checkpoint? */
+static bool is_new_enough(const struct source *source)
+{
+    if (renews_trust(source)) return is_settled(source);
+    if (source->confirmed == 0) return true; /* no leader said what to wait for */
+    return source_is_current(source);
+}
+
+/* Tells the user if the accepted checkpoint may be out of date. */
+static void warn_if_behind(struct output *output, const struct source *source)
+{
+    const bool confirmed = source->confirmed > 0;
+
+    if (renews_trust(source)) {
+        if (confirmed && is_settled(source)) return;
+        output_note(output,
+                    "the checkpoint may predate a change of the members or of the log key, "
+                    "because %s; check the cluster with 'tally cluster status'",
+                    confirmed ? "the node published no complete, newer one in time"
+                              : "no leader confirmed that the node is up to date");
+    } else if (!source->fresh && !source_is_current(source)) {
+        confirm_failed(output, confirmed ? "the newest records are not in a checkpoint yet"
+                                         : CONFIRM_NO_QUORUM);
+    }
+}
+
 /* A trust file made from a checkpoint that predates a change would keep a removed member or a
  * retired log key. Such a checkpoint is used only after half of the timeout. */
 static enum tally_err await_checkpoint(struct output *output, struct source *source,
                                        struct tally_diag *diag)
 {
     const struct timespec pause = {.tv_nsec = ASK_AGAIN_MS * 1000000L};
-    const bool renews = source->asked == SOURCE_LATER || source->asked == SOURCE_ANY;
+    const bool renews = renews_trust(source);
     const uint64_t began_ms = clock_monotonic_ms();
-    const struct tally_status_result *status =
-        renews || !source->fresh ? confirm_status(source->client) : NULL;
-    enum tally_err err;
 
-    if (status != NULL) {
-        source->confirmed = status->records;
-        note_reported(source, status);
-        tally_client_result_free(status);
-    }
-    const bool confirmed = source->confirmed > 0;
-
+    if (renews || !source->fresh) ask_confirmation(source);
     for (;;) {
         const bool patient = clock_monotonic_ms() < began_ms + source->timeout_ms / 2;
         const bool current = renews && patient;
+        enum tally_err err = ask_checkpoint(source, current, diag);
 
-        err = ask_checkpoint(source, current, diag);
         if (err == TALLY_OK) err = check_trust(source, diag);
-        if (err == TALLY_OK && (!patient || (renews ? is_settled(source)
-                                                    : !confirmed || source_is_current(source))))
-            break;
-        if (err != TALLY_OK && !is_transient(source, err, diag)) return err;
-        if (err != TALLY_OK && !current &&
-            clock_monotonic_ms() >= began_ms + source->timeout_ms)
-            return err;
+        if (err == TALLY_OK) {
+            if (!patient || is_new_enough(source)) break;
+        } else {
+            if (!is_transient(source, err, diag)) return err;
+            /* At least one attempt accepts a checkpoint that is not current. */
+            if (!current && clock_monotonic_ms() >= began_ms + source->timeout_ms) return err;
+        }
         (void)nanosleep(&pause, NULL);
     }
-    if (renews && !(confirmed && is_settled(source)))
-        output_note(output,
-                    "the checkpoint may predate a change of the members or of the log key, "
-                    "because %s; check the cluster with 'tally cluster status'",
-                    confirmed ? "the node published no complete, newer one in time"
-                              : "no leader confirmed that the node is up to date");
-    if (!renews && !source->fresh && !source_is_current(source))
-        confirm_failed(output, confirmed ? "the newest records are not in a checkpoint yet"
-                                         : CONFIRM_NO_QUORUM);
+    warn_if_behind(output, source);
     return TALLY_OK;
 }
 
@@ -765,12 +790,12 @@ bool source_link_is_recovery(struct bytes link, struct arena *arena, struct even
     struct proof_extra extra;
     struct record record;
 
-    return tlogproof_parse(link.data, link.size, &proof, NULL) == TALLY_OK &&
-           receipt_read_extra(&proof, arena, &extra, NULL) == TALLY_OK &&
-           record_decode(extra.record, arena, &record, NULL) == TALLY_OK &&
-           record.kind == RECORD_EVENT &&
-           record_event(&record, arena, ret_event, NULL) == TALLY_OK &&
-           ret_event->type == EVENT_LEDGER_RECOVERED;
+    if (tlogproof_parse(link.data, link.size, &proof, NULL) != TALLY_OK) return false;
+    if (receipt_read_extra(&proof, arena, &extra, NULL) != TALLY_OK) return false;
+    if (record_decode(extra.record, arena, &record, NULL) != TALLY_OK) return false;
+    if (record.kind != RECORD_EVENT) return false;
+    if (record_event(&record, arena, ret_event, NULL) != TALLY_OK) return false;
+    return ret_event->type == EVENT_LEDGER_RECOVERED;
 }
 
 enum tally_err source_recoveries(struct source *source, struct json_t *list,
