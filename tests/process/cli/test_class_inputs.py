@@ -23,6 +23,7 @@ RULES = """
      clauses: [{evidence: {kind: dpia, at_least: inconclusive}}]}
   - {id: 2902, forbid: idle, events: [run.started], data_classes: [personal]}
   - {id: 2903, permit: open_to_all, events: [approval.requested], data_classes: [public]}
+  - {id: 2905, forbid: idle_stop, events: [approval.rejected], data_classes: [personal]}
 """
 CORRECT = "correct --file=why.txt --with=keys/cem --subject="
 PROMOTE = "promote m/1 --environment=production"

@@ -54,7 +54,7 @@ static const char *cause_of(const struct policy_rule *rule, uint32_t event)
     return NULL;
 }
 
-static bool can_match(const struct policy_rule *rule, uint32_t event)
+bool policy_idle_can_match(const struct policy_rule *rule, uint32_t event)
 {
     return policy_gate_can_match(&rule->match, event) && cause_of(rule, event) == NULL;
 }
@@ -81,7 +81,8 @@ static void warn_of_listed_events(const struct policy_rule *rule, json_t *warnin
 static bool value_possible(const struct policy_rule *rule, const struct event_value *value)
 {
     for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++)
-        if (can_match(rule, event) && event_value_possible(policy_event(event)->type, value))
+        if (policy_idle_can_match(rule, event) &&
+            event_value_possible(policy_event(event)->type, value))
             return true;
     return false;
 }
@@ -115,7 +116,7 @@ struct json_t *policy_idle_warnings(const struct policy_rule *rule)
     bool matches = false;
 
     for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
-        matches |= can_match(rule, event);
+        matches |= policy_idle_can_match(rule, event);
         if (policy_gate_can_match(&rule->match, event)) cause = cause_of(rule, event);
     }
     if (!matches && cause == NULL) return warnings; /* the survey reports it */

@@ -9,6 +9,9 @@
 
 struct json_t;
 
+/* Can the rule have an effect on any event of this type (an index for policy_event())? */
+bool policy_idle_can_match(const struct policy_rule *rule, uint32_t event);
+
 /* Return a JSON array with one sentence for each cause, which names the rule and the remedy.
  * The caller releases it. */
 struct json_t *policy_idle_warnings(const struct policy_rule *rule);

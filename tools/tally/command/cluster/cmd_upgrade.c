@@ -5,11 +5,11 @@
 #include "client/read/history.h"
 #include "client/read/search.h"
 #include "command/options.h"
+#include "explain/policy_idle.h"
 #include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
 #include "governance/eligibility/verdict.h"
-#include "governance/policy/policy_gate.h"
 #include "status/effects.h"
 #include "status/serving_list.h"
 #include "submit/members.h"
@@ -131,11 +131,11 @@ static json_t *find_applications(struct cli *cli, struct tally_client *client)
 }
 
 /* From level 7 on, `data_classes` in approval events tests the inputs of the version. */
-static bool begins_to_apply(const struct policy_match *match)
+static bool begins_to_apply(const struct policy_rule *rule)
 {
-    for (uint32_t event = 0; match->classes != 0 && event < POLICY_EVENTS_COUNT; event++)
-        if (policy_event_has_inputs_class(event) && policy_gate_can_match(match, event))
-            return true;
+    if (rule->match.classes == 0) return false;
+    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++)
+        if (policy_idle_can_match(rule, event)) return true;
     return false;
 }
 
@@ -144,7 +144,7 @@ static void add_rules(json_t *list, const struct history_policy *policy, bool in
     for (uint32_t i = 0; i < policy->policy.rules_count; i++) {
         const struct policy_rule *rule = &policy->policy.rules[i];
 
-        if (begins_to_apply(&rule->match))
+        if (begins_to_apply(rule))
             out_push_pack(list, "{s:i, s:s, s:s, s:I, s:b}", "id", rule->id, "name", rule->name,
                           "effect", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
                           "policy_version", (json_int_t)policy->version, "in_force", in_force);
