@@ -1,5 +1,19 @@
+/* The order in which the modules gather facts and change the state.
+ *
+ * The modules communicate through struct facts, so a step must follow the steps whose facts it
+ * reads. Gathering has four phases:
+ *
+ * 1. The signers, the actor and the subject, which any later step may read.
+ * 2. What the event names, such as a request, a recipe or an endpoint.
+ * 3. The policy's view of all that, and the facts that are derived from the view.
+ * 4. Two steps that call decide(), because they apply only to an event that is allowed so far.
+ *
+ * In phases 2 and 3, each step states what it needs and gives, and gather() asserts the order.
+ * Every step is listed unconditionally, and ignores the events of other modules. The
+ * assertion therefore depends on this file alone, and never on an event or on the state. */
 #include "governance/rules/govern.h"
 
+#include "base/assert.h"
 #include "crypto/hash.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
@@ -82,63 +96,146 @@ static enum tally_err gather_signers(const struct batch *batch, const struct eve
 
 /* ---- facts ---- */
 
-/* The policy's view, and the facts that are derived from it. */
-static enum tally_err gather_for_policy(const struct event *event, struct facts *facts)
-{
-    enum tally_err err = policies_gather(event, facts);
+/* The facts that one step leaves for another. Each counts as known once its step has run, even
+ * if the event has no such thing. */
+enum known {
+    NOTHING = 0,
+    REFERENCES = 1 << 0,    /* facts->refs */
+    DELEGATION = 1 << 1,    /* the one that is used, and its giver among facts->parties */
+    TARGET = 1 << 2,        /* facts->target and facts->key */
+    RESULT = 1 << 3,        /* facts->result and facts->recheck */
+    REQUEST = 1 << 4,       /* facts->request and its votes */
+    RECIPE = 1 << 5,        /* facts->recipe */
+    DEPLOYMENT = 1 << 6,    /* facts->version and facts->environment */
+    CHAIN = 1 << 7,         /* facts->auth_chain, which later steps extend */
+    EMERGENCY = 1 << 8,     /* the one that is used */
+    ARTIFACT = 1 << 9,      /* facts->registration and facts->usage */
+    DUTIES = 1 << 10,       /* the legal holds on the subject */
+    VOTE = 1 << 11,         /* whether a vote would count */
+    VIEW = 1 << 12,         /* facts->view, for the policy in force */
+    RECIPE_MATCH = 1 << 13, /* whether the version meets its recipe */
+    SCOPES = 1 << 14,       /* facts->authority */
+    ENDING = 1 << 15,       /* what an override or a retraction ends */
 
-    if (err == TALLY_OK) err = recipes_gather_match(event, facts);
-    if (err == TALLY_OK) err = approval_premises_gather(event, facts);
-    if (err == TALLY_OK) err = retraction_dependence_gather(event, facts);
-    if (err == TALLY_OK) err = approval_terms_gather(event, facts);
-    if (err == TALLY_OK) err = authorisation_gather_units(facts);
-    if (err == TALLY_OK) err = findings_gather(event, facts);
-    if (err == TALLY_OK) err = authorisation_gather_scopes(event, facts);
-    return err == TALLY_OK ? endings_gather(event, facts) : err;
+    /* What a view is built from. */
+    VIEW_INPUTS = DELEGATION | REQUEST | RECIPE | DEPLOYMENT | ARTIFACT | DUTIES,
+    /* What govern_gather_again() keeps from the first gathering. */
+    KEPT = REFERENCES | DELEGATION | TARGET | RESULT | REQUEST | DEPLOYMENT | EMERGENCY |
+           ARTIFACT | DUTIES | VOTE,
+    /* What decide() needs for a verdict under one policy. */
+    VERDICT_INPUTS = KEPT | RECIPE | CHAIN | VIEW | RECIPE_MATCH | SCOPES | ENDING,
+};
+
+struct gathering {
+    const struct event *event;
+    struct facts *facts;
+    uint32_t known;     /* enum known */
+    enum tally_err err; /* the first error, after which steps are skipped */
+};
+
+/* Run a step that reads the facts `needs` and sets the facts `gives` (enum known). */
+static inline void gather(struct gathering *run, govern_step *step, uint32_t needs,
+                          uint32_t gives)
+{
+    ASSERT((run->known & needs) == needs);
+    if (run->err == TALLY_OK) run->err = step(run->event, run->facts);
+    run->known |= gives;
+}
+
+static enum tally_err gather_result(const struct event *event, struct facts *facts)
+{
+    return evidence_adds(event) ? evidence_gather(event, facts) : TALLY_OK;
+}
+
+static enum tally_err gather_units(const struct event *event, struct facts *facts)
+{
+    (void)event;
+    return authorisation_gather_units(facts);
+}
+
+/* The events about the ledger itself need no other module's facts. */
+static enum tally_err gather_ledger(const struct batch *batch, const struct event *event,
+                                    struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_LEDGER_MEMBER_CHANGED:
+        return members_gather(event, facts);
+    case EVENT_LEDGER_UPGRADED:
+        return members_gather_support(event, facts);
+    case EVENT_ROOT_ROTATED:
+        return roots_gather(facts->entries, batch, event, &facts->facts.root);
+    case EVENT_RECOVERY_ACKNOWLEDGED:
+        facts->facts.root.recovery_open = facts->governance.recovery.index != 0 &&
+                                          hash_equal(&facts->governance.recovery.event,
+                                                     &event->recovery_acknowledged.recovery);
+        return TALLY_OK;
+    default:
+        return TALLY_OK;
+    }
+}
+
+/* Phase 2. */
+static void gather_named(struct gathering *run, const struct batch *batch)
+{
+    gather(run, references_gather, NOTHING, REFERENCES);
+    /* A delegation adds a party, so it precedes every step that reads the parties. */
+    gather(run, delegations_gather, NOTHING, DELEGATION);
+    gather(run, people_gather, NOTHING, TARGET);
+    gather(run, passkeys_gather_exceptions, TARGET, NOTHING);
+    gather(run, gather_result, DELEGATION, RESULT);
+    gather(run, stages_gather, NOTHING, REQUEST);
+    gather(run, comments_gather, NOTHING, NOTHING);
+    gather(run, recipes_gather, NOTHING, RECIPE);
+    gather(run, deployments_gather, NOTHING, DEPLOYMENT);
+    /* The chain includes the votes, the delegation and the roles that the event relies on. */
+    gather(run, authorisation_gather, DELEGATION | RESULT | REQUEST, CHAIN);
+    gather(run, people_gather_left, TARGET, NOTHING);
+    /* An emergency applies in one environment, which for a deployment is its endpoint's. */
+    gather(run, emergencies_gather, DELEGATION | DEPLOYMENT, EMERGENCY);
+    gather(run, artifacts_gather, DELEGATION, ARTIFACT);
+    gather(run, retractions_gather, ARTIFACT | CHAIN, NOTHING);
+    gather(run, erasures_gather, NOTHING, DUTIES);
+    if (run->err == TALLY_OK) run->err = gather_ledger(batch, run->event, run->facts);
+    /* A vote is judged by a view of the promotion that it leads to. */
+    gather(run, votes_gather, VIEW_INPUTS, VOTE);
+}
+
+/* Phase 3. */
+static void gather_for_policy(struct gathering *run)
+{
+    /* The event's own view follows that for a vote, because both are built in facts->view. */
+    gather(run, policies_gather, VIEW_INPUTS | TARGET | EMERGENCY | VOTE, VIEW);
+    gather(run, recipes_gather_match, VIEW | RECIPE | CHAIN, RECIPE_MATCH);
+    /* These two add the records to the chain without which the policy would deny the event. */
+    gather(run, approval_premises_gather, VIEW | RECIPE_MATCH | CHAIN, NOTHING);
+    gather(run, retraction_dependence_gather, VIEW | ARTIFACT | CHAIN, NOTHING);
+    gather(run, approval_terms_gather, VIEW | ARTIFACT | RECIPE_MATCH, NOTHING);
+    gather(run, gather_units, VIEW | CHAIN, NOTHING);
+    /* The scopes in which the policy lets the signers act limit a finding and its ending. */
+    gather(run, findings_gather, VIEW | RESULT | CHAIN | EMERGENCY, SCOPES);
+    gather(run, authorisation_gather_scopes, SCOPES | CHAIN, NOTHING);
+    gather(run, endings_gather, SCOPES | REFERENCES | EMERGENCY, ENDING);
+}
+
+/* Phase 4. The size of the answer is measured last, when no other rule can deny the event. */
+static void gather_if_allowed(struct gathering *run, struct govern *govern)
+{
+    ASSERT(run->known == VERDICT_INPUTS);
+    if (run->err == TALLY_OK) run->err = forgeries_gather(govern, run->event, run->facts);
+    if (run->err == TALLY_OK) run->err = answer_budget_gather(run->event, run->facts);
 }
 
 enum tally_err govern_gather_again(const struct event *event, struct facts *facts)
 {
+    struct gathering run = {.event = event, .facts = facts, .known = KEPT};
+
     facts->facts.governed = (struct decide_governed){.policy = NULL};
-    enum tally_err err = recipes_gather(event, facts);
-
-    if (err == TALLY_OK) err = authorisation_gather(event, facts);
-    if (err == TALLY_OK) err = retractions_gather_signers(event, facts);
-    return err == TALLY_OK ? gather_for_policy(event, facts) : err;
-}
-
-/* Each module ignores the events that it is not responsible for. */
-static enum tally_err gather_modules(const struct batch *batch, const struct event *event,
-                                     struct facts *facts)
-{
-    enum tally_err err = references_gather(event, facts);
-
-    if (err == TALLY_OK) err = delegations_gather(event, facts);
-    if (err == TALLY_OK) err = people_gather(event, facts);
-    if (err == TALLY_OK) err = passkeys_gather_exceptions(event, facts);
-    if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(event, facts);
-    if (err == TALLY_OK) err = stages_gather(event, facts);
-    if (err == TALLY_OK) err = comments_gather(event, facts);
-    if (err == TALLY_OK) err = recipes_gather(event, facts);
-    if (err == TALLY_OK) err = deployments_gather(event, facts);
-    if (err == TALLY_OK) err = authorisation_gather(event, facts);
-    if (err == TALLY_OK) err = people_gather_left(event, facts);
-    if (err == TALLY_OK) err = emergencies_gather(event, facts);
-    if (err == TALLY_OK) err = artifacts_gather(event, facts);
-    if (err == TALLY_OK) err = retractions_gather(event, facts);
-    if (err == TALLY_OK) err = erasures_gather(event, facts);
-    if (err == TALLY_OK && event->type == EVENT_LEDGER_MEMBER_CHANGED)
-        err = members_gather(event, facts);
-    if (err == TALLY_OK && event->type == EVENT_LEDGER_UPGRADED)
-        err = members_gather_support(event, facts);
-    if (err == TALLY_OK && event->type == EVENT_ROOT_ROTATED)
-        err = roots_gather(facts->entries, batch, event, &facts->facts.root);
-    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED)
-        facts->facts.root.recovery_open = facts->governance.recovery.index != 0 &&
-                                          hash_equal(&facts->governance.recovery.event,
-                                                     &event->recovery_acknowledged.recovery);
-    if (err == TALLY_OK) err = votes_gather(event, facts);
-    return err == TALLY_OK ? gather_for_policy(event, facts) : err;
+    gather(&run, recipes_gather, NOTHING, RECIPE);
+    gather(&run, authorisation_gather, DELEGATION | RESULT | REQUEST, CHAIN);
+    gather(&run, retractions_gather_signers, NOTHING, NOTHING);
+    gather_for_policy(&run);
+    ASSERT(run.known == VERDICT_INPUTS);
+    return run.err;
 }
 
 enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
@@ -169,6 +266,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->facts.root.level = facts->governance.level;
     facts->facts.root.authorised = event->actor[0] == '\0';
     err = in_force_find(entries, &facts->governance, govern->time_ms, &govern->policy);
+    /* Phase 1. Keys and roles count only as far as the compromises above leave them valid. */
     if (err == TALLY_OK) err = gather_signers(batch, event, facts);
     if (err == TALLY_OK) err = people_gather_parties(event, facts);
     if (err == TALLY_OK)
@@ -176,9 +274,12 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
                                  &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* a truncated event has no content */
-    err = gather_modules(batch, event, facts);
-    if (err == TALLY_OK) err = forgeries_gather(govern, event, facts);
-    return err == TALLY_OK ? answer_budget_gather(event, facts) : err;
+    struct gathering run = {.event = event, .facts = facts, .known = NOTHING};
+
+    gather_named(&run, batch);
+    gather_for_policy(&run);
+    gather_if_allowed(&run, govern);
+    return run.err;
 }
 
 /* ---- state changes ---- */
@@ -191,9 +292,8 @@ static enum tally_err set_level(const struct govern *govern, uint32_t level,
     governance->level = level;
     const enum tally_err err = governance_put(&govern->entries, governance);
 
-    return err == TALLY_OK && reaches_evidence
-               ? period_upgrade(&govern->entries, govern->time_ms)
-               : err;
+    if (err != TALLY_OK || !reaches_evidence) return err;
+    return period_upgrade(&govern->entries, govern->time_ms);
 }
 
 static enum tally_err recover(const struct event *event, struct facts *facts)
@@ -244,6 +344,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     const struct entries *entries = &govern->entries;
 
     facts_bind(facts, govern);
+    /* The condition comes first, because it decides the event again on the unchanged state. */
     enum tally_err err = forgeries_add_condition(govern, event, facts);
 
     /* event_check() guarantees one REL_CORRECTS, and decide() that it was not retracted yet. */
@@ -258,17 +359,22 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = endpoints_change(event, facts);
     if (err == TALLY_OK) err = emergencies_change(event, facts);
     if (err == TALLY_OK) err = erasures_change(event, facts);
+    /* The artifacts need the authors that the subject stores. */
     if (err == TALLY_OK) err = subjects_change(event, facts);
     if (err == TALLY_OK) err = artifacts_change(event, facts);
     if (err == TALLY_OK) err = retractions_change(event, facts);
     if (err == TALLY_OK) err = retraction_dependence_change(event, facts);
+    /* A version can be in use only once its artifact is stored. */
     if (err == TALLY_OK) err = versions_in_use_change(event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(event, facts);
+    /* The delegations need the responsible person whom people_change() replaces. */
     if (err == TALLY_OK) err = delegations_change(event, facts);
     if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err = evidence_retract(event, facts);
+    /* The summaries are derived from the results, findings and approvals above. */
     if (err == TALLY_OK) err = summaries_change(event, facts);
     if (err == TALLY_OK) err = people_change(event, facts);
+    /* These two act on the key compromise that people_change() has stored. */
     if (err == TALLY_OK) err = forgeries_undo(event, facts);
     if (err == TALLY_OK) err = retractions_void(event, facts);
     return err == TALLY_OK ? change_ledger(event, facts) : err;
