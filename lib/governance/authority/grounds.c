@@ -51,5 +51,6 @@ enum tally_err grounds_add(const struct entries *entries, const struct compromis
     err = compromise_check_grounds(entries, compromises, &own, &compromised);
     for (uint32_t i = 0; i < chain.count && err == TALLY_OK; i++)
         err = generalise_condition(entries, &chain.items[i]);
-    return err != TALLY_OK || compromised ? err : grounds_merge(entries->arena, grounds, own);
+    if (err != TALLY_OK || compromised) return err;
+    return grounds_merge(entries->arena, grounds, own);
 }

@@ -7,11 +7,18 @@
 /* The tainted state also depends on the status of the inputs. */
 static bool asks_inputs(const struct policy_clause *clause)
 {
-    if (clause->type == POLICY_CLAUSE_EVIDENCE) return clause->evidence.test_data != 0;
-    return clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_BASE_OK ||
-           clause->type == POLICY_CLAUSE_DATA_OK ||
-           (clause->type == POLICY_CLAUSE_STATE &&
-            (clause->state.states >> POLICY_STATE_TAINTED & 1) != 0);
+    switch (clause->type) {
+    case POLICY_CLAUSE_LICENCES:
+    case POLICY_CLAUSE_BASE_OK:
+    case POLICY_CLAUSE_DATA_OK:
+        return true;
+    case POLICY_CLAUSE_EVIDENCE:
+        return clause->evidence.test_data != 0;
+    case POLICY_CLAUSE_STATE:
+        return (clause->state.states >> POLICY_STATE_TAINTED & 1) != 0;
+    default:
+        return false;
+    }
 }
 
 /* Precompute the properties of the policy that every decision needs. */

@@ -250,10 +250,11 @@ enum tally_err policy_admins_can_renew(const struct entries *entries,
                                    .present_ms = time_ms};
     const enum tally_err err = find_policy_admins(&admins);
 
-    *ret_can = err == TALLY_OK && admins.count > 0 &&
-               (policy == NULL ||
-                policy_renewable(policy, admins.persons, admins.expiring, admins.count));
-    return err;
+    *ret_can = false;
+    if (err != TALLY_OK || admins.count == 0) return err;
+    *ret_can = policy == NULL ||
+               policy_renewable(policy, admins.persons, admins.expiring, admins.count);
+    return TALLY_OK;
 }
 
 bool policy_admins_has(const struct in_force *policy, const struct principal *principal)

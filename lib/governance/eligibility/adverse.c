@@ -72,8 +72,8 @@ bool adverse_reaches(const struct inquiry *inquiry, const struct provenance *pro
         return itself && strcmp(finding->subject, item->subject) != 0;
     switch (row->reach) {
     case REACH_ANCESTORS:
-        return itself || provenance_is_ancestor(item) ||
-               (provenance_by_makers(item) && stands_for_version(item));
+        if (itself || provenance_is_ancestor(item)) return true;
+        return provenance_by_makers(item) && stands_for_version(item);
     case REACH_BASES:
         return itself || (item->link == LINK_DECLARED && adverse_of_base(item, finding));
     case REACH_DECLARED:
@@ -124,14 +124,17 @@ enum tally_err adverse_answered(struct inquiry *inquiry, const struct concerns *
     enum tally_err err = TALLY_OK;
 
     *ret_answered = either && !bytes_equal(environment, text_bytes(finding->label));
-    if (*ret_answered || !(either || adverse_ends_by(finding, ENDS_BY_APPROVAL)))
-        return TALLY_OK;
+    if (*ret_answered) return TALLY_OK;
+    if (!either && !adverse_ends_by(finding, ENDS_BY_APPROVAL)) return TALLY_OK;
     if (concern->item != concerns->provenance.items)
         err = read_stage(inquiry, concern->item->subject, environment, &weights);
     if (err == TALLY_OK && either)
         err = read_stage(inquiry, finding->subject, environment, &named);
-    /* While its weights are approved, an application has the warning exactly if they do. */
-    *ret_answered = weights.index > finding->index || named.index > finding->index ||
-                    (weights.approved ? either : approved_index > finding->index);
+    if (weights.index > finding->index || named.index > finding->index)
+        *ret_answered = true;
+    else if (weights.approved) /* an application then has the warning exactly if they do */
+        *ret_answered = either;
+    else
+        *ret_answered = approved_index > finding->index;
     return err;
 }

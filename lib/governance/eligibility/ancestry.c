@@ -29,8 +29,8 @@ static enum tally_err set_add_all(struct arena *arena, struct name_set *set,
 static bool is_ancestor(const struct inquiry *inquiry, const struct provenance *provenance,
                         uint32_t position)
 {
-    return position == 0 || (inquiry_at_level_5(inquiry) &&
-                             provenance_is_ancestor(&provenance->items[position]));
+    if (position == 0) return true;
+    return inquiry_at_level_5(inquiry) && provenance_is_ancestor(&provenance->items[position]);
 }
 
 const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,

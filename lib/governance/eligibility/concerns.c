@@ -172,6 +172,14 @@ static enum tally_err has_ended(struct search *search, struct concern *concern,
 
 /* ---- collecting concerns --------------------------------------------------------------- */
 
+/* Is it the rejection of an input other than the weights that the version runs on? */
+static bool rejects_mere_input(const struct search *search, const struct concern *concern)
+{
+    if (concern->finding->kind != FINDING_REJECTION) return false;
+    return concern->item != search->version &&
+           !provenance_runs_on(&search->concerns->provenance, concern->item);
+}
+
 static enum tally_err compare_behaviour(const struct search *search, struct concern *concern)
 {
     const struct finding *finding = concern->finding;
@@ -184,8 +192,7 @@ static enum tally_err compare_behaviour(const struct search *search, struct conc
 
     concern->of_other_behaviour =
         registration_behaves_differently(&other, &concern->item->registration) ||
-        (finding->kind == FINDING_REJECTION && concern->item != search->version &&
-         !provenance_runs_on(&search->concerns->provenance, concern->item));
+        rejects_mere_input(search, concern);
     if (concern->of_other_behaviour) concern->binding = false;
     return err;
 }
@@ -219,11 +226,13 @@ static enum tally_err add_concerns_of(struct search *search, const struct proven
     enum tally_err err = input_findings_of(&search->findings, item, &list);
 
     inquiry_note(search->inquiry, item->registration.index);
-    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
-        if ((!search->only_assessments || list.items[i].finding->kind == FINDING_ASSESSMENT) &&
-            adverse_reaches(search->inquiry, &search->concerns->provenance, item,
-                            list.items[i].finding))
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++) {
+        const struct finding *finding = list.items[i].finding;
+
+        if (search->only_assessments && finding->kind != FINDING_ASSESSMENT) continue;
+        if (adverse_reaches(search->inquiry, &search->concerns->provenance, item, finding))
             err = add_concern(search, item, list.items[i]);
+    }
     return err;
 }
 
@@ -299,14 +308,13 @@ uint32_t concern_effect(const struct inquiry *inquiry, const struct terms *terms
 
     if (finding->kind == FINDING_ASSESSMENT && finding->detail < CONCERN_EFFECTS - 2)
         return (uint32_t)EFFECT_OF_TIER << finding->detail;
-    /* A check of unlisted digests must know each finding that precedes the approval, and only a
-     * verdict knows whether a quarantine under an emergency is binding. */
-    if (concern->reason == REASON_NONE || concern->binding ||
-        finding->index < terms->changed_index ||
-        !concern_in_effect(concern, inquiry->time_ms) ||
-        (finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0') ||
-        concerns_bind(concerns, finding))
-        return 0;
+    if (concern->reason == REASON_NONE || concern->binding) return 0;
+    /* A check of unlisted digests must know each finding that precedes the approval. */
+    if (finding->index < terms->changed_index) return 0;
+    if (!concern_in_effect(concern, inquiry->time_ms)) return 0;
+    /* Only a verdict knows whether a quarantine under an emergency is binding. */
+    if (finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0') return 0;
+    if (concerns_bind(concerns, finding)) return 0;
     return concern->spares_served ? EFFECT_OF_SPARING : EFFECT_OF_OUTSIDE_FINDING;
 }
 
@@ -365,8 +373,8 @@ uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, boo
     for (uint32_t i = 0; i < concerns->count; i++) {
         const struct concern *concern = &concerns->items[i];
 
-        if (concern->reason != REASON_NONE && concern_in_effect(concern, time_ms) &&
-            (concern->binding || !binding_only))
+        if (binding_only && !concern->binding) continue;
+        if (concern->reason != REASON_NONE && concern_in_effect(concern, time_ms))
             reasons |= UINT32_C(1) << concern->reason;
     }
     return reasons;

@@ -47,6 +47,12 @@ static uint32_t count_claims_behind_data(const struct provenance *provenance,
     return count;
 }
 
+static bool has_any_finding(const struct content *content)
+{
+    return content->findings.count > 0 || content->references.count > 0 ||
+           content->older != NULL;
+}
+
 /* Count the keys of an item that only the question names and that have no findings. */
 static uint32_t count_harmless(const struct inquiry *inquiry,
                                const struct provenance *provenance, uint32_t position,
@@ -62,10 +68,9 @@ static uint32_t count_harmless(const struct inquiry *inquiry,
     for (uint32_t i = item->listed_count; i < item->registration.keys.count; i++) {
         const struct stored_content *each = &stored[item->key_numbers[i]];
 
-        count += hashes_have(found, each->key) &&
-                 !hash_equal(each->key, &item->registration.root) &&
-                 each->content.findings.count == 0 && each->content.references.count == 0 &&
-                 each->content.older == NULL;
+        if (!hashes_have(found, each->key)) continue;
+        if (hash_equal(each->key, &item->registration.root)) continue;
+        if (!has_any_finding(&each->content)) count++;
     }
     return count;
 }
@@ -169,6 +174,14 @@ static enum tally_err add_referred(const struct entries *entries, struct content
 
 /* The summary's copies stand for the older findings if it covers them all, and if no finding of
  * the key has changed since. */
+static bool copies_suffice(const struct finding_summary *summary,
+                           const struct older_findings *older, uint32_t copies_count)
+{
+    if (older->newest_index > summary->index) return false;
+    return copies_count == 0 || older->changed_index <= summary->index;
+}
+
+/* Add the older findings of the key, or the summary's copies in their place. */
 static enum tally_err add_older(struct inquiry *inquiry, const struct tally_hash *key,
                                 const struct finding_summary *summary, struct content *content)
 {
@@ -187,8 +200,7 @@ static enum tally_err add_older(struct inquiry *inquiry, const struct tally_hash
             err = findings_add(entries->arena, &copies, copy);
     }
     if (err != TALLY_OK) return err;
-    if (inquiry->with_history || compromised || older->newest_index > summary->index ||
-        (copies.count > 0 && older->changed_index > summary->index))
+    if (inquiry->with_history || compromised || !copies_suffice(summary, older, copies.count))
         return content_add_older(entries, key, content);
     err = grounds_merge(entries->arena, &inquiry->unread, older->grounds);
     return err == TALLY_OK ? findings_merge(entries->arena, &content->findings, copies) : err;

@@ -78,10 +78,11 @@ static bool was_escaped(const struct verdict *listed, const struct concern *conc
 {
     const struct finding *finding = concern->finding;
 
-    return concern->reason != REASON_NONE && finding->index < listed->stage.index &&
-           concern_in_effect(concern, listed->stage.time_ms) &&
-           provenance_by_makers(concern->item) &&
-           !has_finding(&listed->concerns, finding->index);
+    if (concern->reason == REASON_NONE) return false;
+    if (finding->index >= listed->stage.index) return false;
+    if (!concern_in_effect(concern, listed->stage.time_ms)) return false;
+    if (!provenance_by_makers(concern->item)) return false;
+    return !has_finding(&listed->concerns, finding->index);
 }
 
 static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
@@ -591,10 +592,12 @@ enum tally_err candidate_choose(struct inquiry *inquiry,
 
     *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
                                    .why = "this artifact was never registered as a version"};
-    if (err == TALLY_OK && question->hosted != NULL &&
-        (question->any_prompt || artifact.versions.count == 0))
+    if (err != TALLY_OK) return err;
+    const bool by_identifier = question->any_prompt || artifact.versions.count == 0;
+
+    if (question->hosted != NULL && by_identifier)
         return choose_hosted(inquiry, question, ret_best);
-    if (err != TALLY_OK || artifact.first[0] == '\0') return err;
+    if (artifact.first[0] == '\0') return TALLY_OK;
     if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
     err = choose_approved(inquiry, question, ret_best);
     if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;

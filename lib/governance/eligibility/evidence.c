@@ -96,36 +96,48 @@ static struct requirement any_pass(uint8_t kind, const char *suite)
         .evidence_kind = kind, .suite = suite, .at_least = POLICY_VERDICT_PASSED};
 }
 
+/* The clause for which the approval counted the pass. Its `requirement` must not be 0. */
+static const struct requirement *clause_met(const struct terms *terms,
+                                            const struct approval_pass *pass)
+{
+    return &terms->requirements.items[pass->requirement - 1];
+}
+
 static bool was_for(const struct terms *terms, const struct approval_pass *pass,
                     const struct requirement *clause)
 {
     return pass->requirement != 0 &&
-           terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
+           clause_met(terms, pass)->fingerprint == clause->fingerprint;
 }
 
 static bool has_same_minimum(const struct terms *terms, const struct approval_pass *pass,
                              const struct requirement *clause)
 {
-    return was_for(terms, pass, clause) &&
-           thresholds_min_samples(
-               &terms->requirements.items[pass->requirement - 1].thresholds) ==
-               thresholds_min_samples(&clause->thresholds);
+    if (!was_for(terms, pass, clause)) return false;
+    return thresholds_min_samples(&clause_met(terms, pass)->thresholds) ==
+           thresholds_min_samples(&clause->thresholds);
 }
 
 /* Similar clauses can have different baselines, because `min_samples` selects among results.
  * For an approval of feature level 7, it also selects those of a later policy's clause. */
+static bool fits_better(const struct terms *terms, const struct requirement *clause,
+                        const struct approval_pass *pass, const struct approval_pass *other)
+{
+    if (pass->requirement == 0 || pass->requirement == other->requirement) return false;
+    if (clause == clause_met(terms, pass)) return true;
+    if (!terms->of_level_7) return false;
+    return has_same_minimum(terms, pass, clause) && !has_same_minimum(terms, other, clause);
+}
+
+/* Does another baseline of the same test fit the clause better than `other`? */
 static bool has_own_baseline(const struct terms *terms, const struct requirement *clause,
                              const struct approval_pass *other)
 {
     for (uint32_t i = 0; i < terms->passes_count; i++) {
         const struct approval_pass *pass = &terms->passes[i];
 
-        if (pass->compared && pass->requirement != 0 &&
-            pass->requirement != other->requirement &&
-            (clause == &terms->requirements.items[pass->requirement - 1] ||
-             (terms->of_level_7 && has_same_minimum(terms, pass, clause) &&
-              !has_same_minimum(terms, other, clause))) &&
-            strcmp(pass->suite, other->suite) == 0 && hash_equal(&pass->tests, &other->tests))
+        if (!pass->compared || !fits_better(terms, clause, pass, other)) continue;
+        if (strcmp(pass->suite, other->suite) == 0 && hash_equal(&pass->tests, &other->tests))
             return true;
     }
     return false;
@@ -223,11 +235,12 @@ static enum tally_err clause_counts(const struct evidence *evidence,
     if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
     if (err == TALLY_OK && recorder.size > 0 && !result->may_coincide) /* a recipe's clause */
         err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
-    *ret_counts = err == TALLY_OK && !reuses &&
-                  requirement_accepts_tests(clause, &facts.test_digest) &&
-                  (recorder.size == 0 || bytes_equal(recorder, result->by.items[0])) &&
-                  policy_evidence_read(&need, &view, &facts) == READING_PASS;
-    return err;
+    *ret_counts = false;
+    if (err != TALLY_OK || reuses) return err;
+    if (!requirement_accepts_tests(clause, &facts.test_digest)) return TALLY_OK;
+    if (recorder.size > 0 && !bytes_equal(recorder, result->by.items[0])) return TALLY_OK;
+    *ret_counts = policy_evidence_read(&need, &view, &facts) == READING_PASS;
+    return TALLY_OK;
 }
 
 static enum tally_err put_data(const struct evidence *evidence,
@@ -239,6 +252,15 @@ static enum tally_err put_data(const struct evidence *evidence,
                               evidence->provenance, list, number, &facts->training_data);
 }
 
+/* The two clauses have the same fingerprint, so this compares only what that leaves out. */
+static bool demands_no_more(const struct requirement *clause, const struct requirement *met)
+{
+    if (met == clause) return true;
+    if (!hash_is_zero(&clause->tests)) return false;
+    return met->test_data >= clause->test_data &&
+           thresholds_imply(&met->thresholds, &clause->thresholds);
+}
+
 /* The approval itself judged the results that it depends on, with the roles and the baselines
  * of that moment. That also holds for a clause of a later policy that demands no more. */
 static bool was_counted(const struct terms *terms, const struct requirement *clause,
@@ -248,12 +270,7 @@ static bool was_counted(const struct terms *terms, const struct requirement *cla
         const struct approval_pass *pass = &terms->passes[i];
 
         if (pass->index != result->index || !was_for(terms, pass, clause)) continue;
-        const struct requirement *met = &terms->requirements.items[pass->requirement - 1];
-
-        if (met == clause ||
-            (hash_is_zero(&clause->tests) && met->test_data >= clause->test_data &&
-             thresholds_imply(&met->thresholds, &clause->thresholds)))
-            return true;
+        if (demands_no_more(clause, clause_met(terms, pass))) return true;
     }
     return false;
 }
@@ -293,11 +310,11 @@ enum tally_err evidence_counts(const struct evidence *evidence,
     if (err == TALLY_OK && clause->test_data != 0)
         err = test_data_get(entries, &result->list, &data);
     /* An approval below feature level 5 could rely on the results of any model. */
+    const bool needs_own_model = terms->complete || result->index > terms->changed_index;
     struct policy_result facts = {
         .test_digest = measurement.test_digest,
         .metrics = measurement.metrics,
-        .of_other_model = result->owning_subject != evidence->model &&
-                          (terms->complete || result->index > terms->changed_index),
+        .of_other_model = result->owning_subject != evidence->model && needs_own_model,
         .of_copy =
             !hash_equal(&result->root, &evidence->provenance->items[0].registration.root)};
 
@@ -336,6 +353,22 @@ enum tally_err evidence_misses(const struct evidence *evidence,
     return err;
 }
 
+static bool accepts_recorder(const struct evidence *evidence, const struct requirement *clause,
+                             const struct result *result)
+{
+    if (clause->by.count > 0 && !had_role(result, &clause->by)) return false;
+    return !clause->exclude_author || !has_author(evidence, &result->by);
+}
+
+/* An author's pass replaces only a miss that an author or the same principal recorded. */
+static bool may_replace_miss(const struct evidence *evidence, const struct result *pass,
+                             const struct result *miss)
+{
+    if (!has_author(evidence, &pass->by)) return true;
+    if (evidence_is_author(evidence, miss->by.items[0])) return true;
+    return bytes_equal(pass->by.items[0], miss->by.items[0]);
+}
+
 /* This is policy_miss_persists() and policy_miss_replaced() for stored results. */
 enum tally_err evidence_ends_miss(const struct evidence *evidence,
                                   const struct requirement *clause, uint32_t pass_number,
@@ -347,16 +380,12 @@ enum tally_err evidence_ends_miss(const struct evidence *evidence,
     struct measurement passed, missed;
 
     *ret_ends = pass->index > miss->index && result_same_suite(pass, miss);
-    if (!*ret_ends || (clause->by.count > 0 && !had_role(miss, &clause->by)) ||
-        (clause->exclude_author && has_author(evidence, &miss->by)))
-        return TALLY_OK;
+    if (!*ret_ends || !accepts_recorder(evidence, clause, miss)) return TALLY_OK;
     enum tally_err err = measurement_get(entries, pass, pass_number, &passed);
 
     if (err == TALLY_OK) err = measurement_get(entries, miss, miss_number, &missed);
-    *ret_ends =
-        err == TALLY_OK && hash_equal(&passed.test_digest, &missed.test_digest) &&
-        (!has_author(evidence, &pass->by) || evidence_is_author(evidence, miss->by.items[0]) ||
-         bytes_equal(pass->by.items[0], miss->by.items[0]));
+    *ret_ends = err == TALLY_OK && hash_equal(&passed.test_digest, &missed.test_digest) &&
+                may_replace_miss(evidence, pass, miss);
     return err;
 }
 
@@ -424,10 +453,10 @@ static uint64_t first_disputed(const struct evidence *evidence,
     for (uint32_t i = 0; i < evidence->results.count; i++) {
         const struct result *result = &evidence->results.items[i];
 
-        if (repeats(result, lost) && result->index < first &&
-            result->verdict != POLICY_VERDICT_FAILED && result->retractor[0] != '\0' &&
-            !evidence_is_author(evidence, text_bytes(result->retractor)))
-            first = result->index;
+        if (!repeats(result, lost) || result->index >= first) continue;
+        if (result->verdict == POLICY_VERDICT_FAILED) continue;
+        if (result->retractor[0] == '\0') continue;
+        if (!evidence_is_author(evidence, text_bytes(result->retractor))) first = result->index;
     }
     return first;
 }
@@ -437,8 +466,7 @@ enum tally_err evidence_replaces(const struct evidence *evidence,
 {
     const struct requirement plain = any_pass(lost->kind, lost->suite);
     const struct requirement *clause =
-        lost->requirement == 0 ? &plain
-                               : &evidence->terms->requirements.items[lost->requirement - 1];
+        lost->requirement == 0 ? &plain : clause_met(evidence->terms, lost);
     const uint64_t disputed = first_disputed(evidence, lost);
     bool authors_may = false;
     enum tally_err err = lost_by_author(evidence, lost, &authors_may);
@@ -447,14 +475,15 @@ enum tally_err evidence_replaces(const struct evidence *evidence,
     for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK; i++) {
         const struct result *result = &evidence->results.items[i];
         const bool by_author = has_author(evidence, &result->by);
+        const bool open_to_authors = authors_may && result->index < disputed;
+        const bool recorder_may = !by_author || open_to_authors;
         bool valid = false, counts = false;
 
-        if (!repeats(result, lost) ||
-            (ret_remedy->found && ret_remedy->replacement_index < result->index))
-            continue;
+        if (!repeats(result, lost)) continue;
+        if (ret_remedy->found && ret_remedy->replacement_index < result->index) continue;
         err = inquiry_result_counts(evidence->inquiry, result, &valid);
         if (err == TALLY_OK) err = evidence_counts(evidence, clause, i, &counts);
-        if (counts && (!by_author || (authors_may && result->index < disputed)))
+        if (counts && recorder_may)
             *ret_remedy = (struct remedy){.found = true, .replacement_index = result->index};
         if (ret_remedy->found && !inquiry_at_level_7(evidence->inquiry)) break;
         if (valid && !ret_remedy->found)
@@ -471,12 +500,14 @@ static bool is_exempt(const struct evidence *evidence, const struct requirement 
 {
     const struct terms *terms = evidence->terms;
 
-    for (uint32_t i = 0; i < terms->passes_count; i++)
-        if (was_for(terms, &terms->passes[i], clause) &&
-            (!inquiry_at_level_6(evidence->inquiry) ||
-             clause == &terms->requirements.items[terms->passes[i].requirement - 1]) &&
-            strcmp(terms->passes[i].suite, failure->label) == 0)
-            return false;
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *counted = &terms->passes[i];
+
+        if (!was_for(terms, counted, clause)) continue;
+        if (inquiry_at_level_6(evidence->inquiry) && clause != clause_met(terms, counted))
+            continue;
+        if (strcmp(counted->suite, failure->label) == 0) return false;
+    }
     return clause->suite[0] == '\0' && thresholds_judge(&clause->thresholds, &pass->metrics,
                                                         NULL, NULL) == THRESHOLD_LACKING;
 }
@@ -485,6 +516,17 @@ static bool is_exempt(const struct evidence *evidence, const struct requirement 
  * a relative limit. Such limits are skipped for a repeat on the failed artifact, which that
  * artifact's approvals judged when it was recorded. The pass or the approval must be of feature
  * level 7, so that the upgrade itself clears nothing. */
+static bool may_skip_relative(const struct terms *terms, const struct finding *failure,
+                              const struct pass *pass)
+{
+    const bool pass_of_level_7 = pass->result.chain.count > 0;
+
+    if (pass->index < failure->index) return false;
+    if (!hash_equal(&pass->result.root, &failure->root)) return false;
+    return pass_of_level_7 || terms->of_level_7;
+}
+
+/* Does the clause count the pass, if necessary without the limits that have no baseline? */
 static enum tally_err clause_clears(const struct evidence *evidence,
                                     const struct requirement *clause,
                                     const struct finding *failure, const struct pass *pass,
@@ -492,10 +534,8 @@ static enum tally_err clause_clears(const struct evidence *evidence,
 {
     enum tally_err err = clause_counts(evidence, clause, &pass->result, facts, ret_clears);
 
-    if (err != TALLY_OK || *ret_clears || pass->index < failure->index ||
-        !hash_equal(&pass->result.root, &failure->root) ||
-        (pass->result.chain.count == 0 && !evidence->terms->of_level_7))
-        return err;
+    if (err != TALLY_OK || *ret_clears) return err;
+    if (!may_skip_relative(evidence->terms, failure, pass)) return TALLY_OK;
     struct terms without_baselines = *evidence->terms;
     struct evidence uncompared = *evidence;
     struct threshold_miss miss;
@@ -655,6 +695,18 @@ static bool is_of_tests(const struct measurement *measurement, const struct test
     return test_data_has(&(struct test_data){.count = 1, .prefixes = data->prefixes}, tests);
 }
 
+/* Could the result clear the failure, as far as one can tell without its measurement? */
+static bool could_clear(const struct evidence *evidence, const struct result *result,
+                        const struct finding *failure)
+{
+    if (result->kind != failure->detail) return false;
+    if (!bytes_equal(result->suite, text_bytes(failure->label))) return false;
+    if (!result->has_roles || result->standing == RESULT_NO_PASS) return false;
+    if (!has_author(evidence, &result->by)) return true;
+    /* An author's result counts only if its recorder also recorded the failure. */
+    return bytes_equal(result->by.items[0], text_bytes(failure->actor));
+}
+
 /* Add the passes of any age that were recorded for the item under its own model. They are read
  * from its results, because passes are stored apart only once their test has failed. Whether
  * a measured result of level 5 is a pass is left to the terms of an approval. */
@@ -682,12 +734,8 @@ static enum tally_err add_listed_passes(struct failures_search *search,
         struct result result;
 
         err = result_get(entries, list, i, &result);
-        if (err != TALLY_OK || result.kind != failure->detail ||
-            !bytes_equal(result.suite, text_bytes(failure->label)) || !result.has_roles ||
-            result.owning_subject != model || result.standing == RESULT_NO_PASS ||
-            (has_author(evidence, &result.by) &&
-             !bytes_equal(result.by.items[0], text_bytes(failure->actor))))
-            continue;
+        if (err != TALLY_OK || result.owning_subject != model) continue;
+        if (!could_clear(evidence, &result, failure)) continue;
         err = measurement_get(entries, &result, i, &measurement);
         if (err != TALLY_OK || !is_of_tests(&measurement, &tested, &failure->test_digest))
             continue;

@@ -238,8 +238,8 @@ enum tally_err exempt_data_has(struct exempt_data *data, struct exemption *exemp
     const struct provenance *provenance = data->provenance;
 
     *ret_exempt = false;
-    if (!can_be_exempt(item) || (exemption->marks == NULL && !names_a_data_set(finding)))
-        return TALLY_OK;
+    if (!can_be_exempt(item)) return TALLY_OK;
+    if (exemption->marks == NULL && !names_a_data_set(finding)) return TALLY_OK;
     enum tally_err err = exemption->marks == NULL ? begin(data, exemption, finding) : TALLY_OK;
 
     if (err != TALLY_OK) return err;

@@ -202,6 +202,17 @@ static enum tally_err add_user(const struct class_graph *graph, const char *inpu
     return ARENA_APPEND(graph->entries->arena, node->users, node->users_count, user);
 }
 
+/* Identifiers and found keys imply inputs that nothing names. Such an input has no user among
+ * the earlier items, or is a hosted base. */
+static bool is_implied(const struct class_graph *graph, uint32_t position)
+{
+    const struct provenance_item *item = &graph->provenance->items[position];
+
+    if (position == 0) return false; /* the subject is no input */
+    if (graph->nodes[position].users_count == 0) return true;
+    return item->what == ITEM_BASE && !item->is_behind_data;
+}
+
 static enum tally_err link_inputs(const struct class_graph *graph, uint32_t position)
 {
     const struct provenance *provenance = graph->provenance;
@@ -209,10 +220,7 @@ static enum tally_err link_inputs(const struct class_graph *graph, uint32_t posi
     const struct registration *registration = &item->registration;
     enum tally_err err = TALLY_OK;
 
-    /* Identifiers and found keys imply inputs that nothing names. Such an input has no user
-     * among the earlier items, or is a hosted base. It counts for the subject itself. */
-    if (position > 0 && (graph->nodes[position].users_count == 0 ||
-                         (item->what == ITEM_BASE && !item->is_behind_data)))
+    if (is_implied(graph, position)) /* it counts for the subject itself */
         err = add_user(graph, item->subject, 0);
     for (uint32_t i = 0; i < registration->inputs.count && err == TALLY_OK; i++)
         err = add_user(graph, registration->inputs.items[i], position);
@@ -232,8 +240,8 @@ static enum tally_err link_inputs(const struct class_graph *graph, uint32_t posi
 static bool passes_declared_data(const struct provenance_item *input,
                                  const struct provenance_item *user)
 {
-    return input->what != ITEM_BASE || user->what != ITEM_VERSION ||
-           (user->registration.is_application && !registration_has_source(&user->registration));
+    if (input->what != ITEM_BASE || user->what != ITEM_VERSION) return true;
+    return user->registration.is_application && !registration_has_source(&user->registration);
 }
 
 static void mark_declared_data(const struct class_graph *graph)
@@ -528,8 +536,8 @@ enum tally_err input_classes_view_approved(
 
     view->data_class = (enum policy_class)terms->premises.data_class;
     if (ret_corrected_index != NULL) *ret_corrected_index = 0;
-    if (!inquiry_at_level_7(inquiry) || (policy != NULL && !input_classes_matter(policy)))
-        return TALLY_OK;
+    if (!inquiry_at_level_7(inquiry)) return TALLY_OK;
+    if (policy != NULL && !input_classes_matter(policy)) return TALLY_OK;
     const enum tally_err err = input_classes_find(inquiry->entries, provenance, &classes);
 
     if (err != TALLY_OK) return err;

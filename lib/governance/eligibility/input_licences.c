@@ -47,16 +47,19 @@ static enum tally_err add_input(const struct entries *entries,
     struct stated_licence own, first;
     enum tally_err err = licence_of_subject(entries, item->subject, &own);
 
-    if (err == TALLY_OK && !is_mistaken && (own.index != 0 || registration->own_count == 0))
-        err = add(entries, item, &own, to);
+    if (err != TALLY_OK) return err;
+    const bool is_left_to_content = own.index == 0 && registration->own_count > 0;
+
+    if (!is_mistaken && !is_left_to_content) err = add(entries, item, &own, to);
     for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
         const bool is_own = i < registration->own_count;
 
         err = licence_of_content(entries, &registration->keys.items[i], &first);
+        if (err != TALLY_OK) return err;
         if (is_mistaken && first.index == 0) continue;
-        if (err == TALLY_OK &&
-            (is_own || (first.index != 0 && first.index < registration->index)))
-            err = add(entries, item, &first, to);
+        const bool was_stated_earlier = first.index != 0 && first.index < registration->index;
+
+        if (is_own || was_stated_earlier) err = add(entries, item, &first, to);
     }
     return err;
 }

@@ -75,9 +75,8 @@ enum tally_err inquiry_ended(const struct inquiry *inquiry, const struct finding
         const struct ending *ending = &finding->endings[i];
         bool compromised = false;
 
-        if (ending->extent != extent ||
-            (extent == ENDING_FOR_VERSION && strcmp(ending->version, version) != 0))
-            continue;
+        if (ending->extent != extent) continue;
+        if (extent == ENDING_FOR_VERSION && strcmp(ending->version, version) != 0) continue;
         err = compromise_check_ending(inquiry->entries, &inquiry->compromises, ending->index,
                                       &compromised);
         *ret_ended = !compromised;

@@ -313,9 +313,11 @@ static enum tally_err evidence_holds(const struct evidence *evidence,
     enum tally_err err = evidence_baselines(arena, evidence->terms, clause, &baselines);
 
     if (err == TALLY_OK) err = find_passes(evidence, clause, passes, &suites);
-    *ret_holds = suites >= clause->count &&
-                 (baselines.version_in_use != NULL || !has_relative_limit(clause) ||
-                  !evidence->terms->premises.had_predecessor);
+    const bool lacks_baseline = baselines.version_in_use == NULL &&
+                                has_relative_limit(clause) &&
+                                evidence->terms->premises.had_predecessor;
+
+    *ret_holds = suites >= clause->count && !lacks_baseline;
     for (uint32_t i = 0; i < count && *ret_holds && err == TALLY_OK; i++) {
         struct threshold_miss miss;
 
@@ -543,9 +545,9 @@ enum tally_err premises_judge_forged(struct inquiry *inquiry, struct verdict *ve
     uint64_t version = verdict->stage.policy;
     bool is_forged = false;
 
-    if (!inquiry_at_level_7(inquiry) || verdict->terms.of_level_7 || version == 0 ||
-        compromises->from == 0 || verdict->stage.index < compromises->from)
-        return TALLY_OK;
+    if (!inquiry_at_level_7(inquiry) || verdict->terms.of_level_7) return TALLY_OK;
+    if (version == 0) return TALLY_OK; /* no policy decided the approval */
+    if (compromises->from == 0 || verdict->stage.index < compromises->from) return TALLY_OK;
     enum tally_err err = in_force_stand_in(inquiry->entries, compromises, &version);
 
     if (err == TALLY_OK)

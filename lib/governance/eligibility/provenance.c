@@ -177,8 +177,8 @@ static enum tally_err add_inputs(struct walk *walk, const struct names *subjects
 bool provenance_establishes(const struct provenance *provenance,
                             const struct provenance_item *item, const struct input_claim *claim)
 {
-    return subject_same_top(claim->model, item->subject) ||
-           (claim->by_maker && claim->index < provenance->items[0].registration.index);
+    if (subject_same_top(claim->model, item->subject)) return true;
+    return claim->by_maker && claim->index < provenance->items[0].registration.index;
 }
 
 /* Does a claim about the weights of an item give an input with a link this strong? */
@@ -294,9 +294,10 @@ static void mark_carriers(const struct walk *walk)
     for (uint32_t i = 1; i < walk->direct_count; i++) {
         struct hashes weights = registration_own(&items[i].registration);
         struct hash_index index = hash_index_of(walk->entries->arena, &weights);
+        const bool is_hosted_base =
+            items[0].registration.hosted != NULL && items[i].what == ITEM_BASE;
 
-        if (i > 1 && (items[0].registration.hosted == NULL || items[i].what != ITEM_BASE))
-            continue;
+        if (i > 1 && !is_hosted_base) continue;
         for (uint32_t k = 1; k < provenance->count; k++)
             for (uint32_t key = 0; key < items[k].registration.own_count; key++)
                 items[k].carries_subject |=

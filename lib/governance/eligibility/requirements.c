@@ -148,9 +148,8 @@ enum tally_err requirements_add_permit(const struct policy *policy, uint16_t per
     for (uint32_t i = 0; rule != NULL && i < rule->clauses_count; i++) {
         const struct policy_clause *clause = &rule->clauses[i];
 
-        if (clause->type != POLICY_CLAUSE_EVIDENCE ||
-            (only_thresholds && clause->evidence.thresholds.count == 0))
-            continue;
+        if (clause->type != POLICY_CLAUSE_EVIDENCE) continue;
+        if (only_thresholds && clause->evidence.thresholds.count == 0) continue;
         if (requirements_add(policy, clause, arena, requirements) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
     }
@@ -159,9 +158,8 @@ enum tally_err requirements_add_permit(const struct policy *policy, uint16_t per
 
 bool requirement_about(const struct requirement *requirement, uint8_t kind, struct bytes suite)
 {
-    return requirement->evidence_kind == kind &&
-           (requirement->suite[0] == '\0' ||
-            bytes_equal(suite, text_bytes(requirement->suite)));
+    if (requirement->evidence_kind != kind) return false;
+    return requirement->suite[0] == '\0' || bytes_equal(suite, text_bytes(requirement->suite));
 }
 
 bool requirement_limits(const struct requirement *requirement, uint8_t kind, struct bytes suite)

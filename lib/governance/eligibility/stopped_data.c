@@ -45,6 +45,12 @@ static enum tally_err select_stoppable(struct inquiry *inquiry, const struct nam
     return err;
 }
 
+static bool took_effect_after(const struct concern *concern, const struct result *result)
+{
+    return concern->finding->index > result->index ||
+           !concern_in_effect(concern, result->time_ms);
+}
+
 /* Findings that took effect after `result` are ignored, unless that is NULL. */
 static enum tally_err find(struct inquiry *inquiry, const char *version,
                            const struct names *sets, bool for_warning,
@@ -62,13 +68,10 @@ static enum tally_err find(struct inquiry *inquiry, const char *version,
             bool exempt = false;
 
             if (!test_set_is_stopped_by(concern->finding)) continue;
-            if (result != NULL && (concern->finding->index > result->index ||
-                                   !concern_in_effect(concern, result->time_ms)))
-                continue;
+            if (result != NULL && took_effect_after(concern, result)) continue;
             inquiry_expect(inquiry, concern->finding->effective_ms);
-            if (for_warning ? concern->spares_served
-                            : !concern_in_effect(concern, inquiry->time_ms))
-                continue;
+            if (for_warning && concern->spares_served) continue;
+            if (!for_warning && !concern_in_effect(concern, inquiry->time_ms)) continue;
             err =
                 inquiry_ended(inquiry, concern->finding, ENDING_FOR_VERSION, version, &exempt);
             if (exempt) continue;

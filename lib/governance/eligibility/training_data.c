@@ -103,12 +103,13 @@ static bool is_measured_on(struct arena *arena, uint32_t level, struct provenanc
 
     if (test_data_has(tested, &data->root) || has_one_of(tested, registration_own(data)))
         return true;
-    /* It contains its own data and the files that it lists, even if it also names their data
-     * set as one that it only overlaps. */
-    if (level >= LEVEL_APPLICATIONS && !item->is_source_only &&
-        (has_source_in(tested, registration_own(data)) || has_source_in(tested, data->shared)))
-        return true;
-    if (level >= LEVEL_APPLICATIONS && item->is_source_only) return false;
+    if (level >= LEVEL_APPLICATIONS) {
+        if (item->is_source_only) return false;
+        /* It contains its own data and the files that it lists, even if it also names their
+ * data set as one that it only overlaps. */
+        if (has_source_in(tested, registration_own(data))) return true;
+        if (has_source_in(tested, data->shared)) return true;
+    }
     return has_one_of(tested, data->keys) || is_derived(arena, tested, data) ||
            test_data_namers(tested, data->overlaps) != 0;
 }

@@ -138,9 +138,10 @@ static enum tally_err judge_archived(struct inquiry *inquiry, struct verdict *ve
 
         err = path == NULL ? TALLY_E_NO_MEMORY : setting_get(entries, path, &model);
     }
-    if (verdict->service.index == 0 ||
-        (model.archived_index != 0 && model.archived_index < verdict->service.index))
-        verdict->reasons |= REASON(MODEL_ARCHIVED);
+    const bool began_later =
+        model.archived_index != 0 && model.archived_index < verdict->service.index;
+
+    if (verdict->service.index == 0 || began_later) verdict->reasons |= REASON(MODEL_ARCHIVED);
     return err;
 }
 

@@ -35,16 +35,22 @@ static struct bytes next_token(const char **at)
     return bytes_of(start, size);
 }
 
+/* May an identifier have the token's character at this position? */
+static bool fits_identifier(struct bytes token, size_t at)
+{
+    const int c = lower((char)token.data[at]);
+
+    if (c >= 'a' && c <= 'z') return true;
+    if (c >= '0' && c <= '9') return true;
+    if (at == 0) return false;
+    if (c == '+') return at + 1 == token.size;
+    return c == '-' || c == '.' || c == ':';
+}
+
 static bool is_identifier(struct bytes token)
 {
-    for (size_t i = 0; i < token.size; i++) {
-        const int c = lower((char)token.data[i]);
-        const bool punctuation =
-            c == '-' || c == '.' || c == ':' || (c == '+' && i + 1 == token.size);
-
-        if ((c < 'a' || c > 'z') && (c < '0' || c > '9') && (i == 0 || !punctuation))
-            return false;
-    }
+    for (size_t i = 0; i < token.size; i++)
+        if (!fits_identifier(token, i)) return false;
     return token.size > 0 && !is_word(token, "and") && !is_word(token, "or") &&
            !is_word(token, "with");
 }

@@ -234,21 +234,23 @@ bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 
 static uint32_t clause_level(const struct policy_clause *clause)
 {
-    if ((clause->type == POLICY_CLAUSE_EVIDENCE &&
-         thresholds_min_samples(&clause->evidence.thresholds) != 0) ||
-        (clause->type == POLICY_CLAUSE_MONITOR &&
-         thresholds_min_samples(&clause->monitor.thresholds) != 0))
-        return LEVEL_EVIDENCE;
-    if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0)
+    switch (clause->type) {
+    case POLICY_CLAUSE_EVIDENCE:
+        if (thresholds_min_samples(&clause->evidence.thresholds) != 0) return LEVEL_EVIDENCE;
+        if (clause->evidence.thresholds.count > 0) return LEVEL_ELIGIBILITY;
+        return clause->evidence.test_data != 0 ? LEVEL_ELIGIBILITY : 1;
+    case POLICY_CLAUSE_MONITOR:
+        if (thresholds_min_samples(&clause->monitor.thresholds) != 0) return LEVEL_EVIDENCE;
         return LEVEL_ELIGIBILITY;
-    if (clause->type == POLICY_CLAUSE_RECIPE) return LEVEL_ELIGIBILITY;
-    const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
-                          (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
-
-    if (clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_MONITOR ||
-        (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.test_data != 0))
+    case POLICY_CLAUSE_STATE:
+        return (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0 ? LEVEL_ELIGIBILITY : 1;
+    case POLICY_CLAUSE_RECIPE:
+    case POLICY_CLAUSE_LICENCES:
+    case POLICY_CLAUSE_VALID_FOR:
         return LEVEL_ELIGIBILITY;
-    return untraced || clause->type == POLICY_CLAUSE_VALID_FOR ? LEVEL_ELIGIBILITY : 1;
+    default:
+        return 1;
+    }
 }
 
 uint32_t policy_level(const struct policy *policy)
@@ -475,18 +477,23 @@ static enum tally_err take_recipe(const struct work *work, const Tally__PolicyRe
     return TALLY_OK;
 }
 
+static bool operands_fit(const Tally__PolicyField *field)
+{
+    const bool compares_texts = field->op == TALLY__POLICY_OP__POLICY_OP_ONE_OF ||
+                                field->op == TALLY__POLICY_OP__POLICY_OP_NONE_OF;
+
+    if (!compares_texts) return field->n_texts == 0;
+    return field->n_texts > 0 && field->n_texts <= POLICY_TEXTS_MAX && field->number == 0;
+}
+
 static enum tally_err take_field(const struct work *work, const Tally__PolicyField *from,
                                  struct policy_field_need *to)
 {
-    const bool texts = from->op == TALLY__POLICY_OP__POLICY_OP_ONE_OF ||
-                       from->op == TALLY__POLICY_OP__POLICY_OP_NONE_OF;
-
     if (!event_segment_valid(from->name))
         return malformed(work, "the name of a field must be " SEGMENT);
     if (from->op == TALLY__POLICY_OP__POLICY_OP_UNSPECIFIED)
         return malformed(work, "a field clause has no comparison");
-    if (from->n_texts > POLICY_TEXTS_MAX || texts != (from->n_texts > 0) ||
-        (texts && from->number != 0))
+    if (!operands_fit(from))
         return malformed(work, "a field clause needs 1 to 16 strings for one_of and none_of, "
                                "and a number for any other comparison");
     *to = (struct policy_field_need){.name = from->name,

@@ -156,8 +156,8 @@ bool policy_test_data_accepted(enum policy_test_data need, const struct policy_r
 {
     if (result->stopped_data != NULL) return false;
     if (need == 0) return true;
-    return result->training_data == NULL &&
-           (need != POLICY_TEST_DATA_DECLARED || result->names_data);
+    if (result->training_data != NULL) return false;
+    return need != POLICY_TEST_DATA_DECLARED || result->names_data;
 }
 
 /* A behaviour digest is an author's statement. It therefore connects only evaluations, and only
@@ -165,41 +165,49 @@ bool policy_test_data_accepted(enum policy_test_data need, const struct policy_r
 static bool artifact_accepted(const struct policy_evidence_need *need,
                               const struct policy_result *result)
 {
-    return !result->of_other_model &&
-           (!result->of_copy ||
-            (need->kind <= POLICY_EVIDENCE_ROBUSTNESS && !need->exclude_author));
+    if (result->of_other_model) return false;
+    if (!result->of_copy) return true;
+    return need->kind <= POLICY_EVIDENCE_ROBUSTNESS && !need->exclude_author;
+}
+
+/* Is the verdict good enough for the clause, or do thresholds decide in its place? */
+static bool verdict_suffices(const struct policy_evidence_need *need,
+                             const struct policy_result *result)
+{
+    const bool has_limits = need->thresholds.count > 0 || result->limits == POLICY_LIMITS_MET;
+    const bool doubtful = result->too_few && need->thresholds.count == 0 &&
+                          need->at_least == POLICY_VERDICT_PASSED;
+
+    if (result->measured && has_limits) return true;
+    return result->verdict >= need->at_least && !doubtful;
 }
 
 enum policy_reading policy_evidence_read(const struct policy_evidence_need *need,
                                          const struct policy_view *view,
                                          const struct policy_result *result)
 {
-    const bool by_thresholds =
-        result->measured && (need->thresholds.count > 0 || result->limits == POLICY_LIMITS_MET);
-    const bool doubtful = result->too_few && need->thresholds.count == 0 &&
-                          need->at_least == POLICY_VERDICT_PASSED;
-
-    if (!by_thresholds && (result->verdict < need->at_least || doubtful))
-        return result->verdict == POLICY_VERDICT_FAILED || view->below_level_5
-                   ? READING_FAILURE
-                   : READING_LACKING;
+    if (!verdict_suffices(need, result)) {
+        if (view->below_level_5) return READING_FAILURE;
+        return result->verdict == POLICY_VERDICT_FAILED ? READING_FAILURE : READING_LACKING;
+    }
     const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
 
     if (outcome == THRESHOLD_LACKING || outcome == THRESHOLD_TOO_FEW) return READING_LACKING;
     if (outcome != THRESHOLD_MET) return READING_FAILURE;
-    return !result->retracted && fresh(view->now_ms, result->time_ms, need->max_age_ms) &&
-                   artifact_accepted(need, result) &&
-                   policy_test_data_accepted(need->test_data, result) &&
-                   policy_recorder_accepted(need, view, result)
-               ? READING_PASS
-               : READING_NOTHING;
+    /* A good result that the clause does not accept counts neither for nor against. */
+    if (result->retracted) return READING_NOTHING;
+    if (!fresh(view->now_ms, result->time_ms, need->max_age_ms)) return READING_NOTHING;
+    if (!artifact_accepted(need, result)) return READING_NOTHING;
+    if (!policy_test_data_accepted(need->test_data, result)) return READING_NOTHING;
+    if (!policy_recorder_accepted(need, view, result)) return READING_NOTHING;
+    return READING_PASS;
 }
 
 bool policy_evidence_about(const struct policy_evidence_need *need,
                            const struct policy_result *result)
 {
-    return result->kind == need->kind &&
-           (need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0);
+    if (result->kind != need->kind) return false;
+    return need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0;
 }
 
 void policy_evidence_limit(const struct policy_evidence_need *need,
@@ -259,10 +267,11 @@ static const struct policy_result *remaining_miss(const struct policy_evidence_n
             passes[passes_count++] = &view->results[i];
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
-        bool remains = in_suite(need, result, suite) &&
-                       policy_miss_persists(need, view, result) &&
-                       (view->below_level_5 || !policy_result_incomplete(result));
+        bool remains = true;
 
+        if (!in_suite(need, result, suite) || !policy_miss_persists(need, view, result))
+            continue;
+        if (!view->below_level_5 && policy_result_incomplete(result)) continue;
         for (uint32_t k = 0; remains && k < passes_count; k++)
             remains = !policy_miss_replaced(view, result, passes[k]);
         if (remains) return result;
@@ -282,14 +291,17 @@ static void find_newest_of_suite(const struct policy_evidence_need *need,
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (!in_suite(need, result, suite) ||
-            (*pass != NULL && policy_result_newer(*pass, result)) ||
-            (*failure != NULL && policy_result_newer(*failure, result)))
-            continue;
+        if (!in_suite(need, result, suite)) continue;
+        if (*pass != NULL && policy_result_newer(*pass, result)) continue;
+        if (*failure != NULL && policy_result_newer(*failure, result)) continue;
         keep_newest(&ret_newest[policy_evidence_read(need, view, result)], result);
     }
-    if (*pass != NULL && *failure != NULL)
-        *(policy_result_newer(*pass, *failure) ? failure : pass) = NULL;
+    if (*pass != NULL && *failure != NULL) {
+        if (policy_result_newer(*pass, *failure))
+            *failure = NULL;
+        else
+            *pass = NULL;
+    }
     if (*pass != NULL && need->thresholds.count > 0)
         *failure = remaining_miss(need, view, suite);
     if (*failure != NULL) *pass = NULL;
@@ -428,7 +440,8 @@ static bool actor_holds(uint64_t roles, enum policy_effect effect,
     const struct policy_person *actor = &view->persons[view->actor];
     const bool counts_now = actor->active || effect == POLICY_EFFECT_FORBID;
 
-    return (counts_now && (actor->roles & roles) != 0) || lacks(miss, POLICY_LACK_ROLE);
+    if (counts_now && (actor->roles & roles) != 0) return true;
+    return lacks(miss, POLICY_LACK_ROLE);
 }
 
 bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect effect,

@@ -246,17 +246,29 @@ static bool facts_valid(const struct policy_view *view)
     return true;
 }
 
+static bool enums_valid(const struct policy_view *view)
+{
+    if (view->event >= POLICY_EVENTS_COUNT) return false;
+    if (view->tier > POLICY_TIER_HIGH) return false;
+    if (view->kind > POLICY_KIND_QUANTISED) return false;
+    if (view->data_class > POLICY_CLASS_PERSONAL) return false;
+    return view->base <= POLICY_INPUT_REVOKED && view->data <= POLICY_INPUT_REVOKED;
+}
+
+static bool counts_valid(const struct policy_view *view)
+{
+    if (view->persons_count > POLICY_PERSONS_MAX) return false;
+    if (view->approvals_count > POLICY_GIVEN_MAX) return false;
+    if (view->recipe_approvals_count > 32) return false;
+    if (view->results_count > POLICY_RESULTS_MAX) return false;
+    return view->fields_count <= POLICY_FIELDS_MAX;
+}
+
 bool policy_view_valid(const struct policy_view *view)
 {
-    return view->event < POLICY_EVENTS_COUNT && view->subject != NULL &&
-           view->environment != NULL && view->tier <= POLICY_TIER_HIGH &&
-           view->kind <= POLICY_KIND_QUANTISED && view->data_class <= POLICY_CLASS_PERSONAL &&
-           view->persons_count <= POLICY_PERSONS_MAX &&
-           view->approvals_count <= POLICY_GIVEN_MAX && view->recipe_approvals_count <= 32 &&
-           view->results_count <= POLICY_RESULTS_MAX &&
-           view->fields_count <= POLICY_FIELDS_MAX && view->actor < view->persons_count &&
-           view->base <= POLICY_INPUT_REVOKED && view->data <= POLICY_INPUT_REVOKED &&
-           persons_valid(view) && facts_valid(view);
+    if (view->subject == NULL || view->environment == NULL) return false;
+    if (!enums_valid(view) || !counts_valid(view)) return false;
+    return view->actor < view->persons_count && persons_valid(view) && facts_valid(view);
 }
 
 /* ---- match ----------------------------------------------------------------------------- */
@@ -290,9 +302,9 @@ static bool ancestor_matches(const struct policy_rule *rule, const struct policy
 
 static bool kind_matches(const struct policy_rule *rule, const struct policy_view *view)
 {
-    return in_set(rule->match.kinds, view->kind) ||
-           (rule->effect != POLICY_EFFECT_PERMIT &&
-            (rule->match.kinds & view->ancestor_kinds) != 0);
+    if (in_set(rule->match.kinds, view->kind)) return true;
+    return rule->effect != POLICY_EFFECT_PERMIT &&
+           (rule->match.kinds & view->ancestor_kinds) != 0;
 }
 
 /* The environments of the policy that name the event's environment or its kind. */
@@ -370,9 +382,10 @@ uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_vi
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             const struct policy_clause *clause = &rule->clauses[k];
 
-            if (clause->type == POLICY_CLAUSE_VALID_FOR &&
-                (shortest_ms == 0 || clause->valid_for_ms < shortest_ms) &&
-                policy_matches(policy, rule, view))
+            if (clause->type != POLICY_CLAUSE_VALID_FOR) continue;
+            const bool is_shorter = shortest_ms == 0 || clause->valid_for_ms < shortest_ms;
+
+            if (is_shorter && policy_matches(policy, rule, view))
                 shortest_ms = clause->valid_for_ms;
         }
     }

@@ -72,10 +72,14 @@ static void add_finding(struct policy_findings *findings, const struct policy_fi
 
 static uint32_t facts_of(const struct policy_match *match)
 {
-    return (match->environments != 0 ? FACT_ENVIRONMENT : 0U) |
-           (match->tier_max != 0 ? FACT_TIER : 0U) | (match->kinds != 0 ? FACT_KIND : 0U) |
-           (match->classes != 0 ? FACT_DATA_CLASS : 0U) |
-           (match->actors != 0 ? FACT_ACTOR_KIND : 0U);
+    uint32_t facts = 0;
+
+    if (match->environments != 0) facts |= FACT_ENVIRONMENT;
+    if (match->tier_max != 0) facts |= FACT_TIER;
+    if (match->kinds != 0) facts |= FACT_KIND;
+    if (match->classes != 0) facts |= FACT_DATA_CLASS;
+    if (match->actors != 0) facts |= FACT_ACTOR_KIND;
+    return facts;
 }
 
 /* Can an event of this type have a subject below the prefix? */
@@ -84,8 +88,8 @@ static bool prefix_possible(const char *prefix, const struct event_type_info *in
     const char *form = event_subject_form(info->subject);
     const size_t size = strcspn(prefix, "/");
 
-    return info->subject == SUBJECT_ANY ||
-           (strcspn(form, "/") == size && memcmp(prefix, form, size) == 0);
+    if (info->subject == SUBJECT_ANY) return true;
+    return strcspn(form, "/") == size && memcmp(prefix, form, size) == 0;
 }
 
 static bool subject_possible(const struct policy_match *match,
@@ -148,9 +152,9 @@ static bool contradict(const struct policy_clause *a, const struct policy_clause
         return !a->open.negated && b->open.negated &&
                (a->open.severity == 0) == (b->open.severity == 0) &&
                b->open.severity <= a->open.severity;
-    return a->type == POLICY_CLAUSE_FIELD && a->field.op == POLICY_OP_IS &&
-           b->field.op == POLICY_OP_IS && a->field.number != b->field.number &&
-           strcmp(a->field.name, b->field.name) == 0;
+    if (a->type != POLICY_CLAUSE_FIELD) return false;
+    if (a->field.op != POLICY_OP_IS || b->field.op != POLICY_OP_IS) return false;
+    return a->field.number != b->field.number && strcmp(a->field.name, b->field.name) == 0;
 }
 
 /* Does the rule match an event about a version or a run whose inputs the policy sees? */
@@ -397,17 +401,19 @@ static uint32_t empty_seats(struct gate *gate, uint64_t left_out)
     return least == UINT32_MAX ? empty : empty + least;
 }
 
+static bool excludes_somebody(const struct policy_clause *clause)
+{
+    if (clause->type == POLICY_CLAUSE_APPROVALS) return clause->approvals.exclude != 0;
+    return clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.exclude_author;
+}
+
 static bool excludes(const struct gate *gate)
 {
     for (uint32_t i = 0; i < gate->policy->rules_count; i++) {
         const struct policy_rule *rule = &gate->policy->rules[i];
 
         for (uint32_t k = 0; in_cell(gate->cell, i) && k < rule->clauses_count; k++)
-            if ((rule->clauses[k].type == POLICY_CLAUSE_APPROVALS &&
-                 rule->clauses[k].approvals.exclude != 0) ||
-                (rule->clauses[k].type == POLICY_CLAUSE_EVIDENCE &&
-                 rule->clauses[k].evidence.exclude_author))
-                return true;
+            if (excludes_somebody(&rule->clauses[k])) return true;
     }
     return false;
 }

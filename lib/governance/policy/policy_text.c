@@ -486,6 +486,15 @@ static void put_threshold_advice(struct text *text, const struct policy_evidence
         text_put(text, "; only a newer result of the same tests can replace this one");
 }
 
+/* Does its verdict, rather than a threshold, explain why the result fails the clause? */
+static bool fails_by_verdict(const struct policy_evidence_need *need,
+                             const struct policy_result *result, enum threshold_outcome outcome)
+{
+    if (outcome == THRESHOLD_MET) return true;
+    if (outcome == THRESHOLD_MISSED) return false;
+    return !result->measured && result->verdict < need->at_least;
+}
+
 /* Explain why this result fails the clause, or lacks a metric. */
 static void put_result_lack(struct text *text, const struct policy_evidence_need *need,
                             const struct policy_view *view, const struct policy_result *result)
@@ -505,9 +514,7 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
                  "the newest result of suite %s has no verdict, and this clause has no "
                  "thresholds; evaluate with --result",
                  result->suite);
-    } else if (miss.outcome == THRESHOLD_MET ||
-               (miss.outcome != THRESHOLD_MISSED && !result->measured &&
-                result->verdict < need->at_least)) {
+    } else if (result == NULL || fails_by_verdict(need, result, miss.outcome)) {
         text_put(text, "the newest result is worse than the required verdict");
     } else {
         text_put(text, "in suite %s, %s", result->suite, threshold_miss_text(&miss, one));

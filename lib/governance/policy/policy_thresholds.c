@@ -13,13 +13,12 @@ bool policy_recorder_accepted(const struct policy_evidence_need *need,
                               const struct policy_view *view,
                               const struct policy_result *result)
 {
-    if (need->by_roles != 0 && (result->by == POLICY_NOBODY ||
-                                (view->persons[result->by].roles & need->by_roles) == 0))
+    /* An unknown person has no role, and could be the author. */
+    if (result->by == POLICY_NOBODY) return need->by_roles == 0 && !need->exclude_author;
+    if (need->by_roles != 0 && (view->persons[result->by].roles & need->by_roles) == 0)
         return false;
-    /* An unknown person could be the author. */
-    return !need->exclude_author ||
-           (result->by != POLICY_NOBODY && (view->authors >> result->by & 1) == 0 &&
-            (view->authors & result->behind) == 0);
+    if (!need->exclude_author) return true;
+    return (view->authors >> result->by & 1) == 0 && (view->authors & result->behind) == 0;
 }
 
 bool policy_too_few(const struct policy_evidence_need *need, const struct policy_view *view,
@@ -27,6 +26,12 @@ bool policy_too_few(const struct policy_evidence_need *need, const struct policy
 {
     return !view->below_level_6 &&
            result->metrics.samples < thresholds_min_samples(&need->thresholds);
+}
+
+static bool is_same_test(const struct policy_result *a, const struct policy_result *b)
+{
+    return a->kind == b->kind && strcmp(a->suite, b->suite) == 0 &&
+           hash_equal(&a->test_digest, &b->test_digest);
 }
 
 static const struct policy_result *baseline_of(uint32_t in_use,
@@ -42,14 +47,12 @@ static const struct policy_result *baseline_of(uint32_t in_use,
         const bool too_few = policy_too_few(need, view, other);
         const struct policy_result **newest = too_few ? &unstated : &enough;
 
-        if (other->in_use == in_use && !other->retracted && other->kind == result->kind &&
-            (!too_few || other->metrics.samples == 0) &&
-            (*newest == NULL || policy_result_newer(other, *newest)) &&
-            strcmp(other->suite, result->suite) == 0 &&
-            hash_equal(&other->test_digest, &result->test_digest) &&
-            policy_recorder_accepted(need, view, other) &&
-            metrics_find(&other->metrics, name, group) != NULL)
-            *newest = other;
+        if (other->in_use != in_use || other->retracted) continue;
+        if (too_few && other->metrics.samples != 0) continue; /* it states too few samples */
+        if (*newest != NULL && !policy_result_newer(other, *newest)) continue;
+        if (!is_same_test(other, result)) continue;
+        if (!policy_recorder_accepted(need, view, other)) continue;
+        if (metrics_find(&other->metrics, name, group) != NULL) *newest = other;
     }
     return enough != NULL ? enough : unstated;
 }
@@ -218,7 +221,7 @@ bool policy_miss_replaced(const struct policy_view *view, const struct policy_re
     if (!policy_result_newer(pass, miss) || !hash_equal(&pass->test_digest, &miss->test_digest))
         return false;
     if (view->below_level_5 || is_author(view, miss->by)) return true;
-    return pass->by != POLICY_NOBODY &&
-           (pass->by == miss->by ||
-            (!is_author(view, pass->by) && (view->authors & pass->behind) == 0));
+    if (pass->by == POLICY_NOBODY) return false; /* an unknown person could be the author */
+    if (pass->by == miss->by) return true;
+    return !is_author(view, pass->by) && (view->authors & pass->behind) == 0;
 }

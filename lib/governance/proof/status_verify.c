@@ -63,14 +63,19 @@ static enum tally_err check_name(const char *name, size_t size_max, struct tally
                 name, size_max);
 }
 
+/* Does the query name either an environment or an endpoint? */
+static bool names_one_target(const struct tally_check_query *query)
+{
+    if (query->endpoint == NULL) return query->environment != NULL;
+    return query->environment == NULL && query->endpoint[0] != '\0';
+}
+
 static enum tally_err check_query(const struct tally_check_query *query,
                                   struct tally_diag *diag)
 {
     enum tally_err err;
 
-    if (query->manifest_root == NULL ||
-        (query->environment == NULL) == (query->endpoint == NULL) ||
-        (query->endpoint != NULL && query->endpoint[0] == '\0'))
+    if (query->manifest_root == NULL || !names_one_target(query))
         return fail(
             diag, TALLY_E_INVALID,
             "the query must give a manifest root, and either an environment or an endpoint");

@@ -162,6 +162,13 @@ static bool is_early_release(const struct event *event, const struct facts *fact
            (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
 }
 
+/* Older feature levels allow some events whatever their chains contain. */
+static bool chain_never_denies(const struct event *event, const struct facts *facts)
+{
+    if (is_early_release(event, facts)) return true;
+    return !was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS;
+}
+
 enum tally_err authorisation_gather(const struct event *event, struct facts *facts)
 {
     const struct decide_trust trust = facts->facts.trust;
@@ -190,9 +197,7 @@ enum tally_err authorisation_gather(const struct event *event, struct facts *fac
     /* The service's last update named the giver. */
     if (err == TALLY_OK && event->type == EVENT_DELEGATION_GRANTED)
         err = authorisation_add_record(facts, facts->target.updated_index);
-    if (is_early_release(event, facts) ||
-        (!was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS))
-        facts->facts.trust = trust;
+    if (chain_never_denies(event, facts)) facts->facts.trust = trust;
     return err;
 }
 

@@ -65,9 +65,9 @@ static bool has_new_measurement(const struct event *event)
     if (event->tool != NULL && event->tool[0] != '\0') return true;
     if (event->type == EVENT_MONITORING_REPORTED)
         return event->monitoring.outcome == METRIC_MEASURED;
-    return event->type == EVENT_EVALUATION_RECORDED &&
-           (event->judged.verdict == METRIC_MEASURED ||
-            !hash_is_zero(&event->judged.report_digest));
+    if (event->type != EVENT_EVALUATION_RECORDED) return false;
+    return event->judged.verdict == METRIC_MEASURED ||
+           !hash_is_zero(&event->judged.report_digest);
 }
 
 /* Does it state or demand a number of samples, or name the measured model? */
@@ -76,8 +76,8 @@ static bool describes_run(const struct event *event)
     for (uint32_t i = 0; event->type == EVENT_RECIPE_PROPOSED && i < event->recipe.suites_count;
          i++)
         if (thresholds_min_samples(&event->recipe.suites[i].thresholds) != 0) return true;
-    return event->metrics.samples != 0 ||
-           (event->measured_model != NULL && event->measured_model[0] != '\0');
+    if (event->metrics.samples != 0) return true;
+    return event->measured_model != NULL && event->measured_model[0] != '\0';
 }
 
 /* Below feature level 4, recipe/<name> is neither a subject nor a scope. */
@@ -154,9 +154,9 @@ uint32_t ingress_event_level(const struct event *event)
     if (event_retracts_registration(event) || event_stated_class(event) != 0)
         return LEVEL_AGEING;
     if (names_generator(event)) return LEVEL_APPLICATIONS;
-    if (event_corrects_registration(event) ||
-        (event->type == EVENT_DATASET_REGISTERED &&
-         event->derived_from.count + event->shares_files_with.count > 0))
+    if (event_corrects_registration(event)) return LEVEL_EVIDENCE;
+    if (event->type == EVENT_DATASET_REGISTERED &&
+        event->derived_from.count + event->shares_files_with.count > 0)
         return LEVEL_EVIDENCE;
     if (event_is_hosted(event) || event_is_prompts(event)) return LEVEL_EVIDENCE;
     if (states_fairness(event) || describes_run(event)) return LEVEL_EVIDENCE;

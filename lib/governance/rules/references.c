@@ -29,6 +29,13 @@ enum tally_err references_gather(const struct event *event, struct facts *facts)
 
 /* ---- the rules ---- */
 
+static bool accepts_type(const struct event_ref_rule *rule, enum event_type type)
+{
+    if (rule->targets[0] == 0) return true; /* it accepts any type */
+    if (type == rule->targets[0]) return true;
+    return rule->targets[1] != 0 && type == rule->targets[1];
+}
+
 /* Check the requirements that a reference's relation places on the referenced event. */
 static void check_ref(const struct event *event, const struct event_ref *ref,
                       const struct decide_ref *named, struct failures *failures)
@@ -37,13 +44,8 @@ static void check_ref(const struct event *event, const struct event_ref *ref,
 
     for (const struct event_ref_rule *rule = event_type_info(event->type)->refs; rule->rel != 0;
          rule++) {
-        const bool any = rule->targets[0] == 0;
-
         if (rule->rel != (uint8_t)ref->rel || (rule->flags & REF_PINNED) != 0) continue;
-        deny_if(failures,
-                !any && named->type != rule->targets[0] &&
-                    (rule->targets[1] == 0 || named->type != rule->targets[1]),
-                RULE_REF_TYPE);
+        deny_if(failures, !accepts_type(rule, named->type), RULE_REF_TYPE);
         deny_if(failures, (rule->flags & REF_SAME_SUBJECT) != 0 && !named->same_subject,
                 RULE_REF_SUBJECT);
         deny_if(failures, retracts && named->retracted, RULE_REF_RETRACTED);

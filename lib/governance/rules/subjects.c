@@ -221,10 +221,11 @@ static void check_version(const struct decide_facts *facts, const struct event *
 static void check_updated(const struct decide_facts *facts, const struct event *event,
                           struct failures *failures)
 {
-    deny_if(failures,
-            (event->principal_updated.unit[0] != '\0' && !facts->unit.registered) ||
-                (event->principal_updated.site[0] != '\0' && !facts->site.registered),
-            RULE_PARENT_ABSENT);
+    const bool names_unit = event->principal_updated.unit[0] != '\0';
+    const bool names_site = event->principal_updated.site[0] != '\0';
+
+    deny_if(failures, names_unit && !facts->unit.registered, RULE_PARENT_ABSENT);
+    deny_if(failures, names_site && !facts->site.registered, RULE_PARENT_ABSENT);
     deny_if(failures, !facts->responsible_known, RULE_RESPONSIBLE_ABSENT);
 }
 

@@ -171,17 +171,17 @@ static enum tally_err gather_baselines(struct view_maker *maker)
     const bool for_premises =
         level >= LEVEL_APPLICATIONS && view->event == policy_event_of(EVENT_STAGE_TRANSITIONED);
 
-    if ((view->results_count == 0 && !for_premises) || level < LEVEL_ELIGIBILITY)
-        return TALLY_OK;
+    if (level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    if (view->results_count == 0 && !for_premises) return TALLY_OK;
     if (level < LEVEL_EVIDENCE) {
         err = in_use_find(maker->entries, view->subject, environment, &view->version_in_use);
         if (err != TALLY_OK || view->version_in_use == NULL) return err;
         return add_baselines(maker, view->version_in_use, 0);
     }
-    /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
-    const uint32_t options = (for_premises && view->by_recipe ? IN_USE_WITH_FORMER : 0) |
-                             (level >= LEVEL_AGEING ? IN_USE_WITHOUT_RETIRED : 0);
+    uint32_t options = level >= LEVEL_AGEING ? IN_USE_WITHOUT_RETIRED : 0;
 
+    /* Nobody reviews an automatic approval, so ending the predecessor must not lift a limit. */
+    if (for_premises && view->by_recipe) options |= IN_USE_WITH_FORMER;
     err = in_use_find_all(maker->entries, view->subject, environment,
                           compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, options, &versions);
     if (err != TALLY_OK || versions.count == 0) return err;
@@ -295,12 +295,12 @@ static bool failed_since(const struct facts *facts, const struct policy_result *
 
     for (uint32_t i = 0; i < view->view.results_count; i++) {
         const struct policy_result *other = &view->results[i];
+        const bool failed =
+            other->verdict == POLICY_VERDICT_FAILED || other->limits == POLICY_LIMITS_MISSED;
 
-        if (other->index > index && (for_good || !other->retracted) &&
-            other->kind == result->kind &&
-            (other->verdict == POLICY_VERDICT_FAILED ||
-             other->limits == POLICY_LIMITS_MISSED) &&
-            strcmp(other->suite, result->suite) == 0)
+        if (other->index <= index || !failed) continue;
+        if (other->retracted && !for_good) continue;
+        if (other->kind == result->kind && strcmp(other->suite, result->suite) == 0)
             return true;
     }
     return false;
@@ -327,9 +327,8 @@ static bool view_vote_stands(const struct facts *facts, uint64_t vote_index)
         if (facts->governance.level < LEVEL_EVIDENCE || result->of_other_model ||
             result->verdict == POLICY_VERDICT_FAILED)
             continue;
-        if ((seen && view->result_retractions[i] > vote_index) ||
-            failed_since(facts, result, seen ? vote_index : result->index))
-            return false;
+        if (seen && view->result_retractions[i] > vote_index) return false;
+        if (failed_since(facts, result, seen ? vote_index : result->index)) return false;
     }
     return true;
 }
@@ -347,6 +346,16 @@ bool view_evidence_stands(const struct facts *facts)
         if (!stood) return false;
     }
     return true;
+}
+
+/* Has the tier or the data class risen, or have the inputs changed, since a voter saw them? */
+static bool changed_since_vote(const struct facts_view *now, const struct reviewed *seen)
+{
+    if (seen->tier == 0) return false; /* the vote does not say what it saw */
+    if (seen->tier < now->view.tier) return true;
+    if (!hash_equal(&seen->inputs, &now->reviewed.inputs)) return true;
+    return now->reviewed.data_class > POLICY_CLASS_PUBLIC &&
+           now->reviewed.data_class > seen->data_class;
 }
 
 static enum tally_err add_approval(struct view_maker *maker, const struct approval *approval)
@@ -367,12 +376,9 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
         maker->facts->governance.level >= LEVEL_STATUS_PROOFS)
         err = votes_kept(maker, approval, position, &kept);
     if (err != TALLY_OK || position == POLICY_NOBODY) return err;
-    const bool unsound = compromised || !found || (key.revoked && !key.rotated);
-    const bool is_raised = to->reviewed.data_class > POLICY_CLASS_PUBLIC &&
-                           to->reviewed.data_class > approval->reviewed.data_class;
-    const bool outdated = approval->reviewed.tier != 0 &&
-                          (approval->reviewed.tier < to->view.tier || is_raised ||
-                           !hash_equal(&approval->reviewed.inputs, &to->reviewed.inputs));
+    const bool revoked = found && key.revoked && !key.rotated;
+    const bool unsound = compromised || !found || revoked;
+    const bool outdated = changed_since_vote(to, &approval->reviewed);
     const enum policy_lapse lapse = outdated ? POLICY_LAPSE_FACTS : POLICY_LAPSE_VOTER;
 
     maker->votes[maker->votes_count++] = approval->index;
@@ -582,9 +588,9 @@ static enum tally_err add_voters(struct view_maker *maker)
 
 static bool is_breach(const struct view_maker *maker)
 {
-    return maker->event->type == EVENT_MONITORING_REPORTED &&
-           (maker->event->monitoring.outcome == OUTCOME_BREACH ||
-            policy_monitor(maker->policy, &maker->to->view, NULL) == POLICY_REPORT_BREACH);
+    if (maker->event->type != EVENT_MONITORING_REPORTED) return false;
+    return maker->event->monitoring.outcome == OUTCOME_BREACH ||
+           policy_monitor(maker->policy, &maker->to->view, NULL) == POLICY_REPORT_BREACH;
 }
 
 /* The weights may have a higher tier than their model. Another team can raise it, and must not
@@ -651,13 +657,15 @@ static bool asks(const struct view_maker *maker, unsigned facts)
 static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
 {
     const struct event *event = maker->event;
-    const char *path = maker->version != NULL                  ? maker->version
-                       : event->type == EVENT_CHANGE_REQUESTED ? event->change_requested.model
-                                                               : event->subject;
+    const char *path = event->subject;
     char model[LIMIT_SUBJECT_SIZE + 1];
     struct subject_state state = {.ended = false};
 
     *ret_ended = false;
+    if (maker->version != NULL)
+        path = maker->version;
+    else if (event->type == EVENT_CHANGE_REQUESTED)
+        path = event->change_requested.model;
     if (!text_begins(path, "model/")) return TALLY_OK;
     enum tally_err err =
         subject_state_of(maker->entries, subject_top_copy(path, model), &state);
@@ -667,12 +675,27 @@ static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
     return err;
 }
 
+static bool can_concern_version(enum event_subject_kind kind)
+{
+    return kind == SUBJECT_VERSION || kind == SUBJECT_ENDPOINT || kind == SUBJECT_REQUEST ||
+           kind == SUBJECT_INCIDENT;
+}
+
+static bool can_concern_model(enum event_subject_kind kind)
+{
+    return kind == SUBJECT_MODEL || kind == SUBJECT_RUN || can_concern_version(kind);
+}
+
+static bool update_keeps_tier(const struct view_maker *maker)
+{
+    if (maker->event->type != EVENT_MODEL_UPDATED) return false;
+    if (maker->facts->governance.level < LEVEL_AGEING) return false;
+    return maker->event->model.tier == 0 || maker->event->model.tier == maker->model.tier;
+}
+
 static void put_tier(struct view_maker *maker, enum event_subject_kind kind)
 {
     struct policy_view *view = &maker->to->view;
-    const bool has_none = kind != SUBJECT_MODEL && kind != SUBJECT_VERSION &&
-                          kind != SUBJECT_RUN && kind != SUBJECT_ENDPOINT &&
-                          kind != SUBJECT_REQUEST && kind != SUBJECT_INCIDENT;
 
     view->tier = (enum policy_tier)maker->model.tier;
     if (maker->event->type == EVENT_MODEL_CREATED)
@@ -680,11 +703,8 @@ static void put_tier(struct view_maker *maker, enum event_subject_kind kind)
     if (maker->event->type == EVENT_MODEL_UPDATED &&
         maker->event->model.tier > (uint32_t)view->tier)
         view->tier = (enum policy_tier)maker->event->model.tier; /* the stricter of the two */
-    view->keeps_tier =
-        maker->event->type == EVENT_MODEL_UPDATED &&
-        maker->facts->governance.level >= LEVEL_AGEING &&
-        (maker->event->model.tier == 0 || maker->event->model.tier == maker->model.tier);
-    if (view->tier == 0 && !has_none) view->unknown |= FACT_TIER;
+    view->keeps_tier = update_keeps_tier(maker);
+    if (view->tier == 0 && can_concern_model(kind)) view->unknown |= FACT_TIER;
 }
 
 static void put_kind(struct view_maker *maker, enum event_subject_kind kind)
@@ -696,9 +716,7 @@ static void put_kind(struct view_maker *maker, enum event_subject_kind kind)
         number = maker->event->version_registered.kind;
     /* A kind that the policy language has no keyword for is treated as unknown. */
     view->kind = number > POLICY_KIND_QUANTISED ? 0 : (enum policy_kind)number;
-    if (view->kind == 0 && (kind == SUBJECT_VERSION || kind == SUBJECT_ENDPOINT ||
-                            kind == SUBJECT_REQUEST || kind == SUBJECT_INCIDENT))
-        view->unknown |= FACT_KIND;
+    if (view->kind == 0 && can_concern_version(kind)) view->unknown |= FACT_KIND;
 }
 
 static enum tally_err put_environment(struct view_maker *maker)
@@ -749,9 +767,9 @@ static enum tally_err put_findings(struct view_maker *maker)
     view->base = usage->base;
     view->data = usage->data;
     view->states |= usage->states;
+    if (usage->kind == 0) return err;
     /* Below feature level 6, this also gives a kind to an event that has none. */
-    if (usage->kind != 0 &&
-        (view->below_level_6 || (event_type_info(maker->event->type)->facts & FACT_KIND) != 0))
+    if (view->below_level_6 || (event_type_info(maker->event->type)->facts & FACT_KIND) != 0)
         view->kind = (enum policy_kind)usage->kind;
     return err;
 }
@@ -920,5 +938,6 @@ enum tally_err view_gather(const struct event *event, struct facts *facts,
     if (err == TALLY_OK) apply_limits(&maker);
     if (err == TALLY_OK && event->bytes.size > 0 && asks(&maker, ASKS_FIELDS))
         err = gather_fields(&maker);
-    return err == TALLY_OK && is_stop(event) ? put_class_of_stop(&maker) : err;
+    if (err != TALLY_OK || !is_stop(event)) return err;
+    return put_class_of_stop(&maker);
 }

@@ -147,7 +147,8 @@ enum tally_err content_store_apart(const struct entries *entries, const struct t
         if (err == TALLY_OK)
             err = indexes_add(entries->arena, &content.references, finding->index);
     }
-    return err == TALLY_OK && moves ? content_put(entries, key, &content) : err;
+    if (err != TALLY_OK || !moves) return err;
+    return content_put(entries, key, &content);
 }
 
 /* ---- older findings ---- */

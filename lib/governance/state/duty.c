@@ -272,7 +272,8 @@ enum tally_err hold_scope_get(const struct entries *entries, const char *hold,
     enum tally_err err;
 
     err = entry_get(entries, key_behind(0, text_bytes(hold), NEW_KEY), ret_scope);
-    return err != TALLY_OK || ret_scope->data != NULL ? err : entry_damaged(entries, "hold");
+    if (err != TALLY_OK || ret_scope->data != NULL) return err;
+    return entry_damaged(entries, "hold");
 }
 
 enum tally_err hold_scope_put(const struct entries *entries, const char *hold,

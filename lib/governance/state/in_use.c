@@ -245,9 +245,8 @@ enum tally_err in_use_find(const struct entries *entries, const char *version,
     if (environment.size == 0) return TALLY_OK;
     const enum tally_err err = find_newest(&list, version, false, ret_version);
     list.which = IN_USE_APPROVED;
-    return err == TALLY_OK && *ret_version == NULL
-               ? find_newest(&list, version, true, ret_version)
-               : err;
+    if (err != TALLY_OK || *ret_version != NULL) return err;
+    return find_newest(&list, version, true, ret_version);
 }
 
 /* ---- rollouts and observations --------------------------------------------------------- */
@@ -399,6 +398,18 @@ static enum tally_err find_serving(struct search *search)
     return err;
 }
 
+/* Add the version that find_newest() gives, unless the search has reached its limit. */
+static enum tally_err add_newest(struct search *search, bool current)
+{
+    const char *newest = NULL;
+
+    if (search->found->count >= search->limit) return TALLY_OK;
+    const enum tally_err err = find_newest(&search->list, search->except, current, &newest);
+
+    if (err != TALLY_OK || newest == NULL) return err;
+    return names_add(search->list.entries->arena, search->found, newest);
+}
+
 enum tally_err in_use_find_all(const struct entries *entries, const char *version,
                                struct bytes environment, uint32_t limit, uint32_t options,
                                struct names *ret_versions)
@@ -409,7 +420,6 @@ enum tally_err in_use_find_all(const struct entries *entries, const char *versio
                             .options = options,
                             .found = ret_versions};
     const bool with_former = (options & IN_USE_WITH_FORMER) != 0;
-    const char *approved = NULL;
 
     *ret_versions = (struct names){.count = 0};
     if (environment.size == 0) return TALLY_OK;
@@ -418,11 +428,7 @@ enum tally_err in_use_find_all(const struct entries *entries, const char *versio
     /* Observing a version that nobody approved must not remove the comparison. */
     if (search.approved_serves) return err;
     search.list.which = IN_USE_APPROVED;
-    for (int i = 0; i < (with_former ? 2 : 1) && err == TALLY_OK && ret_versions->count < limit;
-         i++) {
-        err = find_newest(&search.list, version, i == 0, &approved);
-        if (err == TALLY_OK && approved != NULL)
-            err = names_add(entries->arena, ret_versions, approved);
-    }
+    if (err == TALLY_OK) err = add_newest(&search, true);
+    if (err == TALLY_OK && with_former) err = add_newest(&search, false);
     return err;
 }

@@ -226,9 +226,9 @@ bool registration_has_source(const struct registration *registration)
 
 bool registration_untraced(const struct registration *registration)
 {
-    return !registration_has_source(registration) &&
-           (registration->kind == REGISTRATION_MERGE ||
-            registration->kind == REGISTRATION_QUANTISED);
+    if (registration_has_source(registration)) return false;
+    return registration->kind == REGISTRATION_MERGE ||
+           registration->kind == REGISTRATION_QUANTISED;
 }
 
 enum tally_err registration_attached(struct arena *arena,

@@ -167,7 +167,8 @@ enum tally_err result_get(const struct entries *entries, const struct tally_hash
     *ret_result = (struct result){.list = *root, .retractor = ""};
     const enum tally_err err = value_get(entries, key, what, value_result, ret_result);
 
-    return err != TALLY_OK || ret_result->verdict != 0 ? err : entry_damaged(entries, what);
+    if (err != TALLY_OK || ret_result->verdict != 0) return err;
+    return entry_damaged(entries, what);
 }
 
 static enum tally_err copy_slot(const struct entries *entries, const struct result *result,

@@ -52,7 +52,8 @@ enum tally_err request_get(const struct entries *entries, const struct tally_has
     if (err != TALLY_OK || *ret_found) return err;
     err = entry_read(entries, KEY_OF_HASH_AND('q', name, 0, 1), "repeated request",
                      entry_decode_hash, &ret_request->name, ret_found);
-    return err != TALLY_OK || !*ret_found ? err : request_read(entries, ret_found, ret_request);
+    if (err != TALLY_OK || !*ret_found) return err;
+    return request_read(entries, ret_found, ret_request);
 }
 
 enum tally_err repetition_put(const struct entries *entries, const struct tally_hash *event,

@@ -356,8 +356,8 @@ static enum tally_err put_item(const struct entries *entries, const struct entry
     struct test_data_list list;
     enum tally_err err = get_list(entries, key, &list);
 
-    if (err != TALLY_OK || (number >= list.count && data->count + data->sets.count == 0))
-        return err;
+    if (err != TALLY_OK) return err;
+    if (number >= list.count && data->count + data->sets.count == 0) return err;
     while (err == TALLY_OK && list.count <= number)
         err = ARENA_APPEND(entries->arena, list.items, list.count, (struct test_data){0});
     if (err != TALLY_OK) return err;

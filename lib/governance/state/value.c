@@ -36,7 +36,8 @@ enum tally_err value_require(const struct entries *entries, const struct entry_k
     bool found;
     const enum tally_err err = value_find(entries, key, what, code, ret, &found);
 
-    return err != TALLY_OK || found ? err : entry_damaged(entries, what);
+    if (err != TALLY_OK || found) return err;
+    return entry_damaged(entries, what);
 }
 
 enum tally_err value_put(const struct entries *entries, const struct entry_key *key,

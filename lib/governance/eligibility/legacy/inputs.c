@@ -63,9 +63,8 @@ enum tally_err applicable_assertions(const struct entries *entries,
     err = reach == REACH_OWNER
               ? owner_assertion_get(entries, &weights, owning_subject, ret_by_owner)
               : assertion_get(entries, &weights, &ret_by_owner->assertion);
-    return err == TALLY_OK && ret_by_owner->assertion.answered
-               ? count_answers(entries, &weights, reach, owning_subject, ret_by_owner)
-               : err;
+    if (err != TALLY_OK || !ret_by_owner->assertion.answered) return err;
+    return count_answers(entries, &weights, reach, owning_subject, ret_by_owner);
 }
 
 enum tally_err applicable_lineage(const struct entries *entries, const struct tally_hash *root,

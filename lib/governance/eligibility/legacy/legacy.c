@@ -228,6 +228,12 @@ static bool reaches(const struct asking *asking, uint32_t number)
            asking->results[number].result.owning_subject == asking->version.owning_subject;
 }
 
+static bool is_newer_pass(const struct result *other, const struct result *failed)
+{
+    if (other->index <= failed->index || other->verdict != POLICY_VERDICT_PASSED) return false;
+    return other->kind == failed->kind && bytes_equal(other->suite, failed->suite);
+}
+
 /* Is there a newer pass of the same kind and suite that counts? For a new approval it must be
  * about this exact artifact, so that claiming another model's weights does not inherit its
  * tests. */
@@ -236,12 +242,10 @@ static bool is_answered(const struct asking *asking, const struct result *failed
     for (uint32_t i = 0; i < asking->results_count; i++) {
         const struct result *other = &asking->results[i].result;
         const bool exact = hash_equal(&other->root, &asking->question->root);
-        const bool counts = reaches(asking, i) && (asking->reach == REACH_OWNER || exact);
 
-        if (counts && !asking->results[i].retracted && other->index > failed->index &&
-            other->verdict == POLICY_VERDICT_PASSED && other->kind == failed->kind &&
-            bytes_equal(other->suite, failed->suite))
-            return true;
+        if (!reaches(asking, i) || asking->results[i].retracted) continue;
+        if (asking->reach != REACH_OWNER && !exact) continue;
+        if (is_newer_pass(other, failed)) return true;
     }
     return false;
 }
@@ -299,8 +303,8 @@ static enum tally_err judge_votes(struct asking *asking)
         if (err == TALLY_OK)
             err = compromise_check_record(asking->entries, &asking->compromises, vote->index,
                                           &compromised);
-        if (err != TALLY_OK || retracted || (compromised && asking->reach != REACH_ARTIFACT))
-            continue;
+        if (err != TALLY_OK || retracted) continue;
+        if (compromised && asking->reach != REACH_ARTIFACT) continue;
         found->approvers[found->approvers_count++] = vote->by;
         if (compromised) found->answer = REASON_KEY_COMPROMISED;
     }
@@ -467,6 +471,6 @@ enum tally_err legacy_obstacle(const struct entries *entries, const struct tally
     struct asking asking = {.entries = entries, .question = &question, .found = ret_result};
     const enum tally_err err = begin_asking(&asking);
 
-    return err == TALLY_OK && asking.reach != REACH_ARTIFACT ? judge_all(&asking, STEPS - 1)
-                                                             : err;
+    if (err != TALLY_OK || asking.reach == REACH_ARTIFACT) return err;
+    return judge_all(&asking, STEPS - 1);
 }

@@ -79,8 +79,8 @@ static bool may_pass(const struct verdict *verdict, const struct result *result,
                      const struct thresholds *thresholds)
 {
     if (!result->measured) return result->verdict == POLICY_VERDICT_PASSED;
-    return thresholds != NULL && thresholds->count > 0 &&
-           (result->index < verdict->stage.index || thresholds_have_absolute(thresholds));
+    if (thresholds == NULL || thresholds->count == 0) return false;
+    return result->index < verdict->stage.index || thresholds_have_absolute(thresholds);
 }
 
 enum tally_err legacy_newest_pass(struct inquiry *inquiry, const struct verdict *verdict,
@@ -102,11 +102,10 @@ enum tally_err legacy_newest_pass(struct inquiry *inquiry, const struct verdict 
         bool counts = false;
 
         err = result_get(entries, root, i - 1, &result);
-        if (err != TALLY_OK || !may_pass(verdict, &result, thresholds) || result.kind != kind ||
-            result.index < ret_pass->index ||
-            (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
-            (result.owning_subject != model && result.index >= others_before))
-            continue;
+        if (err != TALLY_OK || !may_pass(verdict, &result, thresholds)) continue;
+        if (result.kind != kind || result.index < ret_pass->index) continue;
+        if (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) continue;
+        if (result.owning_subject != model && result.index >= others_before) continue;
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
         if (err == TALLY_OK && counts && limited)
             err = measurement_meets(entries, &result, i - 1, thresholds, &counts);

@@ -39,8 +39,9 @@ static bool is_as_strict(const struct requirement *met, const struct requirement
     if (met->test_data < wanted->test_data) return false;
     if (!thresholds_imply(&met->thresholds, &wanted->thresholds)) return false;
     if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;
-    return met->count >= wanted->count &&
-           (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));
+    if (met->count < wanted->count) return false;
+    if (wanted->span_ms == 0) return true; /* it sets no time limit */
+    return met->span_ms != 0 && met->span_ms <= wanted->span_ms;
 }
 
 /* Count the seats of the clauses that are at least as strict as this approvals clause. */
@@ -184,10 +185,10 @@ static const char *requirement_text(struct inquiry *inquiry,
  * feature level 4? */
 static bool gained_rules(const struct verdict *verdict, const struct setting *environment)
 {
-    return environment->corrections.count > 0 ||
-           (!verdict->terms.by_kind &&
-            !bytes_equal(verdict->environment,
-                         text_bytes(environment_kind_word(environment->grade))));
+    if (environment->corrections.count > 0) return true;
+    if (verdict->terms.by_kind) return false;
+    return !bytes_equal(verdict->environment,
+                        text_bytes(environment_kind_word(environment->grade)));
 }
 
 /* Warn if the kind of the environment is nearer to production than at the approval. */
@@ -284,10 +285,10 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
 
 static bool is_about_inputs(const struct policy_clause *clause)
 {
+    if (clause->type == POLICY_CLAUSE_STATE)
+        return clause->state.states == 1U << POLICY_STATE_UNTRACED;
     return clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_BASE_OK ||
-           clause->type == POLICY_CLAUSE_DATA_OK ||
-           (clause->type == POLICY_CLAUSE_STATE &&
-            clause->state.states == 1U << POLICY_STATE_UNTRACED);
+           clause->type == POLICY_CLAUSE_DATA_OK;
 }
 
 enum tally_err legacy_stricter_relax(struct arena *arena, bool knows_class,
@@ -309,9 +310,10 @@ enum tally_err legacy_stricter_relax(struct arena *arena, bool knows_class,
         for (uint32_t k = 0; k < whole->clauses_count; k++)
             if (is_about_inputs(&whole->clauses[k]))
                 left[rule.clauses_count++] = whole->clauses[k];
-        if (rule.effect != POLICY_EFFECT_PERMIT &&
-            (whole->match.actors != 0 || whole->match.classes != rule.match.classes))
-            continue;
+        const bool matches_more =
+            whole->match.actors != 0 || whole->match.classes != rule.match.classes;
+
+        if (matches_more && rule.effect != POLICY_EFFECT_PERMIT) continue;
         if (rule.effect != POLICY_EFFECT_FORBID || rule.clauses_count == whole->clauses_count)
             rules[count++] = rule;
     }
@@ -365,5 +367,6 @@ enum tally_err legacy_stricter_warn(struct inquiry *inquiry, const struct verdic
         err = add_policy(inquiry, verdict, &environment, requirements, warnings);
     if (err == TALLY_OK && inquiry_at_level_6(inquiry) && warnings->count == count)
         err = may_differ(inquiry, verdict, &environment, &may);
-    return err == TALLY_OK && may ? premises_warn_of_inputs(inquiry, verdict, warnings) : err;
+    if (err != TALLY_OK || !may) return err;
+    return premises_warn_of_inputs(inquiry, verdict, warnings);
 }

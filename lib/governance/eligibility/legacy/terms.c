@@ -112,9 +112,9 @@ static enum tally_err add_result(const struct entries *entries, const struct res
         const struct requirement *clause = &terms->requirements.items[i];
         bool meets = !result->measured;
 
-        if (!requirement_about(clause, result->kind, result->suite) ||
-            (terms_automatic(terms) && clause->recorder != NULL))
-            continue;
+        if (!requirement_about(clause, result->kind, result->suite)) continue;
+        /* The pass for a recipe's clause is stored. */
+        if (terms_automatic(terms) && clause->recorder != NULL) continue;
         if (clause->thresholds.count > 0)
             err = measurement_meets(entries, result, number, &clause->thresholds, &meets);
         if (meets) err = depend(entries->arena, result, i + 1, terms);
@@ -139,6 +139,27 @@ static void forget_baselines(struct terms *terms)
     }
 }
 
+/* Read the result with this number. If it replaced one that is still kept, read that one
+ * instead, and update *number. */
+static enum tally_err read_original(const struct entries *entries,
+                                    const struct tally_hash *list, uint32_t *number,
+                                    struct result *ret_result)
+{
+    const enum tally_err err = result_get(entries, list, *number, ret_result);
+
+    if (err != TALLY_OK || !ret_result->has_former) return err;
+    *number += RESULTS_MAX;
+    return result_get(entries, list, *number, ret_result);
+}
+
+/* Is it a possible pass that was recorded under this model before the approval? */
+static bool could_have_counted(const struct terms *terms, uint64_t model,
+                               const struct result *result)
+{
+    if (result->owning_subject != model || result->index > terms->changed_index) return false;
+    return result->verdict == POLICY_VERDICT_PASSED || result->measured;
+}
+
 enum tally_err legacy_terms_complete(const struct entries *entries, const char *version,
                                      const struct registration *registration,
                                      uint64_t policy_version, struct terms *terms)
@@ -152,21 +173,23 @@ enum tally_err legacy_terms_complete(const struct entries *entries, const char *
 
     if (err == TALLY_OK) err = owning_subject_of(entries, version, &model);
     if (err == TALLY_OK) err = results_count(entries, &registration->root, &count);
-    for (uint32_t i = 0; i < 2 * count && err == TALLY_OK; i++) {
+    /* All clauses of a recipe get their recorders first, because add_result() recognises those
+ * clauses by them. It also changes the passes that complete_recipe() searches. */
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct result result;
-        uint32_t number = i % count;
+        uint32_t number = i;
 
-        err = result_get(entries, &registration->root, number, &result);
-        if (err == TALLY_OK && result.has_former) {
-            number += RESULTS_MAX;
-            err = result_get(entries, &registration->root, number, &result);
-        }
-        if (err != TALLY_OK || result.owning_subject != model ||
-            result.index > terms->changed_index ||
-            (result.verdict != POLICY_VERDICT_PASSED && !result.measured))
-            continue;
-        err = i < count ? complete_recipe(entries, &result, number, terms, stored_count)
-                        : add_result(entries, &result, number, terms);
+        err = read_original(entries, &registration->root, &number, &result);
+        if (err == TALLY_OK && could_have_counted(terms, model, &result))
+            err = complete_recipe(entries, &result, number, terms, stored_count);
+    }
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct result result;
+        uint32_t number = i;
+
+        err = read_original(entries, &registration->root, &number, &result);
+        if (err == TALLY_OK && could_have_counted(terms, model, &result))
+            err = add_result(entries, &result, number, terms);
     }
     forget_baselines(terms);
     return err;

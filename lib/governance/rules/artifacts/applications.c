@@ -19,11 +19,12 @@ static enum tally_err add_pairs(struct arena *arena, struct hashes weights,
                                 struct hashes *keys)
 {
     const struct tally_hash *files[] = {&event->files_root, contents};
+    const size_t files_count = hash_is_zero(contents) ? 1 : 2;
     struct hash_index index = hash_index_of(arena, keys);
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < weights.count; i++) {
-        for (size_t k = 0; k < (hash_is_zero(contents) ? 1U : 2U) && err == TALLY_OK; k++) {
+        for (size_t k = 0; k < files_count && err == TALLY_OK; k++) {
             struct tally_hash key;
 
             application_key(&weights.items[i], files[k], &key);
@@ -58,9 +59,11 @@ static enum tally_err gather_hosted(const struct entries *entries, uint32_t leve
     if (err == TALLY_OK)
         err = add_pairs(arena, (struct hashes){id.shared_count, id.keys}, event, &contents,
                         &version->keys);
+    const bool only_locates_base =
+        id.hosted.movable != NULL && base->hosted != NULL && version->inputs.count == 1;
+
     /* Another location for the same prompts and the same model is no other application. */
-    if (err == TALLY_OK && id.hosted.movable != NULL && base->hosted != NULL &&
-        version->inputs.count == 1 && !hash_is_zero(&event->files_root))
+    if (err == TALLY_OK && only_locates_base && !hash_is_zero(&event->files_root))
         err = add_pairs(arena, registration_own(base), event, &contents, &version->keys);
     version->own_count = version->keys.count;
     if (err == TALLY_OK)
@@ -317,6 +320,13 @@ static enum tally_err put_location(const struct facts *facts, const struct event
     return err;
 }
 
+static bool stops_version(const struct event *event, const struct facts *facts)
+{
+    if (event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED)
+        return true;
+    return evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED;
+}
+
 enum tally_err applications_change(const struct event *event, const struct facts *facts)
 {
     if (facts->governance.level < LEVEL_APPLICATIONS) return TALLY_OK;
@@ -324,11 +334,10 @@ enum tally_err applications_change(const struct event *event, const struct facts
         return put_base(facts, event, &facts->registration);
     if (event->type == EVENT_STAGE_TRANSITIONED)
         return put_location(facts, event, &facts->usage.provenance.items[0].registration);
-    /* A finding brings back an application that newer ones have displaced. */
-    if ((event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application) ||
-        event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
-        (evidence_adds(event) && evidence_verdict(event, facts) == POLICY_VERDICT_FAILED))
+    if (event->type == EVENT_VERSION_REGISTERED && facts->registration.is_application)
         return put_sibling(facts, event->subject);
+    /* A finding brings back an application that newer ones have displaced. */
+    if (stops_version(event, facts)) return put_sibling(facts, event->subject);
     return TALLY_OK;
 }
 

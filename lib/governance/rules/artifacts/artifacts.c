@@ -113,6 +113,14 @@ static enum tally_err put_code(const struct event *event, const struct facts *fa
 
 /* ---- facts ----------------------------------------------------------------------------- */
 
+/* `asked` has the roles that the policy, which may be NULL, names for a revocation. */
+static bool role_may_revoke(const struct policy *policy, uint64_t asked,
+                            const struct held_role *role)
+{
+    if (policy == NULL) return role_may(role->role, EVENT_VERSION_REVOKED);
+    return asked == 0 || (role_bit(policy, role) & asked) != 0;
+}
+
 /* Does the person have a role without a scope that may revoke versions? */
 static bool may_revoke_all(const struct govern *govern, const struct principal *person)
 {
@@ -122,11 +130,30 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
 
     for (uint32_t i = 0; i < person->roles_count; i++) {
         const struct held_role *role = &person->roles[i];
-        const bool may = policy == NULL ? role_may(role->role, EVENT_VERSION_REVOKED)
-                                        : asked == 0 || (role_bit(policy, role) & asked) != 0;
 
-        if (may && role->scope.size == 0 && role_is_live(role, govern->time_ms)) return true;
+        if (role->scope.size != 0 || !role_is_live(role, govern->time_ms)) continue;
+        if (role_may_revoke(policy, asked, role)) return true;
     }
+    return false;
+}
+
+/* Does the signature express the person's own intent, and may that person act? */
+static bool signature_counts(const struct event *event, const struct facts *facts,
+                             const struct principal *person, uint8_t meaning)
+{
+    if (person->suspended || person->kind != POLICY_ACTOR_HUMAN) return false;
+    if (meaning != MEANING_AUTHOR && meaning != MEANING_APPROVE) return false;
+    if (event->type == EVENT_CORRECTION_RECORDED) return may_revoke_all(facts->govern, person);
+    if (facts->in_force->version != 0) return true; /* the policy decides on the roles */
+    return person_may(person, event->type, event->subject, facts->govern->time_ms);
+}
+
+/* Only the last segments are compared, because a party can be giver/<id>. */
+static bool is_among_parties(const char *id, const struct names *parties)
+{
+    for (uint32_t i = 0; i < parties->count; i++)
+        if (strcmp(text_last_segment(parties->items[i]), text_last_segment(id)) == 0)
+            return true;
     return false;
 }
 
@@ -135,7 +162,6 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
 enum tally_err artifacts_count_others(const struct event *event, struct facts *facts,
                                       const struct names *parties, uint32_t *ret_count)
 {
-    const bool answers = event->type == EVENT_CORRECTION_RECORDED;
     struct principal *person = &facts->view.person;
     const char *counted[LIMIT_GENESIS_SIGNERS];
     uint32_t count = 0;
@@ -146,16 +172,9 @@ enum tally_err artifacts_count_others(const struct event *event, struct facts *f
         const char *id = facts->signers[i].key.principal;
 
         err = compromise_principal_get(facts->entries, &facts->compromises, id, person);
-        /* Does the signature express the person's own intent, and may that person act? */
-        bool one = !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
-                   (meaning == MEANING_AUTHOR || meaning == MEANING_APPROVE);
-
-        if (one && answers) one = may_revoke_all(facts->govern, person);
-        if (one && !answers && facts->in_force->version == 0)
-            one = person_may(person, event->type, event->subject, facts->govern->time_ms);
-        for (uint32_t k = 0; k < parties->count && one; k++) /* a party can be giver/<id> */
-            one = strcmp(text_last_segment(parties->items[k]), text_last_segment(id)) != 0;
-        if (one && !text_among(id, counted, count)) counted[count++] = id;
+        if (!signature_counts(event, facts, person, meaning)) continue;
+        if (!is_among_parties(id, parties) && !text_among(id, counted, count))
+            counted[count++] = id;
     }
     *ret_count = count;
     return err;
@@ -196,9 +215,8 @@ enum tally_err artifacts_gather(const struct event *event, struct facts *facts)
     }
     if (err != TALLY_OK || artifacts_asserted(event) == NULL) return err;
     err = gather_named(event, facts);
-    return err == TALLY_OK && artifacts_revokes(event)
-               ? artifacts_count_signers(event, facts, &facts->facts.assertion.persons)
-               : err;
+    if (err != TALLY_OK || !artifacts_revokes(event)) return err;
+    return artifacts_count_signers(event, facts, &facts->facts.assertion.persons);
 }
 
 /* ---- the rules ------------------------------------------------------------------------- */
@@ -244,9 +262,9 @@ const struct tally_hash *artifacts_asserted(const struct event *event)
 
 bool artifacts_revokes(const struct event *event)
 {
-    return event->type == EVENT_VERSION_REVOKED ||
-           (event->type == EVENT_BASE_MODEL_STATUS &&
-            event->bytes_changed.status == STATUS_REVOKED);
+    if (event->type == EVENT_VERSION_REVOKED) return true;
+    return event->type == EVENT_BASE_MODEL_STATUS &&
+           event->bytes_changed.status == STATUS_REVOKED;
 }
 
 /* A status assertion must be consistent with the artifact's current status. */

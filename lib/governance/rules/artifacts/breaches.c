@@ -106,7 +106,9 @@ enum tally_err breaches_of_report(const struct entries *entries, uint32_t level,
     enum tally_err err = (widely ? running_keys : registrations_keys_of)(entries, root, &keys);
 
     *ret_breaches = (struct findings){.count = 0};
-    for (uint32_t i = 0; i < keys.count && (widely || i == 0) && err == TALLY_OK; i++) {
+    if (err != TALLY_OK) return err;
+    if (!widely && keys.count > 1) keys.count = 1; /* older levels search only the first key */
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         struct content content;
 
         err = content_get_current(entries, &keys.items[i], &content);

@@ -30,8 +30,8 @@ static enum tally_err add_lister(const struct entries *entries, const struct tal
     struct classed_content content;
     const enum tally_err err = classed_content_get(entries, file, &content);
 
-    if (err != TALLY_OK || (content.lister_index != 0 && content.lister_index <= index))
-        return err;
+    if (err != TALLY_OK) return err;
+    if (content.lister_index != 0 && content.lister_index <= index) return err;
     content.lister = path;
     content.lister_index = index;
     return classed_content_put(entries, file, &content);

@@ -70,8 +70,9 @@ static enum tally_err gather_head(const struct event *event, struct facts *facts
     if (err == TALLY_OK)
         err = event_position_get(facts->entries, &event->expected_head, &found, &compared);
     const uint64_t needed = is_large(event) ? newest.any : newest.large;
+    const uint64_t compared_index = found ? compared.index : 0;
 
-    if (!subject->registered && needed > (found ? compared.index : 0)) return err;
+    if (!subject->registered && needed > compared_index) return err;
     subject->has_head = true;
     subject->head = event->expected_head;
     return err;
@@ -310,9 +311,8 @@ static enum tally_err list_file(const struct entries *entries, struct first_sets
         err = data_file_first_put(
             entries, file, event_subject_kind(first, NULL) == SUBJECT_DATASET ? first : path);
     }
-    return err == TALLY_OK && first[0] != '\0' && needs_key(data, file)
-               ? hash_index_add(&data->shared, file)
-               : err;
+    if (err != TALLY_OK || first[0] == '\0') return err;
+    return needs_key(data, file) ? hash_index_add(&data->shared, file) : TALLY_OK;
 }
 
 static enum tally_err add_overlap(const struct facts *facts, const char *path,
@@ -399,6 +399,6 @@ enum tally_err data_sets_change(const struct event *event, const struct facts *f
     const bool changed =
         data.shared.count > facts->registration.shared.count || data.common_count > 0;
 
-    return err == TALLY_OK && changed ? registration_put(facts->entries, event->subject, &data)
-                                      : err;
+    if (err != TALLY_OK || !changed) return err;
+    return registration_put(facts->entries, event->subject, &data);
 }

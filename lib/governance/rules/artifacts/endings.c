@@ -97,9 +97,9 @@ static bool stops_more(const struct facts *facts, const struct finding *earlier)
     if (facts->governance.level < LEVEL_APPLICATIONS) return false;
     for (uint32_t i = 0; i < earlier->endings_count; i++)
         if (earlier->endings[i].extent == ENDING_FOR_VERSION) return true;
-    return !authority_includes(&earlier->authority, &facts->authority) ||
-           (earlier->label[0] != '\0' &&
-            !bytes_equal(text_bytes(earlier->label), facts->facts.emergency.only_in));
+    if (!authority_includes(&earlier->authority, &facts->authority)) return true;
+    if (earlier->label[0] == '\0') return false; /* it applies in every environment */
+    return !bytes_equal(text_bytes(earlier->label), facts->facts.emergency.only_in);
 }
 
 /* A subject gets a further quarantine or revocation only if that stops more, and a release
@@ -169,8 +169,9 @@ static enum tally_err read_override(const struct entries *entries, const struct 
     if (ret_ending->version == NULL) return err;
     const enum event_subject_kind kind = event_subject_kind(ret_ending->version, NULL);
 
-    if (kind != SUBJECT_VERSION && (kind != SUBJECT_DATASET || level < LEVEL_EVIDENCE))
-        ret_ending->version = NULL;
+    if (kind == SUBJECT_VERSION) return err;
+    if (kind == SUBJECT_DATASET && level >= LEVEL_EVIDENCE) return err;
+    ret_ending->version = NULL; /* no other subject can be exempted */
     return err;
 }
 
@@ -202,10 +203,11 @@ static enum tally_err gather_override(struct search *search, const struct event 
 
 static bool is_override(const struct event *event)
 {
-    return event->type == EVENT_CORRECTION_RECORDED &&
-           (strcmp(event->correction_recorded.field, EVENT_OVERRIDE) == 0 ||
-            strcmp(event->correction_recorded.field, EVENT_OVERRIDE_ENTIRELY) == 0 ||
-            strcmp(event->correction_recorded.field, EVENT_OVERRIDE_FOR_VERSION) == 0);
+    if (event->type != EVENT_CORRECTION_RECORDED) return false;
+    const char *field = event->correction_recorded.field;
+
+    return strcmp(field, EVENT_OVERRIDE) == 0 || strcmp(field, EVENT_OVERRIDE_ENTIRELY) == 0 ||
+           strcmp(field, EVENT_OVERRIDE_FOR_VERSION) == 0;
 }
 
 enum tally_err endings_gather(const struct event *event, struct facts *facts)

@@ -252,7 +252,8 @@ enum tally_err evidence_change(const struct event *event, struct facts *facts)
     err = weights_in(entries, &result.root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, &result.root)) return err;
     err = legacy_result_slot(entries, &weights, &result, true, &number, &full);
-    return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
+    if (err != TALLY_OK || full) return err;
+    return result_put(entries, &weights, number, &result);
 }
 
 static enum tally_err note_retraction(const struct entries *entries, const struct event *event,

@@ -118,6 +118,14 @@ static enum finding_kind kind_of(const struct event *event)
     }
 }
 
+/* Does the finding replace only earlier ones by the same actor? */
+static bool is_personal(const struct finding *finding, uint32_t level)
+{
+    /* Only the rejecter's vote ends a rejection, so another person's must not replace it. */
+    if (finding->kind == FINDING_REJECTION) return level >= LEVEL_APPLICATIONS;
+    return finding->kind == FINDING_FAILURE || finding->kind == FINDING_ASSESSMENT;
+}
+
 /* The finding that an event records against its subject; its kind is 0 if there is none. */
 static struct finding finding_of(const struct event *event, const struct facts *facts)
 {
@@ -138,10 +146,7 @@ static struct finding finding_of(const struct event *event, const struct facts *
         finding.kind = FINDING_RETIREMENT;
         finding.detail = (uint8_t)event->bytes_changed.cause;
     }
-    /* Only the rejecter's vote ends a rejection, so another person's must not replace it. */
-    finding.personal =
-        finding.kind == FINDING_FAILURE || finding.kind == FINDING_ASSESSMENT ||
-        (finding.kind == FINDING_REJECTION && facts->governance.level >= LEVEL_APPLICATIONS);
+    finding.personal = is_personal(&finding, facts->governance.level);
     return finding;
 }
 
@@ -153,12 +158,15 @@ static bool same_series(const struct finding *older, const struct finding *newer
 
     if (strcmp(older->subject, newer->subject) != 0) return false;
     if (newer->kind == FINDING_ADVISORY || newer->kind == FINDING_DEPRECATION) return status;
-    return older->kind == newer->kind && newer->kind >= FINDING_FAILURE &&
-           (newer->kind == FINDING_BREACH || strcmp(older->label, newer->label) == 0) &&
-           hash_equal(&older->root, &newer->root) &&
-           hash_equal(&older->test_digest, &newer->test_digest) &&
-           (!newer->personal || strcmp(older->actor, newer->actor) == 0) &&
-           (!typed || older->detail == newer->detail);
+    if (older->kind != newer->kind) return false;
+    /* Each revocation, quarantine and withdrawal is kept. */
+    if (newer->kind < FINDING_FAILURE) return false;
+    /* The label of a breach only describes the missed threshold. */
+    if (newer->kind != FINDING_BREACH && strcmp(older->label, newer->label) != 0) return false;
+    if (!hash_equal(&older->root, &newer->root)) return false;
+    if (!hash_equal(&older->test_digest, &newer->test_digest)) return false;
+    if (newer->personal && strcmp(older->actor, newer->actor) != 0) return false;
+    return !typed || older->detail == newer->detail;
 }
 
 static enum tally_err check_limit(const struct event *event, const struct finding *failure,
@@ -181,9 +189,10 @@ enum tally_err findings_gather(const struct event *event, struct facts *facts)
 {
     const struct finding finding = finding_of(event, facts);
     const uint32_t level = facts->governance.level;
-    bool needed = (finding.kind != 0 && finding.kind <= FINDING_DEPRECATION) ||
-                  event->type == EVENT_VERSION_RELEASED ||
-                  event->type == EVENT_DATASET_RELEASED;
+    const bool keeps_authority = finding.kind != 0 && finding.kind <= FINDING_DEPRECATION;
+    const bool releases =
+        event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED;
+    bool needed = keeps_authority || releases;
     enum tally_err err = TALLY_OK;
 
     if (finding.kind == FINDING_FAILURE && level >= LEVEL_AGEING)
@@ -493,6 +502,14 @@ static enum tally_err add_rollback(struct facts *facts, const struct event *even
 
 /* ---- ending ---------------------------------------------------------------------------- */
 
+/* Does an ending of limited extent cover all of this finding? */
+static bool leaves_nothing(const struct ending *ending, const struct finding *finding)
+{
+    if (ending->extent == ENDING_FOR_SERVED) return finding->kind != FINDING_WITHDRAWAL;
+    return ending->extent == ENDING_IN_SCOPE &&
+           authority_includes(&ending->authority, &finding->authority);
+}
+
 /* Add endings to the finding of a record. `actor` must be NULL or the finding's actor. */
 static enum tally_err add_endings(struct facts *facts, struct hashes keys, uint64_t index,
                                   const char *actor, struct ending *endings, uint32_t count)
@@ -508,16 +525,12 @@ static enum tally_err add_endings(struct facts *facts, struct hashes keys, uint6
 
         err = content_get(entries, &keys.items[i], &content);
         finding = findings_at(&content.findings, index);
-        if (err != TALLY_OK || finding == NULL ||
-            (actor != NULL && strcmp(finding->actor, actor) != 0))
-            continue;
+        if (err != TALLY_OK || finding == NULL) continue;
+        if (actor != NULL && strcmp(finding->actor, actor) != 0) continue;
         for (uint32_t k = 0; k < count && err == TALLY_OK; k++) {
             struct ending *ending = &endings[k];
 
-            if ((ending->extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
-                (ending->extent == ENDING_IN_SCOPE &&
-                 authority_includes(&ending->authority, &finding->authority)))
-                ending->extent = ENDING_ENTIRELY;
+            if (leaves_nothing(ending, finding)) ending->extent = ENDING_ENTIRELY;
             err =
                 ARENA_APPEND(entries->arena, finding->endings, finding->endings_count, *ending);
         }
@@ -683,6 +696,13 @@ static enum tally_err link_endpoint(const struct entries *entries, const char *p
     return err;
 }
 
+/* Is an incident about such a subject linked to its name, rather than to its content? */
+static bool links_by_name(enum event_subject_kind kind, uint32_t level)
+{
+    if (kind == SUBJECT_RUN) return level >= LEVEL_EVIDENCE;
+    return kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT;
+}
+
 static enum tally_err find_links(const struct entries *entries, const struct event *event,
                                  uint32_t level, struct incident_links *links)
 {
@@ -695,8 +715,7 @@ static enum tally_err find_links(const struct entries *entries, const struct eve
         return link_endpoint(entries, about, event->incident.occurred_ms, links);
     if (level >= LEVEL_EVIDENCE && kind == SUBJECT_CODE)
         return code_first_get(entries, about, &links->setting);
-    if (kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT ||
-        (level >= LEVEL_EVIDENCE && kind == SUBJECT_RUN)) {
+    if (links_by_name(kind, level)) {
         links->setting = about;
         return TALLY_OK;
     }

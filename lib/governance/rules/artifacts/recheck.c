@@ -122,9 +122,10 @@ static enum tally_err by_approval(struct work *work, const char *version,
 
     if (err == TALLY_OK) err = stage_get(entries, version, environment, &stage);
     if (err == TALLY_OK) err = subject_state_of(entries, version, &state);
-    if (err != TALLY_OK || !stage.approved || state.ended ||
-        (terms.expires_ms != 0 && terms.expires_ms <= work->govern->time_ms))
-        return err;
+    if (err != TALLY_OK) return err;
+    const bool has_expired = terms.expires_ms != 0 && terms.expires_ms <= work->govern->time_ms;
+
+    if (!stage.approved || has_expired || state.ended) return TALLY_OK;
     if (!inquiry_at_level_5(&work->inquiry)) return by_terms(work, &terms);
     if (terms_automatic(&terms) && !terms.complete) {
         struct registration approved;
@@ -234,8 +235,8 @@ static enum tally_err by_policy(struct work *work)
         work->found = RECHECK_NONE;
         err = find_limits(work, &view, &limits);
         if (err == TALLY_OK) err = by_terms(work, &limits);
-        if (work->found == RECHECK_NONE || (best != RECHECK_NONE && best <= work->found))
-            continue;
+        if (work->found == RECHECK_NONE) continue;
+        if (best != RECHECK_NONE && best <= work->found) continue;
         best = work->found;
         text = best >= RECHECK_LACKING ? work->text : "";
     }

@@ -216,8 +216,10 @@ static enum tally_err add_listed(const struct entries *entries,
     if (err == TALLY_OK && !hash_is_zero(&artifact->weights))
         err = add_digests(arena, keys, &artifact->weights, 1);
     if (err == TALLY_OK) err = hashes_add_all(arena, keys, registration_own(first));
-    if (err == TALLY_OK && known->first[0] == '\0' &&
-        (keys->count == registration->paired_count || known->findings.count > 0))
+    const bool has_no_digest = keys->count == registration->paired_count;
+    const bool needs_root = has_no_digest || known->findings.count > 0;
+
+    if (err == TALLY_OK && known->first[0] == '\0' && needs_root)
         err = hashes_add(arena, keys, &artifact->manifest_root);
     registration->own_count = keys->count;
     if (err == TALLY_OK) err = hashes_add_all(arena, keys, primary);
@@ -261,9 +263,9 @@ static enum tally_err add_keys(const struct entries *entries, const struct event
         err = add_listed(entries, event_own_artifact(event), &known, &first, registration);
     if (err == TALLY_OK && has_identifier && !hash_is_zero(&id.hosted.widest))
         err = add_digests(entries->arena, &registration->keys, &id.hosted.widest, 1);
+    if (err != TALLY_OK || level < LEVEL_APPLICATIONS) return err;
     /* A version that only states a hosted root shares the findings of its application. */
-    if (err == TALLY_OK && level >= LEVEL_APPLICATIONS && registration->kind != 0 &&
-        registration->hosted == NULL && first.hosted != NULL)
+    if (registration->kind != 0 && registration->hosted == NULL && first.hosted != NULL)
         err = hashes_add(entries->arena, &registration->keys, &registration->root);
     return err;
 }
@@ -587,6 +589,6 @@ enum tally_err registrations_change(const struct event *event, const struct fact
     if (err == TALLY_OK && event->type == EVENT_DATASET_REGISTERED)
         err = data_sets_change(event, facts);
     if (err == TALLY_OK) err = data_classes_change(event, facts);
-    return err == TALLY_OK && event->type != EVENT_RUN_STARTED ? put_registered(event, facts)
-                                                               : err;
+    if (err != TALLY_OK || event->type == EVENT_RUN_STARTED) return err;
+    return put_registered(event, facts);
 }

@@ -66,6 +66,31 @@ static bool has_enough_samples(const struct result_uses *uses, uint64_t samples,
     return true;
 }
 
+/* Would every clause that accepts the artifact, the recorder and the report of `one` accept
+ * those of `other`? */
+static bool has_origin_of(const struct result *other, const struct result *one)
+{
+    if (!hash_equal(&other->root, &one->root)) return false;
+    if (!same_parties(&other->by, &one->by)) return false;
+    if (!has_all(&other->roles, &one->roles)) return false;
+    return hash_is_zero(&other->reuses) || !hash_is_zero(&one->reuses);
+}
+
+static bool has_same_data(const struct full_result *other, const struct full_result *one)
+{
+    return other->data.named == one->data.named &&
+           other->data.sets.count == one->data.sets.count &&
+           has_all(&other->data.sets, &one->data.sets);
+}
+
+static bool measures_as_much(const struct result_uses *uses, const struct full_result *other,
+                             const struct full_result *one)
+{
+    return metrics_same_names(&other->measurement.metrics, &one->measurement.metrics) &&
+           has_enough_samples(uses, other->measurement.metrics.samples,
+                              one->measurement.metrics.samples);
+}
+
 /* Can `other` stand for `one` before every clause, apart from its values and its age? The
  * finding of a failure stays, and an inconclusive result decides nothing. */
 static bool repeats(const struct result_uses *uses, const struct full_result *other,
@@ -76,16 +101,9 @@ static bool repeats(const struct result_uses *uses, const struct full_result *ot
     if (!other->is_valid || !same_test(other, one) || !result_same_series(a, b)) return false;
     if (is_failure(one)) return is_failure(other) || rank_of(other) == RANK_PASS;
     if (rank_of(one) == RANK_NO_PASS) return !is_failure(other);
-    return rank_of(other) >= rank_of(one) && a->measured == b->measured &&
-           hash_equal(&a->root, &b->root) && same_parties(&a->by, &b->by) &&
-           has_all(&a->roles, &b->roles) &&
-           (hash_is_zero(&a->reuses) || !hash_is_zero(&b->reuses)) &&
-           other->data.named == one->data.named &&
-           other->data.sets.count == one->data.sets.count &&
-           has_all(&other->data.sets, &one->data.sets) &&
-           metrics_same_names(&other->measurement.metrics, &one->measurement.metrics) &&
-           has_enough_samples(uses, other->measurement.metrics.samples,
-                              one->measurement.metrics.samples);
+    if (rank_of(other) < rank_of(one) || a->measured != b->measured) return false;
+    return has_origin_of(a, b) && has_same_data(other, one) &&
+           measures_as_much(uses, other, one);
 }
 
 /* ---- what approvals and requests need ---- */
@@ -129,11 +147,12 @@ static bool is_needed(const struct suite_results *suite, uint32_t at)
     const struct result_uses *uses = &suite->uses;
     const struct full_result *one = &suite->items[at];
 
-    return indexes_have(&uses->needed, one->result.index) ||
-           (one->retracted_index != 0 && indexes_have(&uses->relied, one->result.index)) ||
-           hashes_have(&uses->listed, &one->result.event) ||
-           (!is_failure(one) && is_first_retraction(suite, at)) ||
-           (uses->requested_index != 0 && decides_votes(suite, at));
+    if (indexes_have(&uses->needed, one->result.index)) return true;
+    if (one->retracted_index != 0 && indexes_have(&uses->relied, one->result.index))
+        return true;
+    if (hashes_have(&uses->listed, &one->result.event)) return true;
+    if (!is_failure(one) && is_first_retraction(suite, at)) return true;
+    return uses->requested_index != 0 && decides_votes(suite, at);
 }
 
 /* ---- misses that are not failures ---- */
@@ -158,9 +177,11 @@ static bool misses_absolute(const struct result_uses *uses, const struct full_re
 /* The baseline of a relative limit is known only at a promotion, so any value may miss it. */
 static bool may_miss(const struct threshold *limit, const struct full_result *one)
 {
-    return rank_of(one) != RANK_NO_PASS &&
-           judge(limit, one, NULL) ==
-               (threshold_is_relative(limit->kind) ? THRESHOLD_MET : THRESHOLD_MISSED);
+    if (rank_of(one) == RANK_NO_PASS) return false;
+    const enum threshold_outcome outcome = judge(limit, one, NULL);
+
+    if (threshold_is_relative(limit->kind)) return outcome == THRESHOLD_MET;
+    return outcome == THRESHOLD_MISSED;
 }
 
 /* The newest vote or listed result before this one, which its miss would make lapse; or 0. */
@@ -225,8 +246,8 @@ static bool find_misses(const struct suite_results *suite, uint32_t at)
 /* Does `other` continue the work of whoever recorded `one`? */
 static bool continues(const struct full_result *other, const struct full_result *one)
 {
-    return result_same_series(&other->result, &one->result) ||
-           (one->has_left && other->result.owning_subject == one->result.owning_subject);
+    if (result_same_series(&other->result, &one->result)) return true;
+    return one->has_left && other->result.owning_subject == one->result.owning_subject;
 }
 
 /* What has followed a result. */
@@ -259,6 +280,15 @@ static struct followers followers_of(const struct suite_results *suite, uint32_t
     return found;
 }
 
+static bool is_newest_miss(const struct suite_results *suite, const struct full_result *one,
+                           const struct followers *followers)
+{
+    if (one->is_repeated || followers->has_miss) return false;
+    /* A miss still counts if a principal other than its recorder retracted it. */
+    if (!one->is_valid && !one->measurement.contested) return false;
+    return misses_absolute(&suite->uses, one);
+}
+
 static enum result_fate fate_of(const struct suite_results *suite, uint32_t at,
                                 bool is_the_worst)
 {
@@ -270,9 +300,7 @@ static enum result_fate fate_of(const struct suite_results *suite, uint32_t at,
 
     if (followers.own < RESULTS_RECENT_MAX && !is_succeeded) return FATE_STAYS;
     if (one->is_repeated && !is_the_worst) return FATE_DROPPED;
-    if (!one->is_repeated && !followers.has_miss &&
-        (one->is_valid || one->measurement.contested) && misses_absolute(&suite->uses, one))
-        return FATE_STAYS; /* a check warns of the newest miss */
+    if (is_newest_miss(suite, one, &followers)) return FATE_STAYS; /* a check warns of it */
     if (!one->is_valid || is_succeeded || followers.different >= RESULTS_RECENT_MAX)
         return FATE_ARCHIVED;
     return FATE_STAYS;

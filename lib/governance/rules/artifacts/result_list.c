@@ -192,8 +192,8 @@ static enum tally_err find_spare(struct list *list, struct full_result *ret_spar
             const enum loss loss = loss_of(&suite, k, &list->facts->result);
 
             is_judged[one->number] = true;
-            if (loss > least || (loss == least && one->result.index > ret_spare->result.index))
-                continue;
+            if (loss > least) continue;
+            if (loss == least && one->result.index > ret_spare->result.index) continue;
             least = loss;
             *ret_spare = *one;
         }
@@ -296,7 +296,8 @@ static enum tally_err mark_list(struct list *list, const struct full_result *one
         marks->retracted_index = one->retracted_index;
     list->marks_changed |=
         failed || one->retracted_index != 0 || marks->parties.count != parties;
-    return err == TALLY_OK && failed ? former_failure_put(list->entries, result) : err;
+    if (err != TALLY_OK || !failed) return err;
+    return former_failure_put(list->entries, result);
 }
 
 static enum tally_err remove_result(struct list *list, const struct full_result *one)
@@ -325,7 +326,8 @@ static enum tally_err remove_result(struct list *list, const struct full_result 
     if (err == TALLY_OK)
         err = metric_ranges_add(entries->arena, &marks.ranges, &one->measurement.metrics,
                                 &changed);
-    return err == TALLY_OK && changed ? test_marks_put(entries, &archive, &marks) : err;
+    if (err != TALLY_OK || !changed) return err;
+    return test_marks_put(entries, &archive, &marks);
 }
 
 /* Move the last results into the free slots, and shorten the list. */

@@ -57,15 +57,19 @@ enum tally_err result_uses_marks(const struct event *event, const struct facts *
     return err;
 }
 
+/* Is it a request, a vote on a request, or a promotion? */
+static bool uses_results(const struct event *event)
+{
+    if (event->type == EVENT_APPROVAL_GRANTED) return !hash_is_zero(&event->transition.request);
+    return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_STAGE_TRANSITIONED;
+}
+
 enum tally_err result_uses_change(const struct event *event, const struct facts *facts)
 {
     struct registration version;
     struct list_marks marks;
 
-    if (facts->governance.level < LEVEL_AGEING ||
-        (event->type != EVENT_APPROVAL_REQUESTED && event->type != EVENT_STAGE_TRANSITIONED &&
-         (event->type != EVENT_APPROVAL_GRANTED || hash_is_zero(&event->transition.request))))
-        return TALLY_OK;
+    if (facts->governance.level < LEVEL_AGEING || !uses_results(event)) return TALLY_OK;
     enum tally_err err = registration_get(facts->entries, event->subject, &version);
 
     if (err == TALLY_OK)
@@ -128,6 +132,15 @@ static enum tally_err add_limits(struct search *search, const struct thresholds 
     return ARENA_APPEND(search->arena, uses->limits, uses->limits_count, *limits);
 }
 
+static bool has_limits_for(const struct policy_clause *clause, const struct result *result)
+{
+    const struct policy_evidence_need *need = &clause->evidence;
+
+    if (clause->type != POLICY_CLAUSE_EVIDENCE) return false;
+    if (need->thresholds.count == 0 || need->kind != result->kind) return false;
+    return need->suite[0] == '\0' || bytes_equal(text_bytes(need->suite), result->suite);
+}
+
 /* Every rule counts, because a version's tier and environments can change. */
 static enum tally_err add_policy(struct search *search, const struct policy *policy)
 {
@@ -137,12 +150,9 @@ static enum tally_err add_policy(struct search *search, const struct policy *pol
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         for (uint32_t k = 0; k < policy->rules[i].clauses_count && err == TALLY_OK; k++) {
             const struct policy_clause *clause = &policy->rules[i].clauses[k];
-            const struct policy_evidence_need *need = &clause->evidence;
 
-            if (clause->type == POLICY_CLAUSE_EVIDENCE && need->thresholds.count > 0 &&
-                need->kind == result->kind &&
-                (need->suite[0] == '\0' || bytes_equal(text_bytes(need->suite), result->suite)))
-                err = add_limits(search, &need->thresholds);
+            if (has_limits_for(clause, result))
+                err = add_limits(search, &clause->evidence.thresholds);
         }
     }
     return err;

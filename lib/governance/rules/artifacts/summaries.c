@@ -276,7 +276,8 @@ static enum tally_err add_named(const struct event *event, const struct facts *f
         is_due = last.time_ms + UPDATE_INTERVAL_MS <= facts->govern->time_ms ||
                  last.key_compromises != facts->governance.key_compromises;
     }
-    return err == TALLY_OK && is_due ? names_add(arena, versions, event->subject) : err;
+    if (err != TALLY_OK || !is_due) return err;
+    return names_add(arena, versions, event->subject);
 }
 
 enum tally_err summaries_change(const struct event *event, const struct facts *facts)

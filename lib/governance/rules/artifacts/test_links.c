@@ -52,7 +52,8 @@ enum tally_err test_links_claimed(const struct entries *entries, const struct ta
     struct names watchers = {.count = 0};
     const enum tally_err err = watchers_append(entries, key, &watchers);
 
-    return err == TALLY_OK && watchers.count > 0 ? test_links_raise(entries) : err;
+    if (err != TALLY_OK || watchers.count == 0) return err;
+    return test_links_raise(entries);
 }
 
 /* Usually no other subject had the key, so a stop is new only to the new registration. */
@@ -72,5 +73,6 @@ enum tally_err test_links_shared(const struct entries *entries, const char *set,
     err = watchers_append(entries, file, &watchers);
     for (uint32_t i = 0; i < watchers.count; i++)
         has_others |= strcmp(watchers.items[i], set) != 0;
-    return err == TALLY_OK && has_others ? test_links_raise(entries) : err;
+    if (err != TALLY_OK || !has_others) return err;
+    return test_links_raise(entries);
 }

@@ -99,7 +99,8 @@ enum tally_err test_set_stops_abandon(const struct entries *entries, const char 
         err = test_set_stops_put(entries, sets.items[i], &incomplete);
         if (err == TALLY_OK) err = watchers_append(entries, &heirs, &sets);
     }
-    return err == TALLY_OK && was_complete ? test_links_raise(entries) : err;
+    if (err != TALLY_OK || !was_complete) return err;
+    return test_links_raise(entries);
 }
 
 /* ---- the start of watching ---- */

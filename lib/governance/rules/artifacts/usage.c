@@ -31,12 +31,18 @@ static void worsen(struct usage *usage, const struct provenance_item *input,
     if (state > *worst) *worst = state;
 }
 
+/* Does the policy see the concern as the status of a base or of data? */
+static bool worsens_input(const struct concerns *concerns, const struct concern *concern)
+{
+    if (concern->item == concerns->provenance.items) return false; /* the subject itself */
+    if (input_of(concern->finding->kind) == POLICY_INPUT_FINE) return false;
+    return concern->reason != REASON_NONE || adverse_of_base(concern->item, concern->finding);
+}
+
 static void see_concern(const struct concerns *concerns, const struct concern *concern,
                         struct usage *usage)
 {
-    if (concern->item != concerns->provenance.items &&
-        (concern->reason != REASON_NONE || adverse_of_base(concern->item, concern->finding)) &&
-        input_of(concern->finding->kind) != POLICY_INPUT_FINE)
+    if (worsens_input(concerns, concern))
         worsen(usage, concern->item, input_of(concern->finding->kind));
     if (concern->reason == REASON_REVOKED) usage->states |= 1U << POLICY_STATE_REVOKED;
     if (concern->reason == REASON_QUARANTINED) usage->states |= 1U << POLICY_STATE_QUARANTINED;

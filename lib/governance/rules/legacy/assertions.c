@@ -66,9 +66,8 @@ static enum tally_err add_declared_inputs(struct claims *claims, const struct ev
     if (err != TALLY_OK || owning_subject != 0 || claims->level < LEVEL_STATUS_PROOFS)
         return err;
     err = weights_of(claims->entries, event, root, &name);
-    return err != TALLY_OK || hash_equal(&name, root)
-               ? err
-               : lineage_add_of(claims->entries, &name, 0, claims->lineage, &claims->full);
+    if (err != TALLY_OK || hash_equal(&name, root)) return err;
+    return lineage_add_of(claims->entries, &name, 0, claims->lineage, &claims->full);
 }
 
 /* A public base has no inputs. From feature level 3 on, nobody can change that by registering
@@ -92,7 +91,8 @@ static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref
     if (ref->rel != REL_BASE && ref->rel != REL_TRAINED_ON && ref->rel != REL_MERGES)
         return TALLY_OK;
     err = registered_get(claims->entries, &ref->event_hash, &found, &ancestor);
-    return err == TALLY_OK && found ? add_root(claims, &ancestor) : err;
+    if (err != TALLY_OK || !found) return err;
+    return add_root(claims, &ancestor);
 }
 
 /* A source of a merge recipe. It must be registered, because only a registered artifact has a

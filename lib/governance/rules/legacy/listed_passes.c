@@ -51,11 +51,10 @@ enum tally_err legacy_terms_add_listed(const struct entries *entries, const stru
         struct result result;
 
         err = result_get(entries, root, i, &result);
-        if (err != TALLY_OK || (result.verdict != POLICY_VERDICT_PASSED && !result.measured) ||
-            result.owning_subject != model ||
-            !hash_among(&result.event, request->evidence, request->evidence_count))
-            continue;
-        err = add_result(entries, &result, i, terms);
+        if (err != TALLY_OK || result.owning_subject != model) continue;
+        if (result.verdict != POLICY_VERDICT_PASSED && !result.measured) continue;
+        if (hash_among(&result.event, request->evidence, request->evidence_count))
+            err = add_result(entries, &result, i, terms);
     }
     return err;
 }

@@ -57,8 +57,39 @@ static enum tally_err note_run(struct slots *slots, uint32_t number,
     return err;
 }
 
-/* Called twice: the first pass finds the values that the second one needs. */
-static enum tally_err look_at_slots(struct slots *slots, bool second)
+static bool is_same_actor(const struct result *a, const struct result *b)
+{
+    return a->by.count > 0 && b->by.count > 0 && bytes_equal(a->by.items[0], b->by.items[0]);
+}
+
+/* Count the actor's results, and find its newest failure of the same test. */
+static enum tally_err survey_own(struct slots *slots)
+{
+    for (uint32_t i = 0; i < slots->count; i++) {
+        struct result result;
+        const enum tally_err err = result_get(slots->entries, slots->about, i, &result);
+
+        if (err != TALLY_OK) return err;
+        if (!is_same_actor(&result, slots->newer)) continue;
+        slots->own++;
+        if (result.verdict != POLICY_VERDICT_FAILED) continue;
+        if (is_same_test(&result, slots->newer) && result.index > slots->failed_index)
+            slots->failed_index = result.index;
+    }
+    return TALLY_OK;
+}
+
+/* May the new result replace this one by the same actor? Only a failure replaces the newest
+ * failure of a test. */
+static bool may_replace(const struct slots *slots, const struct result *own)
+{
+    if (!is_same_test(own, slots->newer)) return false;
+    if (own->verdict != POLICY_VERDICT_FAILED) return true;
+    return slots->newer->verdict == POLICY_VERDICT_FAILED || own->index < slots->failed_index;
+}
+
+/* Find the oldest slot of each kind. It needs the failure that survey_own() has found. */
+static enum tally_err find_oldest(struct slots *slots)
 {
     enum tally_err err = TALLY_OK;
 
@@ -68,18 +99,9 @@ static enum tally_err look_at_slots(struct slots *slots, bool second)
         err = result_get(slots->entries, slots->about, i, &result);
         if (err != TALLY_OK) return err;
         const bool failed = result.verdict == POLICY_VERDICT_FAILED;
-        const bool own = result.by.count > 0 && slots->newer->by.count > 0 &&
-                         bytes_equal(result.by.items[0], slots->newer->by.items[0]);
-        const bool same = own && is_same_test(&result, slots->newer);
+        const bool own = is_same_actor(&result, slots->newer);
 
-        if (!second) {
-            if (own) slots->own++;
-            if (same && failed && result.index > slots->failed_index)
-                slots->failed_index = result.index;
-            continue;
-        }
-        if (same && (!failed || slots->newer->verdict == POLICY_VERDICT_FAILED ||
-                     result.index < slots->failed_index)) {
+        if (own && may_replace(slots, &result)) {
             take_older(&slots->same, i, &result);
             if (slots->newer->standing != RESULT_UNKNOWN) err = note_run(slots, i, &result);
         }
@@ -108,10 +130,10 @@ enum tally_err legacy_result_slot(const struct entries *entries, const struct ta
                           .passed = none};
     const struct slot *found = &slots.same;
 
-    err = look_at_slots(&slots, false);
-    if (err != TALLY_OK || (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX))
-        return err;
-    if (replaces) err = look_at_slots(&slots, true);
+    err = survey_own(&slots);
+    if (err != TALLY_OK) return err;
+    if (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX) return err;
+    if (replaces) err = find_oldest(&slots);
     if (slots.repeated.index != UINT64_MAX) found = &slots.repeated;
     if (found->index == UINT64_MAX && newer->verdict == POLICY_VERDICT_FAILED)
         found = slots.own < RESULTS_OF_ONE_MAX ? &slots.passed : &slots.own_passed;

@@ -235,9 +235,8 @@ static enum tally_err note_giver(const struct event *event, const struct facts *
     struct delegations current = {.count = 0};
     uint64_t noted_ms = 0, until_ms = grants ? event->delegation_granted.expires_ms : 0;
 
-    if (facts->governance.level < LEVEL_EVIDENCE ||
-        (!grants && facts->facts.delegation.used_index == 0))
-        return TALLY_OK;
+    if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    if (!grants && facts->facts.delegation.used_index == 0) return TALLY_OK;
     enum tally_err err = giver_until_get(facts->entries, giver, &noted_ms);
 
     if (err == TALLY_OK && !grants && noted_ms <= facts->govern->time_ms)

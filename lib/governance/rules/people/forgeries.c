@@ -45,11 +45,10 @@ static bool is_further_clause(const struct requirements *kept, const struct requ
     for (uint32_t i = 0; i < kept->count; i++) {
         const struct requirement *met = &kept->items[i];
 
-        if (met->fingerprint == clause->fingerprint &&
-            hash_equal(&met->tests, &clause->tests) && met->count >= clause->count &&
-            met->test_data >= clause->test_data &&
-            thresholds_imply(&met->thresholds, &clause->thresholds))
-            return false;
+        if (met->fingerprint != clause->fingerprint) continue;
+        if (!hash_equal(&met->tests, &clause->tests)) continue;
+        if (met->count < clause->count || met->test_data < clause->test_data) continue;
+        if (thresholds_imply(&met->thresholds, &clause->thresholds)) return false;
     }
     return clause->type == POLICY_CLAUSE_EVIDENCE;
 }

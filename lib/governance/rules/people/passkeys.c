@@ -79,9 +79,11 @@ bool passkeys_may_sign(enum event_type type)
 static bool is_consent(const struct event *event, const struct ledger_key *key, uint8_t meaning,
                        bool by_actor)
 {
-    return event->type == EVENT_KEY_ENROLLED && strcmp(key->principal, event->subject) == 0 &&
-           !by_actor && meaning != MEANING_RESPONSIBILITY &&
-           strcmp(key->principal, event->on_behalf_of) != 0;
+    if (event->type != EVENT_KEY_ENROLLED) return false;
+    const bool is_party = by_actor || meaning == MEANING_RESPONSIBILITY ||
+                          strcmp(key->principal, event->on_behalf_of) == 0;
+
+    return strcmp(key->principal, event->subject) == 0 && !is_party;
 }
 
 bool passkeys_forbidden(const struct event *event, const struct ledger_key *key,

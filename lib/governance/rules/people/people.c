@@ -227,6 +227,16 @@ static enum tally_err is_left(const struct facts *facts, const struct event *eve
     return policy_admins_could_publish(entries, compromises, policy, &change, ret_left);
 }
 
+/* Could the event take something from an administrator of the policy in force? */
+static bool may_affect_admins(const struct facts *facts, const struct compromises *after)
+{
+    /* A compromised key may have been used to appoint administrators. */
+    if (after->line != 0) return true;
+    if (policy_admins_has(facts->in_force, &facts->target)) return true;
+    return facts->governance.level >= LEVEL_AGEING &&
+           person_is_admin(&facts->target, UINT64_MAX);
+}
+
 enum tally_err people_gather_left(const struct event *event, struct facts *facts)
 {
     const uint64_t now = facts->in_force->version, newest = facts->governance.newest;
@@ -250,11 +260,7 @@ enum tally_err people_gather_left(const struct event *event, struct facts *facts
     default:
         return TALLY_OK;
     }
-    /* A compromised key may have been used to appoint administrators. */
-    bool affects = compromises.line != 0 ||
-                   policy_admins_has(facts->in_force, &facts->target) ||
-                   (facts->governance.level >= LEVEL_AGEING &&
-                    person_is_admin(&facts->target, UINT64_MAX));
+    bool affects = may_affect_admins(facts, &compromises);
 
     if (affects)
         err = is_left(facts, event, &compromises, now, &left);
@@ -279,12 +285,12 @@ static void check_revoked(const struct decide_facts *facts, const struct event *
     const uint64_t last = key->revoked ? key->revoked_index : facts->index;
     const bool compromised = event->key_revoked.compromised;
     const bool ours = key->enrolled && key->of_subject;
+    const bool extends_compromise = compromised && since < key->compromised_since;
+    const bool in_lifetime = since >= key->enrolled_index && since <= last;
 
     deny_if(failures, !ours, RULE_KEY_ABSENT);
-    deny_if(failures, ours && key->revoked && !(compromised && since < key->compromised_since),
-            RULE_KEY_GONE);
-    deny_if(failures, ours && compromised && (since < key->enrolled_index || since > last),
-            RULE_SINCE_RANGE);
+    deny_if(failures, ours && key->revoked && !extends_compromise, RULE_KEY_GONE);
+    deny_if(failures, ours && compromised && !in_lifetime, RULE_SINCE_RANGE);
 }
 
 /* Enrolling a key again confirms it, although it was first enrolled with a compromised key. */

@@ -32,8 +32,10 @@ static bool only_fields(const struct policy *policy, const struct policy_decisio
             else
                 others++;
         }
-        if (fields > 0 && others == 0 && rule->effect == POLICY_EFFECT_PERMIT) permitted = true;
-        if ((fields == 0 || others > 0) && rule->effect == POLICY_EFFECT_REQUIRE) return false;
+        const bool by_fields_alone = fields > 0 && others == 0;
+
+        if (by_fields_alone && rule->effect == POLICY_EFFECT_PERMIT) permitted = true;
+        if (!by_fields_alone && rule->effect == POLICY_EFFECT_REQUIRE) return false;
     }
     return permitted;
 }
@@ -76,10 +78,11 @@ static uint32_t admins_of(const struct facts_view *facts)
 
     for (uint32_t i = 0; i < facts->view.approvals_count; i++) {
         const struct policy_approval *approval = &facts->approvals[i];
+        const bool consents = approval->meaning == POLICY_MEANING_AUTHOR ||
+                              approval->meaning == POLICY_MEANING_APPROVE;
 
-        if ((approval->meaning == POLICY_MEANING_AUTHOR ||
-             approval->meaning == POLICY_MEANING_APPROVE) &&
-            facts->is_admin[approval->person] && answers(&facts->persons[approval->person]))
+        if (consents && facts->is_admin[approval->person] &&
+            answers(&facts->persons[approval->person]))
             admins |= UINT64_C(1) << approval->person;
     }
     return (uint32_t)__builtin_popcountll(admins);

@@ -699,9 +699,11 @@ static enum tally_err view_approval(struct view_maker *maker, const struct appro
         err = compromise_check_record(maker->entries, &maker->facts->compromises,
                                       approval->index, &compromised);
     if (err == TALLY_OK) err = view_person(maker, (const char *)approval->by.data, &to->person);
-    if (err != TALLY_OK || to->person == POLICY_NOBODY || !found || compromised ||
-        (key.revoked && !key.rotated) || is_interested(maker->facts, approval->by))
-        return err;
+    if (err != TALLY_OK || to->person == POLICY_NOBODY) return err;
+    /* An approval that does not count is left without roles. */
+    if (!found || compromised) return TALLY_OK;
+    if (key.revoked && !key.rotated) return TALLY_OK;
+    if (is_interested(maker->facts, approval->by)) return TALLY_OK;
     return votes_roles_kept(maker, approval, to->person, &to->roles);
 }
 

@@ -200,10 +200,11 @@ enum tally_err approval_terms_gather(const struct event *event, struct facts *fa
     struct concerns concerns;
     struct terms terms;
 
-    if (event->type != EVENT_STAGE_TRANSITIONED || !inquiry_at_level_5(&inquiry) ||
-        !(facts->usage.cleared || facts->facts.assertion.failed) ||
-        (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)))
+    if (event->type != EVENT_STAGE_TRANSITIONED || !inquiry_at_level_5(&inquiry))
         return TALLY_OK;
+    /* Without a failure, whether cleared or open, there is nothing to judge again. */
+    if (!facts->usage.cleared && !facts->facts.assertion.failed) return TALLY_OK;
+    if (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)) return TALLY_OK;
     enum tally_err err = approval_terms_make(event, facts, &terms);
 
     if (err == TALLY_OK)
@@ -240,8 +241,8 @@ bool approval_is_permitted(const struct govern *govern, const struct policy_view
 {
     char why[POLICY_TEXT_SIZE];
 
-    return !is_denied(govern, view) &&
-           (!view->by_recipe || policy_recipe_counted(&govern->policy.policy, view, why) != 0);
+    if (is_denied(govern, view)) return false;
+    return !view->by_recipe || policy_recipe_counted(&govern->policy.policy, view, why) != 0;
 }
 
 /* Take the role from the voter, and from its `person` in the view, if the promotion is still

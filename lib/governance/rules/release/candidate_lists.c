@@ -256,5 +256,6 @@ enum tally_err candidate_lists_deploy(const struct facts *facts, const char *pat
     if (err != TALLY_OK || version.hosted == NULL) return err;
     hosted_digest(version.hosted, &addition.digest);
     err = add_to_endpoint(&addition, path, &facts->endpoint);
-    return err == TALLY_OK && item->how == SERVED_LIVE ? add_to_hosted(&addition) : err;
+    if (err != TALLY_OK || item->how != SERVED_LIVE) return err;
+    return add_to_hosted(&addition);
 }

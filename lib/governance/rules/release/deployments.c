@@ -8,6 +8,13 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/assertions.h"
 
+static bool is_approved_by(const struct stage *stage, const struct tally_hash *transition)
+{
+    if (!stage->approved) return false;
+    if (transition == NULL || hash_is_zero(transition)) return true; /* any approval will do */
+    return hash_equal(transition, &stage->transition);
+}
+
 /* Is it a version with this artifact that this event may use in the environment? `transition`
  * is NULL or zeros if any approval will do. Without an environment, none is required. */
 static enum tally_err gather_version(struct bytes version, const struct tally_hash *root,
@@ -28,9 +35,7 @@ static enum tally_err gather_version(struct bytes version, const struct tally_ha
     deploy->approved = environment.size == 0;
     if (environment.size == 0) return TALLY_OK;
     err = stage_get(facts->entries, facts->version, environment, &facts->stage);
-    deploy->approved =
-        facts->stage.approved && (transition == NULL || hash_is_zero(transition) ||
-                                  hash_equal(transition, &facts->stage.transition));
+    deploy->approved = is_approved_by(&facts->stage, transition);
     return err;
 }
 
@@ -65,15 +70,14 @@ static const struct served *find_named(const struct event *event, const struct f
     const struct endpoint *endpoint = &facts->endpoint;
     const bool ends_rollout =
         event->type == EVENT_DEPLOYMENT_ACTIVATED || event->type == EVENT_DEPLOYMENT_FAILED;
+    const enum served_how wanted = ends_rollout ? SERVED_ROLLOUT : SERVED_LIVE;
     const struct served *observed = NULL;
 
     for (uint32_t i = endpoint->count; i > 0; i--) {
         const struct served *item = &endpoint->items[i - 1];
 
         if (!hash_equal(&item->manifest_root, &payload->manifest_root)) continue;
-        if (item->how == (ends_rollout ? SERVED_ROLLOUT : SERVED_LIVE) &&
-            strcmp(item->name, payload->deployment) == 0)
-            return item;
+        if (item->how == wanted && strcmp(item->name, payload->deployment) == 0) return item;
         if (item->how == SERVED_OBSERVED && item->name[0] == '\0') observed = item;
     }
     if (event->type != EVENT_DEPLOYMENT_RETIRED || facts->governance.level < LEVEL_ELIGIBILITY)
@@ -91,8 +95,8 @@ static bool is_full(const struct endpoint *endpoint, enum served_how how, const 
     for (uint32_t i = 0; i < endpoint->count; i++) {
         const struct served *item = &endpoint->items[i];
 
-        if (item->how == how && strcmp(served_label(item), label) == 0 &&
-            (!adds || hash_equal(&item->manifest_root, &payload->manifest_root)))
+        if (item->how != how || strcmp(served_label(item), label) != 0) continue;
+        if (!adds || hash_equal(&item->manifest_root, &payload->manifest_root))
             return false; /* it replaces this one */
     }
     return endpoint_count(endpoint, how) >= ENDPOINT_SERVED_MAX;
@@ -162,8 +166,11 @@ enum { RANK_SAME_MODEL = 1, RANK_ELIGIBLE = 2 };
 /* An eligible version comes first, and among those one of the model that is being replaced. */
 static int rank_for_rollback(const struct verdict *verdict, const struct facts *facts)
 {
-    return (verdict_against_rollback(verdict) == 0 ? RANK_ELIGIBLE : 0) +
-           (subject_same_top(verdict->version, facts->deployed.version) ? RANK_SAME_MODEL : 0);
+    int rank = 0;
+
+    if (verdict_against_rollback(verdict) == 0) rank += RANK_ELIGIBLE;
+    if (subject_same_top(verdict->version, facts->deployed.version)) rank += RANK_SAME_MODEL;
+    return rank;
 }
 
 /* ret_best->version is NULL if the artifact was never approved there. */
@@ -186,15 +193,18 @@ static enum tally_err find_rollback(struct inquiry *inquiry, const struct tally_
     return err;
 }
 
-/* A deprecation does not change the verdict, so the policy must see it. Moving an alias to an
- * artifact that has served is a rollback. */
+/* Moving an alias to an artifact that has served is a rollback, too. */
+static bool is_rollback(const struct event *event, const struct verdict *verdict)
+{
+    if (event->type == EVENT_ALIAS_SET) return verdict->service.index != 0;
+    return event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
+}
+
+/* A deprecation does not change the verdict, so the policy must see it. */
 static bool builds_on_deprecated(const struct event *event, const struct verdict *verdict,
                                  const struct facts *facts)
 {
-    if (facts->governance.level < LEVEL_EVIDENCE ||
-        event->type == EVENT_DEPLOYMENT_ROLLED_BACK ||
-        (event->type == EVENT_ALIAS_SET && verdict->service.index != 0))
-        return false;
+    if (facts->governance.level < LEVEL_EVIDENCE || is_rollback(event, verdict)) return false;
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct concern *concern = &verdict->concerns.items[i];
 
@@ -243,7 +253,8 @@ static enum tally_err gather_verdict(const struct event *event, struct facts *fa
     err = usage_describe(&verdict.concerns, USAGE_SEES_NONE, facts);
     if (builds_on_deprecated(event, &verdict, facts))
         facts->usage.base = POLICY_INPUT_DEPRECATED;
-    return err == TALLY_OK && !back ? gather_tier(&inquiry, &verdict.concerns, facts) : err;
+    if (err != TALLY_OK || back) return err;
+    return gather_tier(&inquiry, &verdict.concerns, facts);
 }
 
 /* From feature level 4 on, the policy sees the tier and kind of a monitored version, so that
@@ -293,9 +304,8 @@ enum tally_err deployments_gather(const struct event *event, struct facts *facts
         !(sets || deployments_judged(event->type)))
         return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY) return gather_verdict(event, facts);
-    if (facts->governance.level < LEVEL_STATUS_PROOFS ||
-        (sets && event->environment[0] == '\0'))
-        return TALLY_OK;
+    if (facts->governance.level < LEVEL_STATUS_PROOFS) return TALLY_OK;
+    if (sets && event->environment[0] == '\0') return TALLY_OK;
     return deployed_gather(event, facts);
 }
 

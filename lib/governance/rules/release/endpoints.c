@@ -60,7 +60,8 @@ static enum tally_err apply_item(const struct entries *entries, const char *endp
     if (name == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = in_use_observe(entries, root, name, endpoint, serves, &changed);
 
-    return err == TALLY_OK && changed ? mark_versions(entries, root, environment, serves) : err;
+    if (err != TALLY_OK || !changed) return err;
+    return mark_versions(entries, root, environment, serves);
 }
 
 enum tally_err versions_in_use_change(const struct event *event, const struct facts *facts)
@@ -70,9 +71,8 @@ enum tally_err versions_in_use_change(const struct event *event, const struct fa
         registers ? &facts->registration.root : &event->transition.manifest_root;
     struct names environments;
 
-    if (facts->governance.level < LEVEL_EVIDENCE ||
-        (!registers && event->type != EVENT_STAGE_TRANSITIONED))
-        return TALLY_OK;
+    if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    if (!registers && event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
     enum tally_err err = in_use_observed(facts->entries, root, &environments);
 
     for (uint32_t i = 0; i < environments.count && err == TALLY_OK; i++)
@@ -182,6 +182,13 @@ static enum tally_err count_live(struct facts *facts, const struct served *item,
                            : err;
 }
 
+static bool has_root_and_label(const struct served *item, const struct tally_hash *root,
+                               const char *label)
+{
+    if (root != NULL && !hash_equal(root, &item->manifest_root)) return false;
+    return label == NULL || strcmp(label, served_label(item)) == 0;
+}
+
 /* Remove the items in this state that have this root and this label (served_label()); NULL
  * matches any. */
 static enum tally_err remove_items(struct facts *facts, enum served_how how,
@@ -194,8 +201,7 @@ static enum tally_err remove_items(struct facts *facts, enum served_how how,
     for (uint32_t i = 0; i < endpoint->count && err == TALLY_OK; i++) {
         const struct served item = endpoint->items[i];
 
-        if (item.how == how && (root == NULL || hash_equal(root, &item.manifest_root)) &&
-            (label == NULL || strcmp(label, served_label(&item)) == 0))
+        if (item.how == how && has_root_and_label(&item, root, label))
             err = count_live(facts, &item, -1);
         else
             endpoint->items[kept++] = item;
@@ -430,9 +436,10 @@ static enum tally_err index_deployed(const struct facts *facts, const struct eve
         if (past == ENDPOINT_PAST_UNKNOWN || item->index == facts->govern->index)
             err = candidate_lists_deploy(facts, path, item);
     }
-    if (err != TALLY_OK || past == ENDPOINT_DEPLOYED ||
-        (past == ENDPOINT_NEVER_DEPLOYED && !has_deployed))
-        return err;
+    if (err != TALLY_OK) return err;
+    /* The index is written only if it changes. */
+    if (past == ENDPOINT_DEPLOYED) return TALLY_OK;
+    if (past == ENDPOINT_NEVER_DEPLOYED && !has_deployed) return TALLY_OK;
     has_deployed |= mismatch_head_has_moved(&facts->facts.subject); /* before this event */
     err = endpoint_index_environment(entries, path, &environment);
     if (err != TALLY_OK) return err;

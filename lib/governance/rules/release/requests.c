@@ -253,13 +253,15 @@ enum tally_err requests_gather_named(const struct event *event, struct facts *fa
         request_get(facts->entries, &event->transition.request, &found, request);
 
     facts->facts.stage.request = DECIDE_REQUEST_ABSENT;
-    if (err != TALLY_OK || !found || !facts->subject_found ||
-        request->list != facts->subject.list)
-        return err;
+    if (err != TALLY_OK || !found) return err;
+    if (!facts->subject_found || request->list != facts->subject.list) return TALLY_OK;
     err = requests_end(facts->govern, facts->governance.level, event->subject, request, &end);
-    facts->facts.stage.request = end == REQUEST_END_NONE     ? DECIDE_REQUEST_OPEN
-                                 : end == REQUEST_END_POLICY ? DECIDE_REQUEST_OTHER
-                                                             : DECIDE_REQUEST_OVER;
+    if (end == REQUEST_END_NONE)
+        facts->facts.stage.request = DECIDE_REQUEST_OPEN;
+    else if (end == REQUEST_END_POLICY)
+        facts->facts.stage.request = DECIDE_REQUEST_OTHER;
+    else
+        facts->facts.stage.request = DECIDE_REQUEST_OVER;
     return err;
 }
 

@@ -17,8 +17,8 @@
 
 static bool is_over(const struct request *request, uint64_t now_ms)
 {
-    return request->state != REQUEST_OPEN ||
-           (request->expires_ms != 0 && now_ms >= request->expires_ms);
+    if (request->state != REQUEST_OPEN) return true;
+    return request->expires_ms != 0 && now_ms >= request->expires_ms;
 }
 
 /* The name of the request that an event names, possibly by the hash of a repetition. Zeros if
@@ -93,8 +93,15 @@ static bool may_withdraw(const struct event *event, const struct facts *facts)
             asked) != 0;
 }
 
-/* The event names a request or a vote, which its author can withdraw. From feature level 6 on,
- * whoever could withdraw the approval can also close the request for it. */
+/* From feature level 6 on, whoever could withdraw the approval can also close the request for
+ * it. */
+static bool may_close_request(const struct event *event, const struct facts *facts)
+{
+    if (facts->governance.level < LEVEL_APPLICATIONS) return false;
+    return facts->withdraws == WITHDRAWS_REQUEST && may_withdraw(event, facts);
+}
+
+/* The event names a request or a vote, which its author can withdraw. */
 static enum tally_err gather_withdrawn(const struct event *event, struct facts *facts)
 {
     enum request_end end = REQUEST_END_NONE;
@@ -118,19 +125,16 @@ static enum tally_err gather_withdrawn(const struct event *event, struct facts *
         if (err == TALLY_OK) err = retracted_get(facts->entries, hash, &retracted, NULL);
     }
     stage->request = DECIDE_REQUEST_ABSENT;
-    if (err != TALLY_OK || !found || !facts->subject_found ||
-        facts->request.list != facts->subject.list)
-        return err;
+    if (err != TALLY_OK || !found) return err;
+    if (!facts->subject_found || facts->request.list != facts->subject.list) return TALLY_OK;
     if (facts->governance.level >= LEVEL_EVIDENCE)
         err = requests_end(facts->govern, facts->governance.level, event->subject,
                            &facts->request, &end);
-    stage->request = retracted || end == REQUEST_END_SUPERSEDED ||
-                             is_over(&facts->request, facts->facts.time_ms)
-                         ? DECIDE_REQUEST_OVER
-                         : DECIDE_REQUEST_OPEN;
-    stage->own = bytes_equal(by, text_bytes(event->actor)) ||
-                 (facts->governance.level >= LEVEL_APPLICATIONS &&
-                  facts->withdraws == WITHDRAWS_REQUEST && may_withdraw(event, facts));
+    const bool has_ended = retracted || end == REQUEST_END_SUPERSEDED ||
+                           is_over(&facts->request, facts->facts.time_ms);
+
+    stage->request = has_ended ? DECIDE_REQUEST_OVER : DECIDE_REQUEST_OPEN;
+    stage->own = bytes_equal(by, text_bytes(event->actor)) || may_close_request(event, facts);
     return err;
 }
 
@@ -217,7 +221,9 @@ static enum tally_err gather_step(const struct event *event, struct facts *facts
 
     if (err == TALLY_OK)
         err = stage_get(entries, event->subject, text_bytes(event->environment), &facts->stage);
-    facts->facts.stage.stage_same = (renewable || !facts->stage.approved) &&
+    const bool can_be_approved = renewable || !facts->stage.approved;
+
+    facts->facts.stage.stage_same = can_be_approved &&
                                     strcmp(payload->from_stage, STAGE_REGISTERED) == 0 &&
                                     strcmp(payload->to_stage, STAGE_APPROVED) == 0;
     return err;
@@ -279,9 +285,9 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
         deny_if(failures, !stage->environment_known, RULE_ENVIRONMENT_ABSENT);
         deny_if(failures, !stage->stage_same, RULE_STAGE_OTHER);
     }
-    deny_if(failures, (asks || moves || approves) && !stage->policy_same, RULE_POLICY_OTHER);
-    deny_if(failures, (asks && !stage->evidence_known) || stage->evidence_fallen,
-            RULE_EVIDENCE_ABSENT);
+    if (asks || moves || approves) deny_if(failures, !stage->policy_same, RULE_POLICY_OTHER);
+    deny_if(failures, asks && !stage->evidence_known, RULE_EVIDENCE_ABSENT);
+    deny_if(failures, stage->evidence_fallen, RULE_EVIDENCE_ABSENT);
     deny_if(failures, stage->vote_void, RULE_VOTE_VOID);
     deny_if(failures, approves && stage->approvals_full, RULE_APPROVAL_LIMIT);
     deny_if(failures, moves && !stage->approvals_known, RULE_APPROVAL_ABSENT);

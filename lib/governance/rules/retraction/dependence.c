@@ -84,8 +84,9 @@ static enum tally_err add_claimants(const struct entries *entries,
 
         err = registration_get(entries, subjects.items[i], &subject);
         if (err != TALLY_OK || registration_counts(&subject)) continue;
-        if (subject.index < item->registration.index ||
-            (item->what == ITEM_VERSION && subject.kind != 0))
+        const bool both_are_versions = item->what == ITEM_VERSION && subject.kind != 0;
+
+        if (subject.index < item->registration.index || both_are_versions)
             err = names_add(entries->arena, claimants, subjects.items[i]);
         else if (item->what == ITEM_DATA && contains(item, &subject))
             err = names_add(entries->arena, newer, subjects.items[i]);
@@ -218,6 +219,13 @@ static enum tally_err depend_if_class_refused(struct facts *facts, const char *c
     return authorisation_add_record(facts, claimed.items[0].registration.retracted_index);
 }
 
+static bool makes_untraced(const struct inquiry *inquiry, const struct provenance *claimed,
+                           const struct provenance *own)
+{
+    return ancestry_untraced(inquiry, claimed) != NULL &&
+           ancestry_untraced(inquiry, own) == NULL;
+}
+
 /* A higher tier matters under any policy, because the voters saw the lower one. */
 static enum tally_err depend_if_stricter(struct facts *facts, const char *claimant)
 {
@@ -232,12 +240,12 @@ static enum tally_err depend_if_stricter(struct facts *facts, const char *claima
     if (err != TALLY_OK) return err;
     const struct provenance_item *subject = claimed.provenance.items;
     const bool has_ancestors = view.ancestors_count > facts->view.view.ancestors_count;
+    const bool passes_tier_on = subject->what == ITEM_VERSION || has_ancestors;
 
-    if ((subject->what == ITEM_VERSION || has_ancestors) && !is_stricter) {
+    if (passes_tier_on && !is_stricter) {
         err = ancestry_applied_tier(&inquiry, &claimed, &tier);
         is_stricter = tier > (uint8_t)facts->view.view.tier ||
-                      (ancestry_untraced(&inquiry, &claimed.provenance) != NULL &&
-                       ancestry_untraced(&inquiry, &facts->usage.provenance) == NULL);
+                      makes_untraced(&inquiry, &claimed.provenance, &facts->usage.provenance);
     }
     if (err != TALLY_OK || !is_stricter) return err;
     return authorisation_add_record(facts, subject->registration.retracted_index);
@@ -249,9 +257,9 @@ enum tally_err retraction_dependence_gather(const struct event *event, struct fa
     const struct decide_governed *governed = &facts->facts.governed;
     struct names claimants = {.count = 0}, newer = {.count = 0};
 
-    if (facts->governance.level < LEVEL_AGEING || event->type != EVENT_STAGE_TRANSITIONED ||
-        governed->policy == NULL || governed->too_many || !facts->usage.known)
-        return TALLY_OK;
+    if (facts->governance.level < LEVEL_AGEING) return TALLY_OK;
+    if (event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
+    if (governed->policy == NULL || governed->too_many || !facts->usage.known) return TALLY_OK;
     struct key_owners *of_keys =
         arena_zalloc(facts->entries->arena, provenance->keys_count, sizeof *of_keys);
     enum tally_err err = of_keys == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

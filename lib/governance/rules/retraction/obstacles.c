@@ -181,9 +181,10 @@ static enum tally_err mark_reached(struct arena *arena, const struct catalogue *
         has_grown = false;
         for (uint32_t i = 0; i < catalogue->count && err == TALLY_OK; i++) {
             const struct catalogued *each = &catalogue->items[i];
+            const bool may_have_base = has_base && each->registration.hosted != NULL;
 
             if (marks[i]) continue;
-            marks[i] = (has_base && each->registration.hosted != NULL) ||
+            marks[i] = may_have_base ||
                        catalogued_is_among(each, each->registration.keys.count, &contents) ||
                        has_marked_input(catalogue, marks, &each->registration.inputs);
             if (!marks[i]) continue;

@@ -223,7 +223,8 @@ static enum tally_err put_content(struct rebuild *rebuild, struct rebuilt_conten
         return TALLY_OK;
     const enum tally_err err = content_put(rebuild->entries, &content->key, next);
 
-    return err != TALLY_OK || keeps_claims ? err : note_change(rebuild, &content->key);
+    if (err != TALLY_OK || keeps_claims) return err;
+    return note_change(rebuild, &content->key);
 }
 
 static enum tally_err rebuild_contents(struct rebuild *rebuild)
