@@ -1,7 +1,6 @@
 #include "review/document_view.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/count.h"
@@ -11,7 +10,6 @@
 #include "client/workflow/notes.h"
 #include "client/workflow/register/contents.h"
 #include "output/out.h"
-#include "review/people.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */
 
@@ -195,128 +193,4 @@ void document_view_show(FILE *out, const char *label, const struct document_view
         (void)fprintf(out, "%s in the document store (%s)\n", state_words[view->state], hash);
         break;
     }
-}
-
-/* ---- views that are kept as JSON ---- */
-
-struct json_t *document_view(const struct documents *store, const struct event_document *named,
-                             bool erased)
-{
-    struct arena *arena = NULL;
-
-    if (arena_open(0, &arena) != TALLY_OK) return NULL;
-    json_t *object = document_view_json(document_view_read(store, named, erased, arena));
-
-    arena_close(arena);
-    return object;
-}
-
-void document_view_print(FILE *out, const char *label, const struct json_t *view,
-                         size_t lines_max)
-{
-    struct document_view typed = {.role = out_text_in(view, "role"),
-                                  .state = state_named(out_text_in(view, "state")),
-                                  .text = out_text_or_null(view, "text"),
-                                  .truncated = out_true_in(view, "truncated")};
-
-    (void)out_hash_in(view, "hash", &typed.hash);
-    document_view_show(out, label, &typed, lines_max);
-}
-
-/* ---- names --------------------------------------------------------------------------- */
-
-/* Finds the next principal/<id> at or after `from` that is a word of its own in `text`. */
-static const char *find_principal(const char *text, const char *from,
-                                  char ret_principal[LIMIT_SUBJECT_SIZE + 1])
-{
-    static const char prefix[] = "principal/";
-
-    for (const char *at = strstr(from, prefix); at != NULL; at = strstr(at + 1, prefix)) {
-        const size_t id =
-            strspn(at + strlen(prefix), "abcdefghijklmnopqrstuvwxyz0123456789._-");
-        const size_t size = strlen(prefix) + id;
-
-        if ((at > text && strchr(" :,(", at[-1]) == NULL) || at[size] == '/' ||
-            size > LIMIT_SUBJECT_SIZE)
-            continue;
-        (void)snprintf(ret_principal, LIMIT_SUBJECT_SIZE + 1, "%.*s", (int)size, at);
-        if (event_subject_kind(ret_principal, NULL) == SUBJECT_PRINCIPAL) return at;
-    }
-    return NULL;
-}
-
-typedef void string_visit(json_t *string, json_t *context);
-
-/* Visits the strings of a value, except for the texts of documents and of a diff. */
-static void each_string(json_t *value, string_visit *visit, json_t *context)
-{
-    const char *key;
-    json_t *member;
-
-    if (json_is_string(value)) visit(value, context);
-    JSON_EACH (value, item) each_string(item, visit, context);
-    json_object_foreach(value, key, member)
-    {
-        const bool is_text = strcmp(key, "text") == 0 && json_object_get(value, "role") != NULL;
-        const bool is_diff = json_object_get(value, "weights") != NULL &&
-                             workflow_word_in("files weights hosted", key);
-
-        if (!is_text && !is_diff) each_string(member, visit, context);
-    }
-}
-
-static void collect_people(json_t *string, json_t *people)
-{
-    const char *text = json_string_value(string);
-    char principal[LIMIT_SUBJECT_SIZE + 1];
-
-    for (const char *at = text; (at = find_principal(text, at, principal)) != NULL; at++)
-        out_put(people, principal, json_null());
-}
-
-const char *document_view_name(struct naming_index *index, const struct documents *store,
-                               const char *principal, char ret_name[NAMES_SIZE_MAX + 1])
-{
-    return people_name_state_word(people_name_read(index, store, principal, ret_name));
-}
-
-struct json_t *document_view_names(struct naming_index *index, const struct documents *store,
-                                   const struct json_t *value)
-{
-    json_t *people = json_object(), *names = json_object(), *unused;
-    char name[NAMES_SIZE_MAX + 1];
-    const char *principal;
-
-    if (store != NULL) each_string((json_t *)value, collect_people, people);
-    json_object_foreach(people, principal, unused)
-    {
-        if (strcmp(document_view_name(index, store, principal, name), "present") == 0)
-            out_put(names, principal, json_string(name));
-    }
-    json_decref(people);
-    return names;
-}
-
-static void put_names(json_t *string, json_t *names)
-{
-    char principal[LIMIT_SUBJECT_SIZE + 1], shown[NAMES_SHOWN_SIZE], *named = NULL;
-    const char *text = json_string_value(string), *from = text;
-    size_t size;
-    FILE *to = open_memstream(&named, &size);
-
-    if (to == NULL) return;
-    for (const char *at; (at = find_principal(text, from, principal)) != NULL;) {
-        const char *name = out_text_or_null(names, principal);
-
-        (void)fprintf(to, "%.*s%s", (int)(at - from), from, names_show(principal, name, shown));
-        from = at + strlen(principal);
-    }
-    (void)fputs(from, to);
-    if (fclose(to) == 0 && from != text) (void)json_string_set(string, named);
-    free(named);
-}
-
-void document_view_rename(struct json_t *value, const struct json_t *names)
-{
-    if (json_object_size(names) > 0) each_string(value, put_names, (json_t *)names);
 }

@@ -6,8 +6,7 @@
 #include <stdio.h>
 
 #include "client/documents/documents.h"
-#include "client/read/names.h"
-#include "ledger/views/naming.h"
+#include "formats/event/event_documents.h"
 
 struct json_t;
 
@@ -54,23 +53,5 @@ struct json_t *document_views_json(const struct document_views *views);
  * begin with "| ", so that they cannot pass for the program's own output. */
 void document_view_show(FILE *out, const char *label, const struct document_view *view,
                         size_t lines_max);
-
-/* Read and print a view for a caller that keeps it as JSON. */
-struct json_t *document_view(const struct documents *store, const struct event_document *named,
-                             bool erased);
-void document_view_print(FILE *out, const char *label, const struct json_t *view,
-                         size_t lines_max);
-
-/* Read a principal's name from the store, which may be NULL. Returns "present", or else "none",
- * "erased" or "unavailable" (the document is missing or is no valid name). */
-const char *document_view_name(struct naming_index *index, const struct documents *store,
-                               const char *principal, char ret_name[NAMES_SIZE_MAX + 1]);
-/* Return a new object that maps each principal/<id> in a string of `value` to its name, if that
- * is present. The texts of documents are not searched. */
-struct json_t *document_view_names(struct naming_index *index, const struct documents *store,
-                                   const struct json_t *value);
-/* Rewrite those strings for people, so that each principal of `names` (principal/<id> -> name)
- * reads "Ada Example (p7f3)". The value of an option, as in --subject=principal/p7f3, stays. */
-void document_view_rename(struct json_t *value, const struct json_t *names);
 
 #endif

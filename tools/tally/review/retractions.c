@@ -2,6 +2,7 @@
 
 #include "base/fail.h"
 #include "base/text/text.h"
+#include "formats/event/erasure_index.h"
 #include "governance/state/subject.h"
 #include "ledger/views/retracted_copies.h"
 #include "review/dossier_work.h"
