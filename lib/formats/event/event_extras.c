@@ -65,17 +65,15 @@ enum tally_err event_extras_read(const struct event *event, struct event_extras 
     return err;
 }
 
-/* ---- searching ---- */
+/* ---- texts ---- */
 
-struct payload_search {
-    event_text_test *test;
-    const void *context;
-    bool found;
+struct text_visitor {
+    event_text_fn *visit;
+    void *context;
 };
 
-/* Returns a value as the search tests it, or NULL if it is not tested. */
-static const char *searched_text(enum field_form form, const void *value,
-                                 char hex[OUT_HEX_SIZE])
+/* Returns NULL for a value that is not visited. */
+static const char *value_text(enum field_form form, const void *value, char hex[OUT_HEX_SIZE])
 {
     switch (form) {
     case FORM_HASH:
@@ -95,33 +93,29 @@ static const char *searched_text(enum field_form form, const void *value,
     }
 }
 
-static void search_value(const struct event_field *field, const void *value, void *context)
+static void visit_value(const struct event_field *field, const void *value, void *context)
 {
-    struct payload_search *search = context;
+    const struct text_visitor *visitor = context;
     char hex[OUT_HEX_SIZE];
+    const char *text = value_text(field->form, value, hex);
 
-    if (search->found) return;
-    const char *text = searched_text(field->form, value, hex);
-
-    if (text != NULL && text[0] != '\0') search->found = search->test(search->context, text);
+    if (text != NULL && text[0] != '\0') visitor->visit(visitor->context, text);
 }
 
-enum tally_err event_payload_search(const struct event *event, event_text_test *test,
-                                    const void *context, bool *ret_found)
+enum tally_err event_payload_texts(const struct event *event, event_text_fn *visit,
+                                   void *context)
 {
-    struct payload_search search = {.test = test, .context = context};
+    struct text_visitor visitor = {visit, context};
     struct arena *arena = NULL;
 
-    *ret_found = false;
     if (event_type_info(event->type) == NULL) return TALLY_OK;
     const Tally__Event *message = unpack(event, &arena);
     const enum tally_err err = message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     if (message != NULL) /* the payloads share one pointer */
-        event_fields_visit(message->ledger_genesis, event_payload(event->type), search_value,
-                           &search);
+        event_fields_visit(message->ledger_genesis, event_payload(event->type), visit_value,
+                           &visitor);
     arena_close(arena);
-    *ret_found = search.found;
     return err;
 }
 

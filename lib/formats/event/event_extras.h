@@ -24,12 +24,12 @@ struct event_extras {
 TALLY_NODISCARD enum tally_err event_extras_read(const struct event *event,
                                                  struct event_extras *ret_extras);
 
-typedef bool event_text_test(const void *context, const char *text);
-/* Find out whether `test` accepts a text at any depth of the payload. A value of 32 bytes is
- * tested in hexadecimal. A truncated event has no payload. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err event_payload_search(const struct event *event,
-                                                    event_text_test *test, const void *context,
-                                                    bool *ret_found);
+/* Receives a text, which is valid during the call. */
+typedef void event_text_fn(void *context, const char *text);
+/* Visit the texts at any depth of the payload that are not empty, and its values of 32 bytes in
+ * hexadecimal. A truncated event has no payload. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err event_payload_texts(const struct event *event,
+                                                   event_text_fn *visit, void *context);
 
 /* Return the static name that a value has in proto/event.proto, such as
  * "MONITORING_KIND_DRIFT". The value must come from a decoded event. */

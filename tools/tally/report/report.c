@@ -17,8 +17,6 @@
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event_inputs.h"
-#include "formats/event/json/event_describe.h"
-#include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "log/recoveries.h"
@@ -210,19 +208,6 @@ enum tally_err report_history_add(struct history *history, struct arena *arena,
                         (struct history_event){.index = copy.record.index,
                                                .time_ms = copy.record.time_ms,
                                                .event = copy.event});
-}
-
-json_t *report_payload(const struct replay_item *item)
-{
-    if (item->record.event.cut) return json_object();
-    struct region *scratch = region_open();
-    json_t *event = event_json_tree(item->record.event.event, region_arena(scratch));
-    json_t *payload = json_incref(json_object_get(event, event_payload_name(item->event.type)));
-
-    if (event != NULL && payload == NULL) payload = json_object();
-    json_decref(event);
-    region_close(scratch);
-    return payload;
 }
 
 /* ---- keys and policies ---- */

@@ -214,9 +214,6 @@ bool report_allowed(const struct replay_item *item); /* is it an event that was 
 /* Is this record in report->adverse? */
 bool report_is_adverse(const struct report *report, uint64_t index);
 
-/* Return an event's payload as JSON. NULL: out of memory. */
-struct json_t *report_payload(const struct replay_item *item);
-
 /* Append a copy of a row, which is the structure of the kind's layout. Errors, here and below:
  * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_add(struct report *report, const void *row);

@@ -32,9 +32,26 @@ static bool belongs(const struct report_scope *scope, const char *text)
     return text_is_below(text, scope->subject) || report_scope_knows(scope, text);
 }
 
-static bool text_belongs(const void *scope, const char *text)
+struct payload_search {
+    const struct report_scope *scope;
+    bool found;
+};
+
+static void search_text(void *context, const char *text)
 {
-    return belongs(scope, text);
+    struct payload_search *search = context;
+
+    if (!search->found) search->found = belongs(search->scope, text);
+}
+
+/* Does the payload name something in the scope? One that cannot be read may do so. */
+static bool may_name(const struct report_scope *scope, const struct replay_item *item)
+{
+    struct payload_search search = {.scope = scope};
+
+    if (item->record.event.cut) return true;
+    if (event_payload_texts(&item->event, search_text, &search) != TALLY_OK) return true;
+    return search.found;
 }
 
 /* Is it the scope of the environment with this name? */
@@ -53,11 +70,7 @@ static bool is_about(const struct report_scope *scope, const struct replay_item 
     if (of_model && text_is_below(event->subject, "model")) return false; /* another model */
     if (!of_model && event->environment != NULL && event->environment[0] != '\0')
         return strcmp(event->environment, strchr(scope->subject, '/') + 1) == 0;
-    if (item->record.event.cut) return true; /* its payload is unknown */
-    bool named = false;
-
-    if (event_payload_search(event, text_belongs, scope, &named) != TALLY_OK) return true;
-    return named;
+    return may_name(scope, item);
 }
 
 /* Adds a subject or a hash in hexadecimal. `needs`, unless it is NULL, gets the records that

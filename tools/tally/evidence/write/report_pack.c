@@ -4,7 +4,6 @@
  * --environment matches. It adds the records on which the answers of `tally check` depend,
  * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
  * policies that these records refer to. pack_choice.c decides which records may be omitted. */
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +15,7 @@
 #include "crypto/hash.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
+#include "formats/event/event_extras.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/registration.h"
 #include "governance/state/subject.h"
@@ -208,19 +208,16 @@ static void choose_event(struct pack_work *work, const struct tally_hash *hash)
         pack_choose(work, position.index);
 }
 
-/* Selects every event and subject that a payload names at any depth. */
-static void choose_all(struct pack_work *work, const json_t *value)
+/* Selects the event or the subject that a text of a payload names. */
+static void choose_named(void *context, const char *text)
 {
-    const char *text = json_string_value(value), *key;
+    struct pack_work *work = context;
     struct tally_hash hash;
-    json_t *member;
 
-    if (text != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
+    if (bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
         choose_event(work, &hash);
-    else if (text != NULL && event_subject_kind(text, NULL) != SUBJECT_NONE)
+    else if (event_subject_kind(text, NULL) != SUBJECT_NONE)
         pack_choose_subject(work, text);
-    JSON_EACH (value, element) choose_all(work, element);
-    json_object_foreach((json_t *)value, key, member) choose_all(work, member);
 }
 
 /* Select the records about the signing keys, their owners and any compromise, and the
@@ -273,17 +270,13 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
     const struct event *event = &item.event;
 
     if (!pack_work_read(work, work->records[position], work->item, &item)) return;
-    json_t *payload = report_payload(&item);
-
-    if (payload == NULL) work->err = TALLY_E_NO_MEMORY;
     work->about[position] = region_strdup(work->report->region, event->subject);
     for (uint32_t i = 0; i < event->refs_count; i++)
         choose_event(work, &event->refs[i].event_hash);
     /* The chain of successors would lead to every later version of a model. */
     if (event->type != EVENT_VERSION_DEPRECATED ||
         text_same(work->report->subject, event->subject))
-        choose_all(work, payload);
-    json_decref(payload);
+        (void)pack_work_ok(work, event_payload_texts(event, choose_named, work));
     /* The run that produced a version, or the recipe that approved one. */
     if (event->type == EVENT_VERSION_REGISTERED ? subject_run(event, subject)
                                                 : report_recipe(event, subject))
