@@ -67,7 +67,6 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
-    json_decref(report->filters);
     json_decref(report->recoveries);
     naming_free(&report->documents.naming);
     spool_close(&report->rows);

@@ -102,7 +102,6 @@ struct report {
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
     struct model_filter_options filter_options; /* of the inventory */
-    struct json_t *filters;                     /* the same, for the coverage; or NULL */
     bool csv;                                   /* print CSV in place of text */
     const char *trust_file;                     /* that the source is opened with, or NULL */
     const char *mirror;                         /* the folder of --state, or NULL */

@@ -71,6 +71,14 @@ static json_t *json_cosigners(const struct source *source)
     return list;
 }
 
+static json_t *json_filters(const struct model_filter_options *given)
+{
+    return json_pack("{s:s*, s:o*, s:s*, s:s*, s:s*, s:s*, s:s*}", "owner", given->owner,
+                     "attention", given->attention ? json_true() : NULL, "name", given->name,
+                     "tier", given->tier, "data_class", given->data_class, "serving",
+                     given->serving, "incidents", given->incidents);
+}
+
 static json_t *json_covers(const struct report *report, const struct source *source,
                            const struct audit_result *result)
 {
@@ -95,7 +103,8 @@ static json_t *json_covers(const struct report *report, const struct source *sou
 
     out_put(covers, "current", json_boolean(source_is_current(source)));
     (void)json_object_set(covers, "recoveries", report->recoveries);
-    if (report->filters != NULL) (void)json_object_set(covers, "filters", report->filters);
+    if (report->kind == &report_inventory)
+        out_put(covers, "filters", json_filters(&report->filter_options));
     if (report->mirror != NULL) {
         out_put(covers, "state", json_string(report->mirror));
         out_put(covers, "resumed", out_json_number(result->resumed));
@@ -125,22 +134,30 @@ static void print_verified(const struct report *report, const struct audit_resul
                   result->resumed > 0 ? "that state and the new records" : "every record");
 }
 
+static void add_filter(struct row_texts *pairs, const char *name, const char *value,
+                       struct region *region)
+{
+    if (value == NULL) return;
+    char *pair = region_printf(region, "%s=%s", name, row_shorten(value, region));
+
+    (void)inert_copy(text_bytes(pair), false, pair);
+    REGION_APPEND(region, pairs->items, pairs->count, pair);
+}
+
 static void print_filters(const struct report *report, FILE *to)
 {
-    const char *name;
-    json_t *filter;
+    const struct model_filter_options *given = &report->filter_options;
+    struct region *region = report->region;
+    struct row_texts pairs = {.count = 0};
 
-    if (json_object_size(report->filters) == 0) return;
-    (void)fputs("only      ", to);
-    json_object_foreach(report->filters, name, filter)
-    {
-        const char *given = json_is_string(filter) ? json_string_value(filter) : "true";
-        char *value = region_strdup(report->region, row_shorten(given, report->region));
-
-        (void)inert_copy(text_bytes(value), false, value);
-        (void)fprintf(to, " %s=%s", name, value);
-    }
-    (void)fputc('\n', to);
+    add_filter(&pairs, "owner", given->owner, region);
+    if (given->attention) add_filter(&pairs, "attention", "true", region);
+    add_filter(&pairs, "name", given->name, region);
+    add_filter(&pairs, "tier", given->tier, region);
+    add_filter(&pairs, "data_class", given->data_class, region);
+    add_filter(&pairs, "serving", given->serving, region);
+    add_filter(&pairs, "incidents", given->incidents, region);
+    if (pairs.count > 0) (void)fprintf(to, "only       %s\n", row_texts_join(&pairs, region));
 }
 
 /* Prints the coverage after the rows. CSV has no field for it, so there it goes to standard

@@ -87,12 +87,7 @@ static enum tally_err read_scope(struct cli *cli, enum event_subject_kind kind, 
 
 static enum tally_err read_filters(struct cli *cli, struct report *report)
 {
-    static const char *const names[][2] = {/* option, member */
-                                           {"name", "name"},
-                                           {"tier", "tier"},
-                                           {"data-class", "data_class"},
-                                           {"serving", "serving"},
-                                           {"incidents", "incidents"}};
+    static const char *const texts[] = {"name", "tier", "data-class", "serving", "incidents"};
     const char *owner = cli_text(cli, "owner");
     char subject[LIMIT_SUBJECT_SIZE + 1];
     const enum tally_err err =
@@ -110,14 +105,11 @@ static enum tally_err read_filters(struct cli *cli, struct report *report)
         .incidents = cli_text(cli, "incidents"),
         .attention = cli_flag(cli, "attention"),
     };
-    report->filters = json_pack("{s:s*, s:o*}", "owner", owner == NULL ? NULL : subject,
-                                "attention", cli_flag(cli, "attention") ? json_true() : NULL);
-    for (size_t i = 0; i < COUNT(names); i++) {
-        const char *text = cli_text(cli, names[i][0]);
+    for (size_t i = 0; i < COUNT(texts); i++) {
+        const char *text = cli_text(cli, texts[i]);
 
-        if (text != NULL &&
-            json_object_set_new(report->filters, names[i][1], json_string(text)) != 0)
-            return cli_invalid(cli, "--%s is not valid UTF-8", names[i][0]);
+        if (text != NULL && !bytes_utf8(text, strlen(text)))
+            return cli_invalid(cli, "--%s is not valid UTF-8", texts[i]);
     }
     return TALLY_OK;
 }
