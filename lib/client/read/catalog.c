@@ -2,94 +2,146 @@
  * answers and deployments, so the number of queries grows by pages and not by versions. */
 #include "client/read/catalog.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
-#include <tally/workflow.h>
 
 #include "base/count.h"
 #include "base/fail.h"
-#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
 #include "client/read/search.h"
 #include "formats/event/event_values.h"
 #include "governance/policy/policy_words.h"
 
-struct catalog {
+struct reading {
     struct cluster cluster;
     struct tally_diag *diag;
     const char *subject, *environment; /* NULL: all */
-    bool of_version;
-    json_t *environments;      /* their names */
-    json_t *models, *versions; /* by subject, oldest first */
-    struct arena *arena;       /* scratch */
+    bool of_version;                   /* `subject` is a version */
+    struct catalog *catalog;
+    struct arena *arena;   /* holds the catalog */
+    struct arena *scratch; /* is reset for each rejection */
 };
 
-static enum tally_err stored(int status)
+bool catalog_has_open_request(const struct catalog_state *state)
 {
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return state->has_request && state->request.stuck == NULL;
 }
 
-/* NULL if the version or the environment is not listed. */
-static json_t *state_in(const json_t *row, const char *environment)
+const char *catalog_model_state(const struct catalog_model *model)
 {
-    return json_object_get(json_object_get(row, "environments"), environment);
+    return model->is_archived ? "archived" : "active";
 }
 
-static json_t *model_of(const struct catalog *catalog, const char *subject)
+/* Copies a text into the arena. NULL stays NULL. */
+static enum tally_err keep(struct arena *arena, const char *text, const char **ret_copy)
 {
-    return json_object_getn(catalog->models, subject,
-                            strlen("model/") + strcspn(subject + strlen("model/"), "/"));
+    *ret_copy = NULL;
+    if (text == NULL) return TALLY_OK;
+    *ret_copy = arena_strdup(arena, text);
+    return *ret_copy == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err add_name(struct arena *arena, struct catalog_names *names,
+                               const char *name)
+{
+    const char *copy = arena_strdup(arena, name);
+
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(arena, names->items, names->count, copy);
+}
+
+/* Copies the subject of the model that `subject` is, or is a version of. Returns `to`. */
+static const char *model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const size_t size = strlen("model/") + strcspn(subject + strlen("model/"), "/");
+
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s", (int)size, subject);
+    return to;
+}
+
+/* Returns NULL if the version or the environment is not listed. */
+static struct catalog_state *find_state(const struct reading *reading, const char *subject,
+                                        const char *environment)
+{
+    const struct catalog_version *version = MAP_GET(&reading->catalog->versions, subject);
+
+    if (version == NULL) return NULL;
+    for (size_t i = 0; i < version->states_count; i++)
+        if (text_same(version->states[i].environment, environment)) return &version->states[i];
+    return NULL;
 }
 
 /* ---- records ---- */
 
-/* Adds a row, with a copy of `state` for each environment, and releases `state`. */
-static enum tally_err add_row(const struct catalog *catalog, json_t *rows, const char *subject,
-                              json_t *row, json_t *state)
-{
-    json_t *states = json_object();
-    int status = 0;
-
-    JSON_EACH (catalog->environments, name)
-        status |= json_object_set_new(states, json_string_value(name), json_deep_copy(state));
-    json_decref(state);
-    status |= json_object_set_new(row, "environments", states);
-    return stored(status | json_object_set_new(rows, subject, row));
-}
-
 static enum tally_err take_environment(void *context, const struct history_event *item)
 {
-    const struct catalog *catalog = context;
+    const struct reading *reading = context;
     const char *name = text_last_segment(item->event.subject);
 
-    if (catalog->environment != NULL && strcmp(name, catalog->environment) != 0)
-        return TALLY_OK;
-    return stored(json_array_append_new(catalog->environments, json_string(name)));
+    if (reading->environment != NULL && !text_same(name, reading->environment)) return TALLY_OK;
+    return add_name(reading->arena, &reading->catalog->environments, name);
+}
+
+static enum tally_err add_model(const struct reading *reading, const char *subject)
+{
+    struct catalog *catalog = reading->catalog;
+    struct catalog_model *model = MAP_PUT(reading->arena, &catalog->models, subject);
+    struct catalog_summary *summaries =
+        arena_zalloc(reading->arena, catalog->environments.count, sizeof *summaries);
+
+    if (model == NULL || summaries == NULL) return TALLY_E_NO_MEMORY;
+    *model = (struct catalog_model){
+        .subject = map_key(model), .owner = "", .tier = "", .summaries = summaries};
+    return TALLY_OK;
 }
 
 static enum tally_err take_model(void *context, const struct history_event *item)
 {
-    const struct catalog *catalog = context;
+    const struct reading *reading = context;
     const struct event *event = &item->event;
     enum tally_err err = TALLY_OK;
 
-    if (event->type == EVENT_MODEL_CREATED)
-        err = add_row(catalog, catalog->models, event->subject,
-                      json_pack("{s:s, s:s, s:s, s:s, s:i}", "model", event->subject, "owner",
-                                "", "tier", "", "state", "active", "versions", 0),
-                      json_pack("{s:[], s:[]}", "approved", "must_stop"));
-    json_t *row = model_of(catalog, event->subject);
+    if (event->type == EVENT_MODEL_CREATED) err = add_model(reading, event->subject);
+    if (err != TALLY_OK) return err;
+    struct catalog_model *model = MAP_GET(&reading->catalog->models, event->subject);
 
+    if (model == NULL) return TALLY_OK; /* it was created after the models were read */
     if (event->type == EVENT_MODEL_ARCHIVED) {
-        out_set_text(row, "state", "archived");
-        return err;
+        model->is_archived = true;
+        return TALLY_OK;
     }
-    out_set_text(row, "owner", event->model.owner);
     if (event->model.tier != 0)
-        out_set_text(row, "tier", policy_word_text(POLICY_WORD_TIER, event->model.tier));
-    return err;
+        model->tier = policy_word_text(POLICY_WORD_TIER, event->model.tier);
+    if (text_or_null(event->model.owner) == NULL) return TALLY_OK;
+    return keep(reading->arena, event->model.owner, &model->owner);
+}
+
+static enum tally_err take_version(void *context, const struct history_event *item)
+{
+    const struct reading *reading = context;
+    struct catalog *catalog = reading->catalog;
+    const struct event *event = &item->event;
+    const struct event_artifact *artifact = event_artifact(event, "adapter");
+    const size_t count = catalog->environments.count;
+
+    if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
+    if (MAP_GET(&catalog->versions, event->subject) != NULL) return TALLY_OK;
+    if (artifact == NULL) return TALLY_E_MALFORMED;
+    struct catalog_version *version =
+        MAP_PUT(reading->arena, &catalog->versions, event->subject);
+    struct catalog_state *states = arena_zalloc(reading->arena, count, sizeof *states);
+
+    if (version == NULL || states == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < count; i++) states[i].environment = catalog->environments.items[i];
+    *version = (struct catalog_version){
+        .subject = map_key(version),
+        .manifest_root = artifact->manifest_root,
+        .registered_ms = item->time_ms,
+        .states = states,
+        .states_count = count,
+    };
+    return TALLY_OK;
 }
 
 static bool is_in_environment(void *request, const struct history_event *item)
@@ -97,12 +149,25 @@ static bool is_in_environment(void *request, const struct history_event *item)
     return strcmp(item->event.environment, ((const struct event *)request)->environment) == 0;
 }
 
+static enum tally_err put_rejection(const struct reading *reading, const struct event *event,
+                                    const char *environment)
+{
+    struct catalog_state *state = find_state(reading, event->subject, environment);
+    const char *cause = event_value_text(event->bytes, "cause", reading->scratch);
+
+    if (state == NULL) return TALLY_OK;
+    enum tally_err err = keep(reading->arena, event->actor, &state->rejection.by);
+
+    if (err == TALLY_OK) err = keep(reading->arena, cause, &state->rejection.cause);
+    state->has_rejection = true;
+    return err;
+}
+
 /* A rejection is reported until the version is next approved in that environment. */
 static enum tally_err take_rejection(void *context, const struct history_event *item)
 {
-    const struct catalog *catalog = context;
+    const struct reading *reading = context;
     const struct event *event = &item->event;
-    const json_t *row = json_object_get(catalog->versions, event->subject);
     const struct history_event *approval = NULL;
     struct history_event asked;
     const struct history_search later = {.subject = event->subject,
@@ -111,70 +176,51 @@ static enum tally_err take_rejection(void *context, const struct history_event *
                                          .accept = is_in_environment,
                                          .context = &asked.event};
 
-    arena_reset(catalog->arena);
-    enum tally_err err = history_event(catalog->cluster, history_answered(event),
-                                       catalog->arena, &asked, catalog->diag);
+    arena_reset(reading->scratch);
+    enum tally_err err = history_event(reading->cluster, history_answered(event),
+                                       reading->scratch, &asked, reading->diag);
 
-    if (err != TALLY_OK || asked.event.type != EVENT_APPROVAL_REQUESTED)
-        return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    err = search_first(catalog->cluster, &later, catalog->arena, &approval, catalog->diag);
-    if (err == TALLY_OK && approval == NULL)
-        (void)json_object_set_new(
-            state_in(row, asked.event.environment), "rejection",
-            json_pack("{s:s, s:s*}", "by", event->actor, "cause",
-                      event_value_text(event->bytes, "cause", catalog->arena)));
-    return err;
+    if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
+    if (err != TALLY_OK || asked.event.type != EVENT_APPROVAL_REQUESTED) return err;
+    err = search_first(reading->cluster, &later, reading->scratch, &approval, reading->diag);
+    if (err != TALLY_OK || approval != NULL) return err;
+    return put_rejection(reading, event, asked.event.environment);
 }
 
-static enum tally_err take_version(void *context, const struct history_event *item)
-{
-    const struct catalog *catalog = context;
-    const struct event *event = &item->event;
-    const json_t *row = json_object_get(catalog->versions, event->subject);
-
-    if (event->type != EVENT_VERSION_REGISTERED || row != NULL) return TALLY_OK;
-    const struct event_artifact *artifact = event_artifact(event, "adapter");
-
-    if (artifact == NULL) return TALLY_E_MALFORMED;
-    return add_row(catalog, catalog->versions, event->subject,
-                   json_pack("{s:s, s:s, s:o}", "version", event->subject, "manifest_root",
-                             OUT_HEX(artifact->manifest_root.bytes), "registered",
-                             out_json_time(item->time_ms)),
-                   json_pack("{s:[]}", "serving"));
-}
-
-static enum tally_err scan(struct catalog *catalog, const char *subject, uint32_t type,
+static enum tally_err scan(struct reading *reading, const char *subject, uint32_t type,
                            history_visit *visit)
 {
     const struct tally_log_query query = {.subject = subject, .type = type};
 
-    return history_scan_query(catalog->cluster, &query, visit, catalog, catalog->diag);
+    return history_scan_query(reading->cluster, &query, visit, reading, reading->diag);
 }
 
-static enum tally_err read_records(struct catalog *catalog)
+static enum tally_err read_records(struct reading *reading)
 {
     static const uint32_t types[] = {EVENT_MODEL_CREATED, EVENT_MODEL_UPDATED,
                                      EVENT_MODEL_ARCHIVED};
-    const char *subject = catalog->subject;
-    char model[LIMIT_SUBJECT_SIZE + 1] = "";
-    enum tally_err err = scan(catalog, NULL, EVENT_ENVIRONMENT_REGISTERED, take_environment);
+    const struct catalog *catalog = reading->catalog;
+    const char *subject = reading->subject;
+    char name[LIMIT_SUBJECT_SIZE + 1];
+    const char *model = subject == NULL ? "" : model_of(subject, name);
+    /* The environments come first, because each model and version has an entry for each. */
+    enum tally_err err = scan(reading, NULL, EVENT_ENVIRONMENT_REGISTERED, take_environment);
 
-    if (subject != NULL)
-        (void)snprintf(model, sizeof model, "model/%.*s%.0s", CATALOG_SHORT(subject));
     for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)
-        err = scan(catalog, model, types[i], take_model);
-    if (err == TALLY_OK) err = scan(catalog, subject, EVENT_VERSION_REGISTERED, take_version);
+        err = scan(reading, model, types[i], take_model);
+    if (err == TALLY_OK) err = scan(reading, subject, EVENT_VERSION_REGISTERED, take_version);
     if (err == TALLY_OK && subject != NULL)
-        err = scan(catalog, subject, EVENT_APPROVAL_REJECTED, take_rejection);
+        err = scan(reading, subject, EVENT_APPROVAL_REJECTED, take_rejection);
     if (err != TALLY_OK) return err;
-    if (catalog->environment != NULL && json_array_size(catalog->environments) == 0)
-        return fail(catalog->diag, TALLY_E_NOT_FOUND, "the environment '%s' is not registered",
-                    catalog->environment);
-    if (subject != NULL && json_object_size(catalog->models) == 0)
-        return fail(catalog->diag, TALLY_E_NOT_FOUND,
+
+    if (reading->environment != NULL && catalog->environments.count == 0)
+        return fail(reading->diag, TALLY_E_NOT_FOUND, "the environment '%s' is not registered",
+                    reading->environment);
+    if (subject != NULL && MAP_GET(&catalog->models, model) == NULL)
+        return fail(reading->diag, TALLY_E_NOT_FOUND,
                     "%s is not registered; 'tally list' shows the models", model);
-    if (catalog->of_version && json_object_size(catalog->versions) == 0)
-        return fail(catalog->diag, TALLY_E_NOT_FOUND,
+    if (reading->of_version && MAP_GET(&catalog->versions, subject) == NULL)
+        return fail(reading->diag, TALLY_E_NOT_FOUND,
                     "%s is not registered; 'tally list %s' shows the versions", subject,
                     text_last_segment(model));
     return TALLY_OK;
@@ -182,279 +228,281 @@ static enum tally_err read_records(struct catalog *catalog)
 
 /* ---- the node's lists ---- */
 
-static void take_request(const struct catalog *catalog, const struct tally_approval *item)
+static enum tally_err take_request(const struct reading *reading,
+                                   const struct tally_approval *item)
 {
-    json_t *state =
-        state_in(json_object_get(catalog->versions, item->version), item->environment);
-    bool unmet = false;
+    struct catalog_state *state = find_state(reading, item->version, item->environment);
+    const char *stuck = text_or_null(item->stuck);
 
+    if (state == NULL) return TALLY_OK;
     /* A request that can be completed takes precedence over one that cannot. */
-    if (item->stuck[0] != '\0' && json_object_get(state, "request") != NULL) return;
-    for (size_t i = 0; i < item->demands_count; i++) unmet |= item->demands[i].lacks[0] != '\0';
-    (void)json_object_set_new(state, "request",
-                              json_pack("{s:i, s:b, s:s}", "approvals_missing",
-                                        (int)item->votes_missing, "unmet", unmet, "stuck",
-                                        item->stuck));
+    if (stuck != NULL && state->has_request) return TALLY_OK;
+    state->has_request = true;
+    state->request = (struct catalog_request){.approvals_missing = item->votes_missing};
+    for (size_t i = 0; i < item->demands_count; i++)
+        if (item->demands[i].lacks[0] != '\0') state->request.is_unmet = true;
+    return keep(reading->arena, stuck, &state->request.stuck);
 }
 
 /* The list of all requests is ordered by version, so those of a model are consecutive. */
-static enum tally_err read_requests(const struct catalog *catalog)
+static enum tally_err read_requests(const struct reading *reading)
 {
-    struct pages pages = {catalog->cluster, .diag = catalog->diag};
+    struct pages pages = {reading->cluster, .diag = reading->diag};
     char after[2 * LIMIT_SUBJECT_SIZE] = "";
-    const struct tally_approvals_query query = {
-        .version = catalog->of_version ? catalog->subject : NULL, .after = after};
+    struct tally_approvals_query query = {.after = after};
 
-    if (!catalog->of_version)
-        (void)snprintf(after, sizeof after, "%s/version/", catalog->subject);
+    if (reading->of_version)
+        query.version = reading->subject;
+    else
+        (void)snprintf(after, sizeof after, "%s/version/", reading->subject);
     while (pages_approvals(&pages, query)) {
-        for (size_t i = 0; i < pages.approvals->approvals_count; i++)
-            take_request(catalog, &pages.approvals->approvals[i]);
-        if (!text_is_below(pages.next, catalog->subject)) pages.next[0] = '\0';
+        for (size_t i = 0; i < pages.approvals->approvals_count && pages.err == TALLY_OK; i++)
+            pages.err = take_request(reading, &pages.approvals->approvals[i]);
+        if (!text_is_below(pages.next, reading->subject)) pages.next[0] = '\0';
     }
     return pages.err;
 }
 
-enum tally_err catalog_put_answer(json_t *state, const struct tally_answer *answer)
+static const char *word_of(const struct catalog_state *state, const struct tally_answer *answer)
 {
-    const json_t *request = json_object_get(state, "request");
-    const bool may_run = answer->check.answer == TALLY_OK;
-    const char *word = may_run ? "approved" : answer->reason;
-
-    if (strcmp(word, "not_approved") == 0) {
-        if (json_object_get(state, "rejection") != NULL) word = "rejected";
-        if (request != NULL && out_is(request, "stuck", "")) word = "requested";
-    }
-    return stored(
-        json_object_update_new(state, json_pack("{s:s, s:b, s:s}", "state", word, "may_run",
-                                                may_run, "why", answer->check.why)));
+    if (answer->check.answer == TALLY_OK) return "approved";
+    if (!text_same(answer->reason, "not_approved")) return answer->reason;
+    if (catalog_has_open_request(state)) return "requested";
+    if (state->has_rejection) return "rejected";
+    return answer->reason;
 }
 
-/* A place has the answer of `tally status`, which is a yes if the artifact may run there as
+enum tally_err catalog_put_answer(struct catalog_state *state,
+                                  const struct tally_answer *answer, struct arena *arena)
+{
+    enum tally_err err = keep(arena, word_of(state, answer), &state->word);
+
+    if (err == TALLY_OK) err = keep(arena, answer->check.why, &state->why);
+    state->may_run = answer->check.answer == TALLY_OK;
+    return err;
+}
+
+/* An item has the answer of `tally status`, which is a yes if the artifact may run there as
  * another version. That answer also names the version of an observation. */
-static enum tally_err take_item(const struct catalog *catalog, const struct tally_serving *item)
+static enum tally_err take_item(const struct reading *reading, const struct tally_serving *item)
 {
     if (item->answer == NULL) return TALLY_E_MALFORMED;
     const char *version =
         item->version[0] != '\0' ? item->version : item->answer->check.version;
-    json_t *state = state_in(json_object_get(catalog->versions, version), item->environment);
+    struct catalog_state *state = find_state(reading, version, item->environment);
 
     if (state == NULL) return TALLY_OK;
-    if (item->how == TALLY_SERVING_APPROVED) return catalog_put_answer(state, item->answer);
-    return stored(json_array_append_new(
-        json_object_get(state, "serving"),
-        json_pack("{s:s, s:s, s:b}", "how", tally_serving_how_name(item->how), "at",
-                  item->how == TALLY_SERVING_ALIAS ? item->name : item->subject, "may_run",
-                  item->answer->check.answer == TALLY_OK)));
+    if (item->how == TALLY_SERVING_APPROVED)
+        return catalog_put_answer(state, item->answer, reading->arena);
+    const char *at = item->how == TALLY_SERVING_ALIAS ? item->name : item->subject;
+    const struct catalog_serving serving = {
+        .how = item->how,
+        .at = arena_strdup(reading->arena, at),
+        .may_run = item->answer->check.answer == TALLY_OK,
+    };
+
+    if (serving.at == NULL) return TALLY_E_NO_MEMORY;
+    return ARENA_APPEND(reading->arena, state->serving, state->serving_count, serving);
 }
 
-static enum tally_err read_items(const struct catalog *catalog,
+static enum tally_err read_items(const struct reading *reading,
                                  struct tally_serving_query query)
 {
-    struct pages pages = {catalog->cluster, .diag = catalog->diag};
+    struct pages pages = {reading->cluster, .diag = reading->diag};
 
     while (pages_serving(&pages, query))
         for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++)
-            pages.err = take_item(catalog, &pages.serving->items[i]);
+            pages.err = take_item(reading, &pages.serving->items[i]);
     return pages.err;
 }
 
-/* Note the endpoints that serve the artifact of the catalog's only version, as the keys of
- * `endpoints`, and whether an alias points to it. */
-static enum tally_err find_places(const struct catalog *catalog, json_t *endpoints,
-                                  bool *ret_aliased)
-{
-    const json_t *row = json_object_get(catalog->versions, catalog->subject);
-    const struct tally_serving_query query = {catalog->environment, .after = "",
-                                              .without_answers = true};
-    struct pages pages = {catalog->cluster, .diag = catalog->diag};
+/* Where the artifact of the catalog's only version is in use. */
+struct uses {
+    MAP_OF(bool) endpoints; /* the set of those that serve it */
+    bool has_alias;
+};
 
-    *ret_aliased = false;
+static enum tally_err find_uses(const struct reading *reading, struct uses *ret_uses)
+{
+    const struct catalog_version *version =
+        MAP_GET(&reading->catalog->versions, reading->subject);
+    const struct tally_serving_query query = {reading->environment, .after = "",
+                                              .without_answers = true};
+    struct pages pages = {reading->cluster, .diag = reading->diag};
+
+    *ret_uses = (struct uses){0};
     while (pages_serving(&pages, query)) {
         for (size_t i = 0; i < pages.serving->items_count && pages.err == TALLY_OK; i++) {
             const struct tally_serving *item = &pages.serving->items[i];
 
-            if (!out_is(row, "manifest_root", OUT_HEX(item->manifest_root))) continue;
+            if (memcmp(item->manifest_root, version->manifest_root.bytes, TALLY_HASH_BYTES) !=
+                0)
+                continue;
             if (item->how == TALLY_SERVING_ALIAS)
-                *ret_aliased = true;
-            else
-                pages.err = stored(json_object_set_new(endpoints, item->subject, json_true()));
+                ret_uses->has_alias = true;
+            else if (MAP_PUT(reading->scratch, &ret_uses->endpoints, item->subject) == NULL)
+                pages.err = TALLY_E_NO_MEMORY;
         }
     }
     return pages.err;
 }
 
 /* For one version, the node is not made to judge what other endpoints serve. */
-static enum tally_err read_places(const struct catalog *catalog)
+static enum tally_err read_serving(const struct reading *reading)
 {
-    struct tally_serving_query query = {catalog->environment, .after = ""};
-    bool aliased;
+    struct tally_serving_query query = {reading->environment, .after = ""};
+    struct uses uses;
 
-    if (!catalog->of_version) return read_items(catalog, query);
-    json_t *endpoints = json_object(), *unused = NULL;
-    enum tally_err err = find_places(catalog, endpoints, &aliased);
+    if (!reading->of_version) return read_items(reading, query);
+    enum tally_err err = find_uses(reading, &uses);
 
-    json_object_foreach(endpoints, query.endpoint, unused)
-    {
-        if (err == TALLY_OK) err = read_items(catalog, query);
+    MAP_EACH (&uses.endpoints, endpoint) {
+        query.endpoint = map_key(endpoint);
+        if (err == TALLY_OK) err = read_items(reading, query);
     }
-    json_decref(endpoints);
-    if (err != TALLY_OK || !aliased) return err;
+    if (err != TALLY_OK || !uses.has_alias) return err;
     /* The aliases follow the endpoints, and this position precedes them all. */
-    return read_items(catalog,
-                      (struct tally_serving_query){catalog->environment, .after = "model/"});
+    return read_items(reading,
+                      (struct tally_serving_query){reading->environment, .after = "model/"});
 }
 
-/* The list of models needs only the versions that were ever approved. A node of an earlier
- * release has neither list, and is asked about each version. */
-static enum tally_err read_answers(const struct catalog *catalog, const char *environment)
+static enum tally_err ask_about_each(const struct reading *reading, size_t environment_index)
 {
-    const struct cluster cluster = catalog->cluster;
-    char first[2 * LIMIT_SUBJECT_SIZE] = TALLY_SERVING_APPROVALS;
-    struct tally_question question = {.check.environment = environment};
-    enum tally_err err = TALLY_OK;
-    json_t *row = NULL;
+    const struct cluster cluster = reading->cluster;
 
-    if (catalog->subject != NULL)
-        (void)snprintf(first, sizeof first, TALLY_SERVING_VERSIONS "%s/version/",
-                       catalog->subject);
-    if (!catalog->of_version) {
-        err = read_items(catalog, (struct tally_serving_query){environment, .after = first});
-        if (err != TALLY_E_INVALID && err != TALLY_E_LEVEL && err != TALLY_E_MALFORMED)
-            return err;
-    }
-    json_object_foreach(catalog->versions, question.check.version, row)
-    {
+    MAP_EACH (&reading->catalog->versions, version) {
+        struct catalog_state *state = &version->states[environment_index];
+        const struct tally_question question = {
+            .check = {.version = version->subject, .environment = state->environment}};
         const struct tally_answer *answer = NULL;
+        enum tally_err err =
+            cluster.calls->answer(cluster.client, &question, &answer, reading->diag);
 
-        err = cluster.calls->answer(cluster.client, &question, &answer, catalog->diag);
         if (err != TALLY_OK) return err;
-        err = catalog_put_answer(state_in(row, environment), answer);
+        err = catalog_put_answer(state, answer, reading->arena);
         cluster.calls->free_result(answer);
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
 }
 
+/* The list of models needs only the versions that were ever approved. */
+static enum tally_err read_answers(const struct reading *reading, size_t environment_index)
+{
+    const char *environment = reading->catalog->environments.items[environment_index];
+    char first[2 * LIMIT_SUBJECT_SIZE] = TALLY_SERVING_APPROVALS;
+
+    if (reading->of_version) return ask_about_each(reading, environment_index);
+    if (reading->subject != NULL)
+        (void)snprintf(first, sizeof first, TALLY_SERVING_VERSIONS "%s/version/",
+                       reading->subject);
+    const enum tally_err err =
+        read_items(reading, (struct tally_serving_query){environment, .after = first});
+
+    /* A node of an earlier release has neither list. */
+    if (err == TALLY_E_INVALID || err == TALLY_E_LEVEL || err == TALLY_E_MALFORMED)
+        return ask_about_each(reading, environment_index);
+    return err;
+}
+
 /* ---- the result ---- */
 
-static const json_t *refused_place(const json_t *state)
+static bool must_stop(const struct catalog_state *state)
 {
-    JSON_EACH (json_object_get(state, "serving"), place)
-        if (!out_true_in(place, "may_run")) return place;
-    return NULL;
+    for (size_t i = 0; i < state->serving_count; i++)
+        if (!state->serving[i].may_run) return true;
+    return false;
 }
 
 /* A retracted version stays in the list only while it serves and must be stopped. */
 static enum tally_err hide_retracted(void *context, const struct history_event *item)
 {
-    const struct catalog *catalog = context;
-    const json_t *row = json_object_get(catalog->versions, item->event.subject);
-    const char *environment = NULL;
-    json_t *state = NULL;
+    const struct reading *reading = context;
+    struct catalog_version *version = MAP_GET(&reading->catalog->versions, item->event.subject);
 
-    if (!event_retracts_registration(&item->event)) return TALLY_OK;
-    json_object_foreach(json_object_get(row, "environments"), environment, state)
-    {
-        if (refused_place(state) != NULL) return TALLY_OK;
-    }
-    (void)json_object_del(catalog->versions, item->event.subject);
+    if (version == NULL || !event_retracts_registration(&item->event)) return TALLY_OK;
+    for (size_t i = 0; i < version->states_count; i++)
+        if (must_stop(&version->states[i])) return TALLY_OK;
+    version->is_hidden = true;
     return TALLY_OK;
 }
 
-/* Enters each version into the row of its model. */
-static void sum_up(const struct catalog *catalog)
+/* Enters a version into the summaries of its model. */
+static enum tally_err sum_up(const struct reading *reading,
+                             const struct catalog_version *version)
 {
-    const char *version = NULL, *environment = NULL;
-    json_t *row = NULL, *state = NULL;
+    char name[LIMIT_SUBJECT_SIZE + 1];
+    struct catalog_model *model =
+        MAP_GET(&reading->catalog->models, model_of(version->subject, name));
+    enum tally_err err = TALLY_OK;
 
-    json_object_foreach(catalog->versions, version, row)
-    {
-        const json_t *model = model_of(catalog, version);
-        json_t *count = json_object_get(model, "versions");
+    if (model == NULL || version->is_hidden) return TALLY_OK;
+    model->versions_count++;
+    for (size_t i = 0; i < version->states_count && err == TALLY_OK; i++) {
+        struct catalog_summary *summary = &model->summaries[i];
 
-        (void)json_integer_set(count, json_integer_value(count) + 1);
-        json_object_foreach(json_object_get(row, "environments"), environment, state)
-        {
-            json_t *sum = state_in(model, environment);
-
-            if (out_true_in(state, "may_run"))
-                out_append(sum, "approved", json_string(version));
-            if (refused_place(state) != NULL)
-                out_append(sum, "must_stop", json_string(version));
-        }
+        if (version->states[i].may_run)
+            err = add_name(reading->arena, &summary->approved, version->subject);
+        if (err == TALLY_OK && must_stop(&version->states[i]))
+            err = add_name(reading->arena, &summary->must_stop, version->subject);
     }
+    return err;
 }
 
-static json_t *values_of(json_t *object)
-{
-    json_t *list = json_array(), *value = NULL;
-    const char *key = NULL;
-
-    json_object_foreach(object, key, value)(void) json_array_append(list, value);
-    return list;
-}
-
-enum tally_err catalog_read(struct cluster cluster, const char *subject,
-                            const char *environment, bool with_serving, json_t **ret_list,
+enum tally_err catalog_read(struct cluster cluster, const struct catalog_query *query,
+                            struct arena *arena, struct catalog *ret_catalog,
                             struct tally_diag *diag)
 {
-    const bool of_version =
-        subject != NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
-    struct catalog catalog = {cluster,       diag,          subject,
-                              environment,   of_version,    json_array(),
-                              json_object(), json_object(), NULL};
-    enum tally_err err = arena_open(0, &catalog.arena);
+    const char *subject = query->subject;
+    struct reading reading = {
+        .cluster = cluster,
+        .diag = diag,
+        .subject = subject,
+        .environment = query->environment,
+        .of_version = subject != NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION,
+        .catalog = ret_catalog,
+        .arena = arena,
+    };
+    enum tally_err err = arena_open(0, &reading.scratch);
 
-    if (err == TALLY_OK) err = read_records(&catalog);
-    if (err == TALLY_OK && subject != NULL) err = read_requests(&catalog);
-    JSON_EACH (catalog.environments, name)
-        if (err == TALLY_OK) err = read_answers(&catalog, json_string_value(name));
-    if (err == TALLY_OK && with_serving) err = read_places(&catalog);
-    if (err == TALLY_OK && !of_version)
-        err = scan(&catalog, subject, EVENT_CORRECTION_RECORDED, hide_retracted);
-    if (err == TALLY_OK) {
-        sum_up(&catalog);
-        *ret_list = json_pack("{s:b, s:O, s:o, s:o*}", "verified", 0, "environments",
-                              catalog.environments, "models", values_of(catalog.models),
-                              "versions", subject == NULL ? NULL : values_of(catalog.versions));
-        if (*ret_list == NULL) err = TALLY_E_NO_MEMORY;
-    }
-    json_decref(catalog.environments);
-    json_decref(catalog.models);
-    json_decref(catalog.versions);
-    arena_close(catalog.arena);
+    *ret_catalog = (struct catalog){.of_all_models = subject == NULL};
+    if (err == TALLY_OK) err = read_records(&reading);
+    /* The word for an answer depends on the requests. */
+    if (err == TALLY_OK && subject != NULL) err = read_requests(&reading);
+    for (size_t i = 0; i < ret_catalog->environments.count && err == TALLY_OK; i++)
+        err = read_answers(&reading, i);
+    /* Whether a version is hidden depends on where it serves. */
+    if (err == TALLY_OK && query->with_serving) err = read_serving(&reading);
+    if (err == TALLY_OK && !reading.of_version)
+        err = scan(&reading, subject, EVENT_CORRECTION_RECORDED, hide_retracted);
+    MAP_EACH (&ret_catalog->versions, version)
+        if (err == TALLY_OK) err = sum_up(&reading, version);
+    arena_close(reading.scratch);
     return err;
 }
 
-enum tally_err catalog_add_reviews(struct cluster cluster, const char *version, json_t *states,
+enum tally_err catalog_add_reviews(struct cluster cluster,
+                                   const struct catalog_version *version, struct arena *arena,
                                    struct tally_diag *diag)
 {
-    struct catalog catalog = {cluster, diag, version, .of_version = true,
-                              .versions =
-                                  json_pack("{s:{s:O}}", version, "environments", states)};
-    enum tally_err err = arena_open(0, &catalog.arena);
+    struct catalog catalog = {0};
+    struct catalog_version *only = MAP_PUT(arena, &catalog.versions, version->subject);
+    struct reading reading = {
+        .cluster = cluster,
+        .diag = diag,
+        .subject = version->subject,
+        .of_version = true,
+        .catalog = &catalog,
+        .arena = arena,
+    };
 
-    if (err == TALLY_OK) err = read_requests(&catalog);
-    if (err == TALLY_OK) err = scan(&catalog, version, EVENT_APPROVAL_REJECTED, take_rejection);
-    json_decref(catalog.versions);
-    arena_close(catalog.arena);
+    if (only == NULL) return TALLY_E_NO_MEMORY;
+    *only = *version; /* the copy shares the caller's states */
+    enum tally_err err = arena_open(0, &reading.scratch);
+
+    if (err == TALLY_OK) err = read_requests(&reading);
+    if (err == TALLY_OK)
+        err = scan(&reading, version->subject, EVENT_APPROVAL_REJECTED, take_rejection);
+    arena_close(reading.scratch);
     return err;
-}
-
-enum tally_err tally_models_list(struct tally_client *client, const char *model,
-                                 const char *environment, char **ret_json,
-                                 struct tally_diag *diag)
-{
-    json_t *list = NULL;
-
-    if (model != NULL && event_subject_kind(model, NULL) != SUBJECT_MODEL)
-        return fail(diag, TALLY_E_INVALID, "'%.200s' is not the subject of a model", model);
-    const enum tally_err err = catalog_read((struct cluster){&cluster_client_calls, client},
-                                            model, environment, true, &list, diag);
-
-    if (err != TALLY_OK) return err;
-    *ret_json = json_dumps(list, JSON_COMPACT);
-    json_decref(list);
-    return *ret_json == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

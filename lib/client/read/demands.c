@@ -1,6 +1,5 @@
 #include "client/read/demands.h"
 
-#include <jansson.h>
 #include <string.h>
 
 #include "base/fail.h"
@@ -40,8 +39,6 @@ static const char *command_for(const struct policy_clause *clause)
 static enum tally_err take(const struct tally_approval *item, const struct policy *policy,
                            struct arena *arena, struct demands *demands)
 {
-    int status = 0;
-
     demands->is_open = item->by[0] != '\0';
     demands->was_promoted = !hash_is_zero((const void *)item->transition);
     demands->votes_missing = item->votes_missing;
@@ -51,18 +48,21 @@ static enum tally_err take(const struct tally_approval *item, const struct polic
 
         if (demand->lacks[0] == '\0') continue;
         const struct policy_clause *clause = clause_of(policy, demand->text);
-        json_t *text = json_sprintf("%s: %s", demand->text, demand->lacks);
+        const struct unmet_demand unmet = {
+            .text = arena_printf(arena, "%s: %s", demand->text, demand->lacks),
+            .by_votes = clause != NULL && clause->type == POLICY_CLAUSE_APPROVALS,
+        };
 
-        if (clause == NULL || clause->type != POLICY_CLAUSE_APPROVALS)
-            status |= json_array_append(demands->besides_votes, text);
-        status |= json_array_append_new(demands->all, text);
+        if (unmet.text == NULL) return TALLY_E_NO_MEMORY;
+        if (ARENA_APPEND(arena, demands->unmet, demands->unmet_count, unmet) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
         if (clause == NULL && text_begins(demand->text, "no finding against"))
             demands->finding = arena_strdup(arena, demand->lacks);
         if (clause == NULL || demands->command != NULL || demands->evidence != NULL) continue;
         if (clause->type == POLICY_CLAUSE_EVIDENCE) demands->evidence = &clause->evidence;
         demands->command = command_for(clause);
     }
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return TALLY_OK;
 }
 
 enum tally_err demands_read(struct cluster cluster, const struct tally_approvals_query *query,
@@ -73,9 +73,7 @@ enum tally_err demands_read(struct cluster cluster, const struct tally_approvals
     enum tally_err err = cluster.calls->approvals(cluster.client, query, &result, diag);
     size_t i = 0;
 
-    *ret_demands = (struct demands){.command = policy->is_any ? NULL : "policy publish",
-                                    .all = json_array(),
-                                    .besides_votes = json_array()};
+    *ret_demands = (struct demands){.command = policy->is_any ? NULL : "policy publish"};
     if (err != TALLY_OK) return err;
     /* The last item has no request. */
     for (; i + 1 < result->approvals_count && result->approvals[i].stuck[0] != '\0'; i++)

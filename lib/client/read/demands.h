@@ -4,6 +4,12 @@
 
 #include "client/read/history.h"
 
+/* A requirement that is not met. */
+struct unmet_demand {
+    const char *text; /* "REQUIREMENT: SHORTFALL" */
+    bool by_votes;    /* votes can meet it */
+};
+
 /* The state of the open request, or else of a new one. */
 struct demands {
     bool is_open, was_promoted;
@@ -14,9 +20,8 @@ struct demands {
      * command. At least one of them is NULL. */
     const struct policy_evidence_need *evidence;
     const char *command;
-    /* The unmet requirements as lists of "REQUIREMENT: SHORTFALL": all, and those that votes do
-     * not meet. Release both with json_decref(), also after an error. */
-    struct json_t *all, *besides_votes;
+    struct unmet_demand *unmet; /* in the arena */
+    size_t unmet_count;
 };
 
 /* The query names a version and an environment, and `policy` is the one in force. Errors: the

@@ -425,11 +425,12 @@ START_TEST(values_are_quoted_and_unknown_ones_are_left_out)
 {
     json_t *values =
         json_pack("{s:s, s:s, s:s}", "a", "m/1.0", "b", "it's $(x) {a}; `y`", "c", "");
-    json_t *command = next_steps_fill("tally x {a} --b={b} --none={none} --c={c} FILE", values);
+    struct region *region = region_open();
+    const char *command =
+        next_steps_fill("tally x {a} --b={b} --none={none} --c={c} FILE", values, region);
 
-    ck_assert_str_eq(json_string_value(command),
-                     "tally x m/1.0 --b='it'\\''s $(x) {a}; `y`' --c='' FILE");
-    json_decref(command);
+    ck_assert_str_eq(command, "tally x m/1.0 --b='it'\\''s $(x) {a}; `y`' --c='' FILE");
+    region_close(region);
     json_decref(values);
 }
 END_TEST

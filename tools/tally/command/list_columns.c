@@ -1,7 +1,6 @@
 #include "command/list_columns.h"
 
 #include <ctype.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -12,19 +11,18 @@
 #include "base/os/disk.h"
 #include "base/os/home.h"
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/search.h"
 #include "client/workflow/workflow.h"
 #include "formats/event/level.h"
 #include "governance/state/subject.h"
-#include "output/out.h"
 #include "program/region.h"
 
 struct comparison {
     struct cluster cluster;
     const struct list_line *line;
     struct region *region;
-    json_t *facts;
     struct tally_diag *diag;
     const struct event *registration; /* of the version; read for the first cell */
     const char *column, *cell;        /* that is being compared */
@@ -82,8 +80,7 @@ static const char *printable(const struct comparison *with, const char *text)
 
 static enum tally_err not_compared(const struct comparison *with)
 {
-    out_append(with->facts, "notes",
-               json_sprintf("the column %s was not compared with the ledger", with->column));
+    with->line->not_compared(with->line->context, with->column);
     return TALLY_OK;
 }
 
@@ -307,14 +304,14 @@ static const struct {
 };
 
 enum tally_err list_columns_compare(struct cluster cluster, const struct list_line *line,
-                                    json_t *facts, struct tally_diag *diag)
+                                    struct tally_diag *diag)
 {
     const struct history_search registered = {.subject = line->version,
                                               .types = SEARCH_TYPES(EVENT_VERSION_REGISTERED)};
     struct comparison with = {.cluster = cluster,
                               .line = line,
                               .region = region_open(),
-                              .facts = facts,
+
                               .diag = diag};
     enum tally_err err = TALLY_OK;
 

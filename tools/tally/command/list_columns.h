@@ -9,21 +9,21 @@
 #include "artifact/results/csv.h"
 #include "client/read/cluster.h"
 
-struct json_t;
-
 struct list_line {
     const char *path; /* of the file */
     const struct table *table;
     const struct table_row *row;
     const char *version; /* the subject that the row names */
+    /* Receives the column of each cell that cannot be compared. */
+    void (*not_compared)(void *context, const char *column);
+    void *context;
 };
 
-/* Each cell that cannot be compared adds a text to the member "notes" of `facts`. Errors:
- * TALLY_E_MISMATCH (the row describes something else, as the diag explains), TALLY_E_NOT_FOUND
- * (the version is not registered), those of history_read(). */
+/* Compare the cells of a line. Errors: TALLY_E_MISMATCH (the row describes something else, as
+ * the diag explains), TALLY_E_NOT_FOUND (the version is not registered), those of
+ * history_read(). */
 TALLY_NODISCARD enum tally_err list_columns_compare(struct cluster cluster,
                                                     const struct list_line *line,
-                                                    struct json_t *facts,
                                                     struct tally_diag *diag);
 
 #endif

@@ -45,7 +45,30 @@ enum state { READY, RECORDED, UNCHANGED, LEFT_OUT, DENIED, FAILED, STATES };
 static const char *const state_words[STATES] = {"ready",    "recorded", "unchanged",
                                                 "left out", "denied",   "failed"};
 
+/* What the table and --json say about a row. Each examination starts them again. */
+struct row_facts {
+    const char *why;            /* the reason for its state, or NULL */
+    struct dossier_texts notes; /* from comparing its cells and from building its event */
+
+    bool has_needs;             /* the next two are known */
+    struct dossier_texts needs; /* the unmet requirements that votes do not meet */
+    uint32_t votes_missing;
+
+    bool has_request;             /* it was reviewed for a vote, which sets the next four */
+    struct tally_hash request;    /* the hash of the open request */
+    const char *requested_by;     /* principal/<id> */
+    const char *tier;             /* the risk tier, or NULL */
+    struct dossier_texts remarks; /* of the review */
+
+    bool has_warnings; /* they were read, for a vote or for a promotion */
+    struct dossier_texts warnings;
+
+    uint64_t index;      /* of its record; 0 until it has one */
+    const char *receipt; /* the path of its saved receipt, or NULL */
+};
+
 struct row {
+    struct region *region;             /* holds the texts of its facts */
     const char *version, *environment; /* as the table shows them */
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct table_row *lines; /* of the file that name this version and environment */
@@ -54,7 +77,7 @@ struct row {
     bool is_new;   /* its event opens a request */
     bool is_head;  /* its event is expected to become the version's head */
     enum state state;
-    json_t *facts; /* the row of --json, without its state */
+    struct row_facts facts;
     struct tally_hash digest;
     uint32_t votes_then; /* that are missing after the signer has voted */
     struct event event;  /* if the row is ready */
@@ -79,6 +102,11 @@ static size_t count_rows(const struct list *list, enum state state)
 
     MAP_EACH (&list->rows, row) count += row->state == state;
     return count;
+}
+
+static json_t *texts_json(const struct dossier_texts *texts)
+{
+    return out_json_texts(texts->items, texts->count);
 }
 
 /* ---- reading the list -------------------------------------------------------------------- */
@@ -107,6 +135,7 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
         if (row == NULL ||
             ARENA_APPEND(cli->arena, row->lines, row->lines_count, *line) != TALLY_OK)
             return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        row->region = cli->region;
         row->version = version;
         row->environment = name;
         memcpy(row->subject, subject, sizeof subject);
@@ -179,7 +208,7 @@ static enum tally_err take_included(struct list *list)
 static void settle(struct row *row, enum state state, const char *why)
 {
     row->state = state;
-    out_set_text(row->facts, "why", why);
+    if (text_or_null(why) != NULL) row->facts.why = region_strdup(row->region, why);
 }
 
 /* Receives the messages of the code that builds a row's event. */
@@ -192,24 +221,37 @@ static void hear(void *context, enum tally_err err, const char *text)
         settle(row, FAILED, text);
         return;
     }
-    JSON_EACH (json_object_get(row->facts, "needs"), need)
-        if (text_ends(text, json_string_value(need))) return;
+    for (size_t i = 0; i < row->facts.needs.count; i++)
+        if (text_ends(text, row->facts.needs.items[i])) return;
     if (row->is_new && text_begins(text, required))
-        out_append(row->facts, "needs", json_string(text + strlen(required)));
+        dossier_texts_add(&row->facts.needs, row->region, "%s", text + strlen(required));
     else
-        out_append(row->facts, "notes", json_string(text));
+        dossier_texts_add(&row->facts.notes, row->region, "%s", text);
+}
+
+static void note_uncompared(void *context, const char *column)
+{
+    struct row *row = context;
+
+    dossier_texts_add(&row->facts.notes, row->region,
+                      "the column %s was not compared with the ledger", column);
 }
 
 /* Leaves out a row unless each of its lines describes the version that the ledger has. */
 static enum tally_err compare_lines(struct list *list, struct row *row, struct tally_diag *diag)
 {
     struct list_line line = {
-        .path = cli_text(list->cli, "list"), .table = &list->table, .version = row->subject};
+        .path = cli_text(list->cli, "list"),
+        .table = &list->table,
+        .version = row->subject,
+        .not_compared = note_uncompared,
+        .context = row,
+    };
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; err == TALLY_OK && i < row->lines_count; i++) {
         line.row = &row->lines[i];
-        err = list_columns_compare(cluster_of(list->submit.client), &line, row->facts, diag);
+        err = list_columns_compare(cluster_of(list->submit.client), &line, diag);
     }
     if (err != TALLY_E_MISMATCH) return err;
     settle(row, LEFT_OUT, diag->text);
@@ -230,6 +272,20 @@ static enum tally_err skip_withdrawn(struct list *list, struct row *row,
         if (strcmp(history.events[i].event.environment, row->environment) == 0)
             settle(row, LEFT_OUT, "its approval was withdrawn; request it again");
     return err;
+}
+
+static void take_needs(struct row *row, const struct demands *demands)
+{
+    row->facts.has_needs = true;
+    row->facts.votes_missing = demands->votes_missing;
+    for (size_t i = 0; i < demands->unmet_count; i++) {
+        const struct unmet_demand *demand = &demands->unmet[i];
+
+        if (demand->by_votes) continue;
+        /* The new request starts the wait, which its dry run reports to hear(). */
+        if (row->is_new && text_ends(demand->text, ": there is no approval request")) continue;
+        dossier_texts_add(&row->facts.needs, row->region, "%s", demand->text);
+    }
 }
 
 /* Reads what the policy needs, and settles a row that is done or has no request to vote on. */
@@ -256,24 +312,15 @@ static enum tally_err read_standing(struct list *list, struct row *row, struct t
         err = skip_withdrawn(list, row, diag);
     row->votes_then = demands.votes_missing_then;
     row->is_new = type == EVENT_APPROVAL_REQUESTED && !demands.is_open;
-    /* The new request starts the wait, which its dry run reports to hear(). */
-    for (size_t i = json_array_size(demands.besides_votes); row->is_new && i-- > 0;)
-        if (text_ends(json_string_value(json_array_get(demands.besides_votes, i)),
-                      ": there is no approval request"))
-            (void)json_array_remove(demands.besides_votes, i);
     if (answer != NULL && answer->answer == TALLY_OK)
         settle(row, UNCHANGED, "it is already approved");
     else if (!demands.is_open && type == EVENT_APPROVAL_GRANTED)
         settle(row, LEFT_OUT, demands.stuck != NULL ? demands.stuck : "no request is open");
     else if (err == TALLY_OK)
-        (void)json_object_update_new(row->facts,
-                                     json_pack("{s:O, s:i}", "needs", demands.besides_votes,
-                                               "votes_missing", (int)demands.votes_missing));
+        take_needs(row, &demands);
     if (demands.is_open && type == EVENT_APPROVAL_REQUESTED)
         settle(row, UNCHANGED, "a request is open");
     if (answer != NULL) cluster_calls->free_result(answer);
-    json_decref(demands.all);
-    json_decref(demands.besides_votes);
     return err;
 }
 
@@ -297,13 +344,13 @@ static void take_request(const struct list *list, struct row *row,
 {
     const struct concerns concerns = concerns_summary(request, list->cli->region);
 
-    out_put(row->facts, "request", out_json_hash(request->heading.act.event.bytes));
-    out_put(row->facts, "by", json_string(request->heading.act.by));
-    out_set_text(row->facts, "tier", request->tier);
-    out_put(row->facts, "warnings",
-            out_json_texts(concerns.warnings.items, concerns.warnings.count));
-    out_put(row->facts, "remarks",
-            out_json_texts(concerns.remarks.items, concerns.remarks.count));
+    row->facts.has_request = true;
+    row->facts.request = request->heading.act.event;
+    row->facts.requested_by = region_strdup(row->region, request->heading.act.by);
+    if (request->tier != NULL) row->facts.tier = region_strdup(row->region, request->tier);
+    row->facts.remarks = concerns.remarks;
+    row->facts.has_warnings = true;
+    row->facts.warnings = concerns.warnings;
     if (request->turn != REVIEW_WAITS)
         settle_without_vote(list, row, request);
     else if (concerns.warnings.count > 0 && !row->included)
@@ -330,10 +377,11 @@ static enum tally_err read_review(struct list *list, struct row *row, struct tal
     return TALLY_OK;
 }
 
+/* The hashed text is JSON, which keeps the texts apart. It is part of --confirm. */
 static void take_digest(struct row *row)
 {
-    json_t *shown = json_pack("[s, O?]", out_text_in(row->facts, "request"),
-                              json_object_get(row->facts, "warnings"));
+    json_t *shown = json_pack("[s, o]", OUT_HEX(row->facts.request.bytes),
+                              texts_json(&row->facts.warnings));
     char *text = allocated(json_dumps(shown, JSON_COMPACT));
     const struct tally_hash before = row->digest;
 
@@ -389,11 +437,10 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
         err = cluster_foresee(run->cluster, row->event.bytes, false, &result, &run->diag);
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     if (row->event.type == EVENT_STAGE_TRANSITIONED) {
-        const struct dossier_texts warnings =
+        row->facts.has_warnings = true;
+        row->facts.warnings =
             concerns_now(list->submit.client, &row->event, list->submit.options.documents,
                          list->cli->context.documents, list->cli->region);
-
-        out_put(row->facts, "warnings", out_json_texts(warnings.items, warnings.count));
     }
     if (text_or_null(result->why) != NULL) hear(row, TALLY_OK, result->why);
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
@@ -418,6 +465,7 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
 static enum tally_err make_event(struct list *list, struct row *row)
 {
     const struct submit *submit = &list->submit;
+    const char *request = OUT_HEX(row->facts.request.bytes);
     struct cli own = *list->cli;
     struct workflow_run run = {.context = &own.context,
                                .row = list->workflow,
@@ -429,7 +477,7 @@ static enum tally_err make_event(struct list *list, struct row *row)
     cli_default(&own, "version", row->subject);
     cli_default(&own, "environment", row->environment);
     if (cli_has(&own, "request"))
-        cli_default(&own, "request", out_text_or_null(row->facts, "request"));
+        cli_default(&own, "request", row->facts.has_request ? request : NULL);
     own.context.options = own.options;
     own.context.say = hear;
     own.context.progress = NULL;
@@ -450,10 +498,8 @@ static enum tally_err examine(struct list *list, struct row *row)
     struct tally_diag diag = {""};
 
     arena_reset(list->scratch);
-    row->facts = cli_keep(list->cli, json_pack("{s:s, s:s}", "version", row->subject,
-                                               "environment", row->environment));
-    enum tally_err err =
-        row->facts == NULL ? TALLY_E_NO_MEMORY : compare_lines(list, row, &diag);
+    row->facts = (struct row_facts){0};
+    enum tally_err err = compare_lines(list, row, &diag);
 
     if (err == TALLY_OK && row->state == READY) err = read_standing(list, row, &diag);
     if (err == TALLY_OK && row->state == READY && votes) err = read_review(list, row, &diag);
@@ -465,7 +511,7 @@ static enum tally_err examine(struct list *list, struct row *row)
         err == TALLY_E_FAULT)
         return TALLY_OK;
     return cli_failf(list->cli, err, "nothing was recorded; %s: %s", row->version,
-                     out_text_in(row->facts, "why"));
+                     row->facts.why == NULL ? "" : row->facts.why);
 }
 
 typedef enum tally_err row_step(struct list *list, struct row *row);
@@ -489,63 +535,110 @@ static enum tally_err for_rows(struct list *list, enum state state, row_step *st
 
 /* ---- the table --------------------------------------------------------------------------- */
 
+static void put_state(struct text *text, const struct row *row)
+{
+    const struct row_facts *facts = &row->facts;
+
+    if (facts->why == NULL)
+        text_put(text, "%s", state_words[row->state]);
+    else if (row->state == DENIED) /* its `why` begins with that word */
+        text_put(text, "%s", facts->why);
+    else
+        text_put(text, "%s: %s", state_words[row->state], facts->why);
+    if (facts->index > 0) text_put(text, " in record %llu", (unsigned long long)facts->index);
+    if (facts->votes_missing == 1) text_put(text, "; 1 vote is missing");
+    if (facts->votes_missing > 1)
+        text_put(text, "; %u votes are missing", facts->votes_missing);
+}
+
 static json_t *cells_of(const struct row *row, bool votes)
 {
-    const long long missing = out_number_in(row->facts, "votes_missing"),
-                    index = out_number_in(row->facts, "index");
-    const char *why = out_text_in(row->facts, "why");
-    char line[2 * OUTPUT_MESSAGE_SIZE], request[13];
-    struct text text = text_begin(line, sizeof line);
+    const struct row_facts *facts = &row->facts;
+    char state[2 * OUTPUT_MESSAGE_SIZE], request[13] = "";
+    struct text text = text_begin(state, sizeof state);
 
-    if (row->state != DENIED) /* whose `why` begins with that word */
-        text_put(&text, "%s%s", state_words[row->state], why[0] == '\0' ? "" : ": ");
-    text_put(&text, "%s", why);
-    if (index > 0) text_put(&text, " in record %lld", index);
-    if (missing > 0)
-        text_put(&text, "; %lld vote%s missing", missing, missing == 1 ? " is" : "s are");
-    (void)snprintf(request, sizeof request, "%.12s", out_text_in(row->facts, "request"));
-    return json_pack("[s, s, s*, s*, s]", row->version, row->environment,
-                     votes ? request : NULL, votes ? out_text_in(row->facts, "tier") : NULL,
-                     line);
+    put_state(&text, row);
+    if (!votes) return json_pack("[sss]", row->version, row->environment, state);
+    if (facts->has_request)
+        (void)snprintf(request, sizeof request, "%.12s", OUT_HEX(facts->request.bytes));
+    return json_pack("[sssss]", row->version, row->environment, request,
+                     facts->tier == NULL ? "" : facts->tier, state);
+}
+
+/* Adds a line to the table for each text. Returns false if one could not be added. */
+static bool add_details(json_t *table, const char *label, const struct dossier_texts *texts)
+{
+    for (size_t i = 0; i < texts->count; i++) {
+        json_t *line = json_sprintf("  %-8s %s", label, texts->items[i]);
+
+        if (json_array_append_new(table, line) != 0) return false;
+    }
+    return true;
 }
 
 /* An approver must not get a table that lacks a line. */
 static enum tally_err print_table(const struct list *list)
 {
-    static const char *const details[][2] = {
-        {"warnings", "warning"}, {"needs", "needs"}, {"remarks", "note"}, {"notes", "note"}};
     const bool votes = list->workflow->type == EVENT_APPROVAL_GRANTED;
     json_t *table = json_pack("[[s, s, s*, s*, s]]", "VERSION", "ENVIRONMENT",
                               votes ? "REQUEST" : NULL, votes ? "TIER" : NULL, "STATE");
-    int status = 0;
+    bool complete = true;
 
     MAP_EACH (&list->rows, row) {
-        status |= json_array_append_new(table, cells_of(row, votes));
-        for (size_t i = 0; i < COUNT(details); i++)
-            JSON_EACH (json_object_get(row->facts, details[i][0]), text)
-                status |= json_array_append_new(
-                    table, json_sprintf("  %-8s %s", details[i][1], json_string_value(text)));
+        complete &= json_array_append_new(table, cells_of(row, votes)) == 0;
+        complete &= add_details(table, "warning", &row->facts.warnings);
+        complete &= add_details(table, "needs", &row->facts.needs);
+        complete &= add_details(table, "note", &row->facts.remarks);
+        complete &= add_details(table, "note", &row->facts.notes);
     }
     out_table(list->cli->output, NULL, table);
-    return status == 0 ? TALLY_OK : cli_fail(list->cli, TALLY_E_NO_MEMORY, NULL);
+    return complete ? TALLY_OK : cli_fail(list->cli, TALLY_E_NO_MEMORY, NULL);
+}
+
+static json_t *row_json(const struct row *row)
+{
+    const struct row_facts *facts = &row->facts;
+    json_t *object = json_object();
+
+    out_set_text(object, "version", row->subject);
+    out_set_text(object, "environment", row->environment);
+    if (facts->has_needs) {
+        out_put(object, "needs", texts_json(&facts->needs));
+        out_put(object, "votes_missing", out_json_number(facts->votes_missing));
+    }
+    if (facts->has_request) {
+        out_put(object, "request", out_json_hash(facts->request.bytes));
+        out_put(object, "by", json_string(facts->requested_by));
+        out_set_text(object, "tier", facts->tier);
+    }
+    if (facts->has_warnings) out_put(object, "warnings", texts_json(&facts->warnings));
+    if (facts->has_request) out_put(object, "remarks", texts_json(&facts->remarks));
+    if (facts->notes.count > 0) out_put(object, "notes", texts_json(&facts->notes));
+    if (facts->index > 0) out_put(object, "index", out_json_number(facts->index));
+    out_set_text(object, "why", facts->why);
+    out_set_text(object, "receipt", facts->receipt);
+    out_set_text(object, "state", state_words[row->state]);
+    return object;
+}
+
+static json_t *list_json(const struct list *list)
+{
+    json_t *rows = json_array();
+
+    MAP_EACH (&list->rows, row) out_push(rows, row_json(row));
+    return json_pack("{s:o, s:s*}", "rows", rows, "confirm", text_or_null(list->confirmation));
 }
 
 /* Prints the result, and returns `err` or else the status of the rows. */
 static enum tally_err report(const struct list *list, enum tally_err err)
 {
     struct output *output = list->cli->output;
-    json_t *result = cli_keep(list->cli, json_pack("{s:[], s:s*}", "rows", "confirm",
-                                                   text_or_null(list->confirmation)));
     const size_t undone =
         count_rows(list, LEFT_OUT) + count_rows(list, DENIED) + count_rows(list, FAILED);
     const char *only = cli_text(list->cli, "environment");
     char line[256];
     struct text total = text_begin(line, sizeof line);
 
-    MAP_EACH (&list->rows, row) {
-        out_set_text(row->facts, "state", state_words[row->state]);
-        out_append(result, "rows", json_incref(row->facts));
-    }
     for (enum state state = READY; state < STATES; state++) {
         const size_t count = count_rows(list, state);
 
@@ -554,7 +647,7 @@ static enum tally_err report(const struct list *list, enum tally_err err)
                      state_words[state]);
     }
     const enum tally_err printed =
-        output->json ? out_json(output, json_incref(result)) : print_table(list);
+        output->json ? out_json(output, list_json(list)) : print_table(list);
 
     if (!output->json) out_line(output, "total", "%s", line);
     if (!output->json && count_rows(list, RECORDED) > 0 &&
@@ -618,7 +711,7 @@ static enum tally_err confirm(struct list *list)
 static enum tally_err save_receipt(struct list *list, struct row *row)
 {
     struct submit *submit = &list->submit;
-    const uint64_t index = (uint64_t)out_number_in(row->facts, "index"),
+    const uint64_t index = row->facts.index,
                    deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
     const struct tally_prove_result *proved = NULL;
     struct tally_diag diag = {""};
@@ -640,7 +733,7 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
                            deadline_ms, list->scratch, &proof, &unwitnessed);
     if (err == TALLY_OK && receipt_file_refresh(path, proof, &diag) != TALLY_OK)
         err = cli_fail(&own, TALLY_E_IO, &diag);
-    if (err == TALLY_OK) out_set_text(row->facts, "receipt", path);
+    if (err == TALLY_OK) row->facts.receipt = region_strdup(row->region, path);
     if (err == TALLY_OK && unwitnessed && !submit->unwitnessed) { /* give up only once */
         err = submit_await_witnesses(own.output, submit->trust, proof, path, deadline_ms,
                                      list->scratch);
@@ -654,13 +747,13 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
 static void take_outcome(struct list *list, struct row *row,
                          const struct tally_outcome *outcome)
 {
-    out_put(row->facts, "index", out_json_number(outcome->index));
+    row->facts.index = outcome->index;
     row->state = RECORDED;
     arena_reset(list->scratch);
     if (!outcome->allowed)
         deny(list, row, outcome);
     else if (row->event.type == EVENT_APPROVAL_GRANTED)
-        out_put(row->facts, "votes_missing", json_integer(row->votes_then));
+        row->facts.votes_missing = row->votes_then;
 }
 
 /* Signs the events of the rows that are ready, with one signature, and records them. */
@@ -757,7 +850,8 @@ enum tally_err version_list_run(struct cli *cli, const struct workflow *workflow
             "the folder for receipts, and --ack=committed does without them",
             folder);
     if (err == TALLY_OK) err = submit_ledger(&list.submit);
-    list.scratch = arena_or_stop();
+    if (err == TALLY_OK && arena_open(0, &list.scratch) != TALLY_OK)
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK) err = run_rows(&list);
     arena_close(list.scratch);
     submit_close(&list.submit);

@@ -87,19 +87,21 @@ static enum tally_err add_environments(struct records records, const char *versi
                                        const char *own, struct region *region,
                                        struct dossier_texts *states)
 {
-    json_t *list = NULL, *state = NULL;
-    const char *environment = NULL;
-    const enum tally_err err = catalog_read(records.cluster, version, NULL, false, &list, NULL);
-    const json_t *row = json_array_get(json_object_get(list, "versions"), 0);
+    const struct catalog_query query = {.subject = version};
+    struct catalog catalog;
+    const enum tally_err err =
+        catalog_read(records.cluster, &query, records.arena, &catalog, records.diag);
 
-    json_object_foreach(json_object_get(row, "environments"), environment, state)
-    {
-        if (!text_same(own, out_text_in(state, "state")))
-            dossier_texts_add(states, region, "%s in %s", out_text_in(state, "state"),
-                              environment);
+    if (err != TALLY_OK) return err;
+    const struct catalog_version *listed = MAP_GET(&catalog.versions, version);
+
+    for (size_t i = 0; i < listed->states_count; i++) {
+        const struct catalog_state *state = &listed->states[i];
+
+        if (!text_same(own, state->word))
+            dossier_texts_add(states, region, "%s in %s", state->word, state->environment);
     }
-    json_decref(list);
-    return err;
+    return TALLY_OK;
 }
 
 static enum tally_err add_states(struct records records, const char *subject,

@@ -25,9 +25,9 @@ enum { COMMAND_SIZE = 2048, VALUES_MAX = 32, DAY_MS = 24 * 60 * 60 * 1000 };
 
 struct plan {
     const struct next_steps_query *query;
-    const char *environment;
+    struct catalog_state state; /* zeros for a cause without an environment */
     const struct tally_answer *answer;
-    json_t *state; /* receives the steps */
+    struct next_steps *steps;
     /* The next stage of a new approval, with its values; NULL until a cause needs it. */
     const char *stage;
     json_t *stage_values;
@@ -61,7 +61,7 @@ static void put_quoted(struct text *text, const char *value)
     text_put(text, "'");
 }
 
-json_t *next_steps_fill(const char *command, const json_t *values)
+const char *next_steps_fill(const char *command, const json_t *values, struct region *region)
 {
     char line[COMMAND_SIZE];
     struct text text = text_begin(line, sizeof line);
@@ -76,7 +76,7 @@ json_t *next_steps_fill(const char *command, const json_t *values)
         if (value != NULL) put_quoted(&text, json_string_value(value));
         word += size;
     }
-    return json_string(line);
+    return region_strdup(region, line);
 }
 
 /* ---- values ---- */
@@ -95,8 +95,8 @@ static void set_version(json_t *values, const char *name, const char *subject)
 static json_t *values_of(const struct plan *plan)
 {
     const char *version = plan->query->version;
-    json_t *values =
-        json_pack("{s:s, s:s*}", "version_subject", version, "environment", plan->environment);
+    json_t *values = json_pack("{s:s, s:s*}", "version_subject", version, "environment",
+                               plan->state.environment);
 
     set_version(values, "version", version);
     out_putf(values, "model", "%s%.*s%.0s", text_begins(version, "model/-") ? "model/" : "",
@@ -236,13 +236,11 @@ static void set_needed_result(json_t *values, const struct policy_evidence_need 
     if (need->test_data != 0) out_set_text(values, "tested_on", "DATASET");
 }
 
-static const char *stage_of_request(const json_t *state)
+static const char *stage_of_request(const struct catalog_state *state)
 {
-    const json_t *request = json_object_get(state, "request");
-
-    if (request == NULL || !out_is(request, "stuck", "")) return "needs_request";
-    if (out_number_in(request, "approvals_missing") > 0) return "needs_vote";
-    return out_true_in(request, "unmet") ? "needs_more" : "needs_promotion";
+    if (!catalog_has_open_request(state)) return "needs_request";
+    if (state->request.approvals_missing > 0) return "needs_vote";
+    return state->request.is_unmet ? "needs_more" : "needs_promotion";
 }
 
 static enum tally_err choose_stage(struct plan *plan, const struct demands *demands)
@@ -269,7 +267,7 @@ static enum tally_err choose_stage(struct plan *plan, const struct demands *dema
         out_putf(plan->stage_values, "command", "%.*s", (int)strcspn(command, " "), command);
         if (space != NULL) out_set_text(plan->stage_values, "subcommand", space + 1);
     } else {
-        plan->stage = stage_of_request(plan->state);
+        plan->stage = stage_of_request(&plan->state);
     }
     return TALLY_OK;
 }
@@ -278,7 +276,7 @@ static enum tally_err find_stage(struct plan *plan)
 {
     const struct next_steps_query *query = plan->query;
     const struct tally_approvals_query asked = {query->version,
-                                                .environment = plan->environment};
+                                                .environment = plan->state.environment};
     struct demands demands;
 
     if (plan->stage != NULL) return TALLY_OK;
@@ -291,34 +289,58 @@ static enum tally_err find_stage(struct plan *plan)
     const enum tally_err err = demands_read(query->cluster, &asked, query->policy, query->arena,
                                             &demands, query->diag);
 
-    JSON_EACH (demands.all, text) out_append(plan->state, "needs", json_incref(text));
-    json_decref(demands.all);
-    json_decref(demands.besides_votes);
-    return err == TALLY_OK ? choose_stage(plan, &demands) : err;
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < demands.unmet_count; i++)
+        REGION_APPEND(query->region, plan->steps->needs, plan->steps->needs_count,
+                      region_strdup(query->region, demands.unmet[i].text));
+    return choose_stage(plan, &demands);
 }
 
 /* ---- causes ---- */
+
+static bool has_cause(const struct next_steps *steps, const char *cause)
+{
+    for (size_t i = 0; i < steps->count; i++)
+        if (text_same(steps->items[i].cause, cause)) return true;
+    return false;
+}
+
+static bool has_step(const struct next_steps *steps, const struct next_step *step)
+{
+    for (size_t i = 0; i < steps->count; i++) {
+        const struct next_step *other = &steps->items[i];
+
+        if (!text_same(other->cause, step->cause) || other->index != step->index) continue;
+        if (other->is_alternative != step->is_alternative) continue;
+        if (text_same(other->command, step->command) &&
+            text_same(other->purpose, step->purpose))
+            return true;
+    }
+    return false;
+}
 
 /* Adds the steps of a row that apply, and increases *count by their number. */
 static void add_steps(const struct plan *plan, const struct cause *cause, const char *row_name,
                       const json_t *values, uint32_t *count)
 {
     const struct remedy_row *row = remedies_find(row_name);
+    struct region *region = plan->query->region;
 
     for (size_t i = 0; row != NULL && i < REMEDY_STEPS_MAX && row->steps[i] != NULL; i++) {
         const struct remedy_step *step = row->steps[i];
 
         if (step->needs != NULL && json_object_get(values, step->needs) == NULL) continue;
-        json_t *item = json_pack("{s:s, s:o*, s:o, s:s, s:b}", "cause", cause->word, "index",
-                                 cause->index == 0 ? NULL : out_json_number(cause->index),
-                                 "command", next_steps_fill(step->command, values), "purpose",
-                                 step->purpose, "alternative", *count > 0);
+        const struct next_step item = {
+            .cause = region_strdup(region, cause->word),
+            .index = cause->index,
+            .command = next_steps_fill(step->command, values, region),
+            .purpose = step->purpose,
+            .is_alternative = *count > 0,
+        };
 
         ++*count;
-        if (out_has(json_object_get(plan->state, "steps"), item)) /* for another replica */
-            json_decref(item);
-        else
-            out_append(plan->state, "steps", item);
+        if (has_step(plan->steps, &item)) continue; /* for another replica */
+        REGION_APPEND(region, plan->steps->items, plan->steps->count, item);
     }
 }
 
@@ -360,11 +382,12 @@ static enum tally_err add_refusal(struct plan *plan)
                             ends_by_approval(reason.word) && !plan->query->is_archived;
     enum tally_err err = approvable ? add_cause(plan, reason) : TALLY_OK;
 
-    JSON_EACH (json_object_get(plan->state, "serving"), place) {
-        const struct cause serving = {out_text_in(place, "how"),
-                                      .place = text_last_segment(out_text_in(place, "at"))};
+    for (size_t i = 0; i < plan->state.serving_count && err == TALLY_OK; i++) {
+        const struct catalog_serving *serving = &plan->state.serving[i];
+        const struct cause cause = {.word = tally_serving_how_name(serving->how),
+                                    .place = text_last_segment(serving->at)};
 
-        if (err == TALLY_OK && !out_true_in(place, "may_run")) err = add_cause(plan, serving);
+        if (!serving->may_run) err = add_cause(plan, cause);
     }
     return err == TALLY_OK && !approvable ? add_cause(plan, reason) : err;
 }
@@ -379,13 +402,13 @@ static enum tally_err add_expiry(struct plan *plan)
 
     if (end_ms == 0 || end_ms > query->now_ms + (uint64_t)DEADLINES_HORIZON_DAYS * DAY_MS)
         return TALLY_OK;
-    if (out_find(json_object_get(plan->state, "steps"), "cause", "data_withdrawal") != NULL)
+    if (has_cause(plan->steps, "data_withdrawal"))
         err = validity_read(query->cluster, EVENT_STAGE_TRANSITIONED, query->version,
                             query->now_ms, query->arena, &approvals, query->diag);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < approvals.count; i++)
         if (approvals.items[i].deadline.kind == DEADLINE_GRACE &&
-            strcmp(approvals.items[i].record.event.environment, plan->environment) == 0)
+            strcmp(approvals.items[i].record.event.environment, plan->state.environment) == 0)
             return TALLY_OK;
     return add_cause(plan, (struct cause){.word = "expiring"});
 }
@@ -393,7 +416,6 @@ static enum tally_err add_expiry(struct plan *plan)
 static enum tally_err add_yes(struct plan *plan)
 {
     const struct tally_answer *answer = plan->answer;
-    const json_t *request = json_object_get(plan->state, "request");
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < answer->warnings_count && err == TALLY_OK; i++) {
@@ -407,40 +429,63 @@ static enum tally_err add_yes(struct plan *plan)
     }
     if (err == TALLY_OK) err = add_expiry(plan);
     if (err != TALLY_OK || plan->stage != NULL || plan->query->is_archived) return err;
-    return request != NULL && out_is(request, "stuck", "")
-               ? add_cause(plan, (struct cause){.word = "requested"})
-               : TALLY_OK;
+    if (!catalog_has_open_request(&plan->state)) return TALLY_OK;
+    return add_cause(plan, (struct cause){.word = "requested"});
 }
 
-enum tally_err next_steps_add(const struct next_steps_query *query, const char *environment,
-                              const struct tally_answer *answer, json_t *state)
+enum tally_err next_steps_find(const struct next_steps_query *query,
+                               const struct catalog_state *state,
+                               const struct tally_answer *answer, struct next_steps *ret_steps)
 {
-    struct plan plan = {query, environment, answer, .state = state};
+    struct plan plan = {.query = query, .state = *state, .answer = answer, .steps = ret_steps};
+
+    *ret_steps = (struct next_steps){0};
     const enum tally_err err =
         answer->check.answer == TALLY_OK ? add_yes(&plan) : add_refusal(&plan);
 
     json_decref(plan.stage_values);
-    out_set_text(state, "next",
-                 out_text_in(json_array_get(json_object_get(state, "steps"), 0), "command"));
     return err;
 }
 
-enum tally_err next_steps_add_cause(const struct next_steps_query *query, const char *cause,
-                                    json_t *object)
+enum tally_err next_steps_of_cause(const struct next_steps_query *query, const char *cause,
+                                   struct next_steps *ret_steps)
 {
-    struct plan plan = {query, .state = object};
+    struct plan plan = {.query = query, .steps = ret_steps};
 
+    *ret_steps = (struct next_steps){0};
     return add_cause(&plan, (struct cause){.word = cause});
 }
 
-/* ---- printing ---- */
+/* ---- output ---- */
 
-void next_steps_print(struct output *output, const json_t *object)
+void next_steps_print(struct output *output, const struct next_steps *steps)
 {
-    JSON_EACH (json_object_get(object, "steps"), step) {
-        out_line(output, out_true_in(step, "alternative") ? "  or" : "  next", "%s",
-                 out_text_in(step, "command"));
-        out_line(output, "", "  %s [%s]", out_text_in(step, "purpose"),
-                 out_text_in(step, "cause"));
+    for (size_t i = 0; i < steps->needs_count; i++)
+        out_line(output, "  needs", "%s", steps->needs[i]);
+    for (size_t i = 0; i < steps->count; i++) {
+        const struct next_step *step = &steps->items[i];
+
+        out_line(output, step->is_alternative ? "  or" : "  next", "%s", step->command);
+        out_line(output, "", "  %s [%s]", step->purpose, step->cause);
     }
+}
+
+static json_t *step_json(const struct next_step *step)
+{
+    json_t *object = json_object();
+
+    out_put(object, "cause", json_string(step->cause));
+    if (step->index != 0) out_put(object, "index", out_json_number(step->index));
+    out_put(object, "command", json_string(step->command));
+    out_put(object, "purpose", json_string(step->purpose));
+    out_put(object, "alternative", json_boolean(step->is_alternative));
+    return object;
+}
+
+void next_steps_put_json(json_t *object, const struct next_steps *steps)
+{
+    if (steps->needs_count > 0)
+        out_put(object, "needs", out_json_texts(steps->needs, steps->needs_count));
+    for (size_t i = 0; i < steps->count; i++)
+        out_append(object, "steps", step_json(&steps->items[i]));
 }

@@ -2,33 +2,47 @@
  * next. Its answers come from the gate of 'tally check', with the same trust file.
  * 'tally list' summarises the same catalog for all versions. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "client/gate/gate.h"
-#include "client/read/catalog.h"
+#include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "diff/diff.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/state/subject.h"
 #include "review/dossier_json.h"
 #include "review/dossier_print.h"
 #include "review/retractions.h"
 #include "status/answer.h"
 #include "status/next_steps.h"
 
+/* What the command says about one environment. */
+struct show_environment {
+    struct catalog_state *state;
+    struct tally_gate_result *result; /* the gate's answer, which show_free() releases */
+    struct next_steps steps;
+};
+
 struct show {
     struct cli *cli;
     struct tally_gate gate;
     struct history_policy policy;
     struct tally_diag diag;
-    char version[LIMIT_SUBJECT_SIZE + 1];
-    json_t *model;
+    char subject[LIMIT_SUBJECT_SIZE + 1]; /* of the version */
+
+    const struct catalog_model *model;
+    const struct catalog_version *version;
     struct dossier *dossier;
-    uint32_t inputs_count; /* the declared inputs of the version */
-    bool is_retracted;
+    struct show_environment *environments;
+    size_t environments_count;
+    uint32_t inputs_count;           /* the declared inputs of the version */
+    const char *lineage_warning;     /* that it has nearly too many of those, or NULL */
+    struct next_steps lineage_steps; /* for that warning */
 };
 
 /* ---- reading ---- */
@@ -36,43 +50,54 @@ struct show {
 static struct next_steps_query steps_query(struct show *show)
 {
     return (struct next_steps_query){.cluster = show->cli->cluster,
-                                     .version = show->version,
-                                     .is_archived = out_is(show->model, "state", "archived"),
+                                     .version = show->subject,
+                                     .is_archived = show->model->is_archived,
                                      .policy = &show->policy,
                                      .now_ms = clock_wall_ms(),
                                      .arena = show->cli->arena,
+                                     .region = show->cli->region,
                                      .diag = &show->diag};
 }
 
-/* Ending a finding cannot restore a retracted version, so it has the steps of a retired one. */
-static enum tally_err add_steps(struct show *show, const char *environment,
-                                const struct tally_answer *answer, json_t *state)
+static bool is_retracted(const struct dossier *dossier)
 {
-    const struct next_steps_query query = steps_query(show);
-    struct tally_answer cause = *answer;
-
-    if (show->is_retracted) cause.reason = "retired";
-    return next_steps_add(&query, environment, &cause, state);
+    for (size_t i = 0; i < dossier->retractions_count; i++)
+        if (text_same(dossier->retractions[i].subject, dossier->version)) return true;
+    return false;
 }
 
-static enum tally_err add_answer(struct show *show, const char *environment, json_t *state)
+/* Ending a finding cannot restore a retracted version, so it has the steps of a retired one. */
+static enum tally_err add_steps(struct show *show, struct show_environment *environment)
 {
-    const struct tally_question question = {
-        .check = {.environment = environment, .version = show->version}};
-    struct tally_gate_result *result = NULL;
-    enum tally_err err =
-        gate_check(show->cli->cluster, &show->gate, &question, NULL, &result, &show->diag);
+    const struct next_steps_query query = steps_query(show);
+    struct tally_answer cause = *environment->result->answer;
 
-    if (err == TALLY_OK) show->inputs_count = (uint32_t)result->answer->inputs_count;
-    if (err == TALLY_OK) err = catalog_put_answer(state, result->answer);
-    if (err == TALLY_OK && json_object_set_new(state, "answer", answer_json(result, NULL)) != 0)
-        err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) err = add_steps(show, environment, result->answer, state);
-    tally_gate_result_free(result);
+    if (is_retracted(show->dossier)) cause.reason = "retired";
+    return next_steps_find(&query, environment->state, &cause, &environment->steps);
+}
+
+/* The gate's answer replaces the unverified one that the state has from the catalog. */
+static enum tally_err add_environment(struct show *show, struct catalog_state *state)
+{
+    const struct cli *cli = show->cli;
+    const struct tally_question question = {
+        .check = {.environment = state->environment, .version = show->subject}};
+    struct show_environment *environment =
+        REGION_PUSH(cli->region, show->environments, show->environments_count);
+    enum tally_err err = gate_check(cli->cluster, &show->gate, &question, NULL,
+                                    &environment->result, &show->diag);
+
+    if (err != TALLY_OK) return err;
+    const struct tally_answer *answer = environment->result->answer;
+
+    environment->state = state;
+    show->inputs_count = (uint32_t)answer->inputs_count;
+    err = catalog_put_answer(state, answer, region_arena(cli->region));
+    if (err == TALLY_OK) err = add_steps(show, environment);
     return err;
 }
 
-static enum tally_err add_lineage_warning(struct show *show, json_t *row)
+static enum tally_err add_lineage_warning(struct show *show)
 {
     const struct next_steps_query query = steps_query(show);
     char advice[PROVENANCE_ADVICE_SIZE];
@@ -80,129 +105,170 @@ static enum tally_err add_lineage_warning(struct show *show, json_t *row)
     const enum tally_err err = cluster_level(show->cli->cluster, &level, &show->diag);
 
     if (err != TALLY_OK || !provenance_advice(show->inputs_count, level, advice)) return err;
-    out_putf(row, "lineage_warning", "the version %s", advice);
-    return next_steps_add_cause(&query, "long_lineage", row);
+    show->lineage_warning = region_printf(show->cli->region, "the version %s", advice);
+    return next_steps_of_cause(&query, "long_lineage", &show->lineage_steps);
 }
 
-/* The command works without the document store, and then prints the digest of each reason. */
-static enum tally_err add_reasons(struct cli *cli, struct show *show)
+static enum tally_err add_dossier(struct show *show)
 {
+    struct cli *cli = show->cli;
     const struct records records = {cli->cluster, cli->arena, &show->diag};
     const struct documents *store = NULL;
     struct tally_diag diag = {""};
     struct documents chosen;
+    enum tally_err err =
+        dossier_read(records, show->subject, NULL, false, cli->region, &show->dossier);
 
-    if (show->dossier->retractions_count == 0) return TALLY_OK;
-    if (diff_choose_store(cli->cluster.client, cli->context.documents,
-                          cli_text(cli, "documents"), &chosen, &store, &diag) == TALLY_OK)
+    if (err != TALLY_OK || show->dossier->retractions_count == 0) return err;
+    err = diff_choose_store(cli->cluster.client, cli->context.documents,
+                            cli_text(cli, "documents"), &chosen, &store, &diag);
+    if (err == TALLY_OK)
         return dossier_retractions_explain(records, store, show->dossier, cli->region);
+    /* The command works without the store, and then prints the digest of each reason. */
     cli_note(cli, "cannot read the reasons for the retractions: %s", diag.text);
     return TALLY_OK;
 }
 
-static enum tally_err read_version(struct cli *cli, struct show *show, json_t **ret_row)
+/* Reads the catalog of a subject, which may be NULL, for the command's --environment. */
+static enum tally_err read_catalog(struct cli *cli, const char *subject,
+                                   struct catalog *ret_catalog, struct tally_diag *diag)
 {
-    json_t *list = NULL, *state = NULL;
-    const char *environment = workflow_environment(&cli->context);
-    enum tally_err err =
-        catalog_read(cli->cluster, show->version, environment, true, &list, &show->diag);
+    const struct catalog_query query = {
+        .subject = subject,
+        .environment = workflow_environment(&cli->context),
+        .with_serving = true,
+    };
+
+    return catalog_read(cli->cluster, &query, region_arena(cli->region), ret_catalog, diag);
+}
+
+static enum tally_err show_read(struct show *show)
+{
+    struct cli *cli = show->cli;
+    struct catalog catalog;
+    enum tally_err err = read_catalog(cli, show->subject, &catalog, &show->diag);
 
     if (err != TALLY_OK) return err;
-    *ret_row = json_array_get(json_object_get(cli_keep(cli, list), "versions"), 0);
-    show->model = json_array_get(json_object_get(list, "models"), 0);
-    err = dossier_read((struct records){cli->cluster, cli->arena, &show->diag}, show->version,
-                       NULL, false, cli->region, &show->dossier);
-    if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < show->dossier->retractions_count; i++)
-        show->is_retracted |= text_same(show->dossier->retractions[i].subject, show->version);
-    err = add_reasons(cli, show);
+    show->model = MAP_GET(&catalog.models, SUBJECT_TOP(show->subject));
+    show->version = MAP_GET(&catalog.versions, show->subject);
+    err = add_dossier(show);
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
-    json_object_foreach(json_object_get(*ret_row, "environments"), environment, state)
-    {
-        if (err == TALLY_OK) err = add_answer(show, environment, state);
-    }
-    (void)json_object_del(show->model, "environments"); /* these two count only this version */
-    (void)json_object_del(show->model, "versions");
-    (void)json_object_set(*ret_row, "model", show->model);
-    out_put(*ret_row, "facts", dossier_json(show->dossier));
-    return err == TALLY_OK ? add_lineage_warning(show, *ret_row) : err;
+    for (size_t i = 0; i < show->version->states_count && err == TALLY_OK; i++)
+        err = add_environment(show, &show->version->states[i]);
+    if (err == TALLY_OK) err = add_lineage_warning(show);
+    return err;
 }
 
-/* ---- printing ---- */
-
-static void print_state(struct output *output, const char *environment, const json_t *state)
+static void show_free(struct show *show)
 {
-    const json_t *answer = json_object_get(state, "answer"),
-                 *request = json_object_get(state, "request");
-    const json_t *rejection = json_object_get(state, "rejection");
+    for (size_t i = 0; i < show->environments_count; i++)
+        tally_gate_result_free(show->environments[i].result);
+}
+
+/* ---- output ---- */
+
+static json_t *environment_json(const struct show_environment *environment)
+{
+    const struct next_steps *steps = &environment->steps;
+    json_t *object = catalog_state_json(environment->state);
+
+    out_put(object, "answer", answer_json(environment->result, NULL));
+    next_steps_put_json(object, steps);
+    if (steps->count > 0) out_set_text(object, "next", steps->items[0].command);
+    return object;
+}
+
+static json_t *show_json(const struct show *show)
+{
+    json_t *states = json_object();
+
+    for (size_t i = 0; i < show->environments_count; i++) {
+        const struct show_environment *each = &show->environments[i];
+
+        out_put(states, each->state->environment, environment_json(each));
+    }
+    json_t *object = catalog_version_json(show->version, states);
+
+    out_put(object, "model", catalog_model_json(show->model));
+    out_put(object, "facts", dossier_json(show->dossier));
+    out_set_text(object, "lineage_warning", show->lineage_warning);
+    next_steps_put_json(object, &show->lineage_steps);
+    return object;
+}
+
+static void print_environment(struct output *output, const struct show_environment *environment)
+{
+    const struct catalog_state *state = environment->state;
+    const struct tally_answer *answer = environment->result->answer;
 
     out_line(output, NULL, "%s", "");
-    out_line(output, out_true_in(state, "may_run") ? "yes" : "no", "%s: %s (%s)", environment,
-             out_text_in(state, "why"),
-             out_true_in(answer, "verified") ? "verified" : "unverified");
-    JSON_EACH (json_object_get(answer, "warnings"), each)
-        answer_print_warning(output, "  but", "", out_text_in(each, "type"),
-                             out_text_in(each, "text"));
-    if (!out_is(answer, "valid_until", ""))
-        out_line(output, "  until", "%s", out_text_in(answer, "valid_until"));
-    JSON_EACH (json_object_get(state, "serving"), each)
-        out_line(output, "  serving", "%s (%s)", out_text_in(each, "at"),
-                 out_text_in(each, "how"));
-    if (rejection != NULL)
-        out_line(output, "  rejected", "by %s: %s", out_text_in(rejection, "by"),
-                 out_text_in(rejection, "cause"));
-    if (request != NULL)
-        out_line(output, "  request", "%s%s",
-                 out_is(request, "stuck", "") ? "is open" : "cannot be completed: ",
-                 out_text_in(request, "stuck"));
-    JSON_EACH (json_object_get(state, "needs"), each)
-        out_line(output, "  needs", "%s", json_string_value(each));
-    next_steps_print(output, state);
+    out_line(output, state->may_run ? "yes" : "no", "%s: %s (%s)", state->environment,
+             state->why, environment->result->verified ? "verified" : "unverified");
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        answer_print_warning(output, "  but", "", answer->warnings[i].type,
+                             answer->warnings[i].text);
+    if (answer->valid_until_ms != 0)
+        out_line(output, "  until", "%s", OUT_TIME_MS(answer->valid_until_ms));
+
+    for (size_t i = 0; i < state->serving_count; i++)
+        out_line(output, "  serving", "%s (%s)", state->serving[i].at,
+                 tally_serving_how_name(state->serving[i].how));
+    if (state->has_rejection)
+        out_line(output, "  rejected", "by %s: %s", state->rejection.by,
+                 state->rejection.cause == NULL ? "" : state->rejection.cause);
+    if (catalog_has_open_request(state))
+        out_line(output, "  request", "is open");
+    else if (state->has_request)
+        out_line(output, "  request", "cannot be completed: %s", state->request.stuck);
+    next_steps_print(output, &environment->steps);
 }
 
-static void print(struct cli *cli, const struct dossier *facts, const json_t *row)
+static void show_print(struct output *output, const struct show *show)
 {
-    const json_t *model = json_object_get(row, "model");
-    json_t *states = json_object_get(row, "environments"), *state = NULL;
-    const char *version = out_text_in(row, "version"), *environment = NULL;
+    const struct catalog_model *model = show->model;
 
-    cli_line(cli, "version", "%.*s%s", CATALOG_SHORT(version));
-    cli_line(cli, "  model", "%s, %s risk, owned by %s", out_text_in(model, "state"),
-             out_text_in(model, "tier"), out_text_in(model, "owner"));
-    dossier_print_origin(cli->output, facts);
-    if (!out_is(row, "lineage_warning", ""))
-        cli_line(cli, "  warning", "%s", out_text_in(row, "lineage_warning"));
-    next_steps_print(cli->output, row);
-    dossier_print_results(cli->output, facts, false);
-    json_object_foreach(states, environment, state)
-        print_state(cli->output, environment, state);
-    if (json_object_size(states) == 0)
-        cli_line(cli, "no",
+    out_line(output, "version", "%.*s%s", CATALOG_SHORT(show->subject));
+    out_line(output, "  model", "%s, %s risk, owned by %s", catalog_model_state(model),
+             model->tier, model->owner);
+    dossier_print_origin(output, show->dossier);
+    if (show->lineage_warning != NULL)
+        out_line(output, "  warning", "%s", show->lineage_warning);
+    next_steps_print(output, &show->lineage_steps);
+    dossier_print_results(output, show->dossier, false);
+    for (size_t i = 0; i < show->environments_count; i++)
+        print_environment(output, &show->environments[i]);
+    if (show->environments_count == 0)
+        out_line(output, "no",
                  "no environment is registered; see 'tally help environment register'");
 }
+
+/* ---- the command ---- */
 
 static enum tally_err run(struct cli *cli)
 {
     struct show show = {.cli = cli, .diag = {""}};
     struct bytes trust = {0};
-    json_t *row = NULL;
 
     if (strchr(cli->arguments[0], '/') == NULL)
         return cli_invalid(cli, "give MODEL/VERSION; 'tally list %s' shows the versions",
                            cli->arguments[0]);
     enum tally_err err = workflow_subject(&cli->context, "version", SUBJECT_VERSION,
-                                          cli->arguments[0], show.version);
+                                          cli->arguments[0], show.subject);
 
     if (err == TALLY_OK && cli_flag(cli, "trust")) err = options_read_trust(cli, &trust);
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
     show.gate = (struct tally_gate){.trust = trust.data, .trust_size = trust.size};
-    err = read_version(cli, &show, &row);
-    if (err != TALLY_OK) return cluster_fail(cli->output, err, &show.diag);
-    if (cli_flag(cli, "json")) return out_json(cli->output, json_incref(row));
-    print(cli, show.dossier, row);
-    return TALLY_OK;
+    err = show_read(&show);
+    if (err != TALLY_OK)
+        err = cluster_fail(cli->output, err, &show.diag);
+    else if (cli_flag(cli, "json"))
+        err = out_json(cli->output, show_json(&show));
+    else
+        show_print(cli->output, &show);
+    show_free(&show);
+    return err;
 }
 
 static const struct cli_option options[] = {
@@ -234,88 +300,119 @@ const struct cli_command command_show = {
 
 /* ---- list -------------------------------------------------------------------------------- */
 
-/* The command 'tally list', which prints the catalog (client/read/catalog.h) as a table with a
+/* The command 'tally list', which prints the catalog (client/read/catalog_json.h) as a table with a
  * column for each environment. */
 
 /* Names the newest of some versions, as in "version 7 (+2)". */
-static void put_newest(struct text *text, const char *label, const json_t *versions)
+static void put_newest(struct text *text, const char *label,
+                       const struct catalog_names *versions)
 {
-    const size_t count = json_array_size(versions);
-
-    if (count == 0) return;
-    text_put(text, "%s%s %s", text->at == 0 ? "" : ", ", label,
-             text_last_segment(json_string_value(json_array_get(versions, count - 1))));
-    if (count > 1) text_put(text, " (+%zu)", count - 1);
+    if (versions->count == 0) return;
+    if (text->at > 0) text_put(text, ", ");
+    text_put(text, "%s %s", label, text_last_segment(versions->items[versions->count - 1]));
+    if (versions->count > 1) text_put(text, " (+%zu)", versions->count - 1);
 }
 
-/* `state` is that of a version, or the summary of a model. */
-static json_t *state_cell(const json_t *state)
+static json_t *summary_cell(const struct catalog_summary *summary)
 {
-    const json_t *serving = json_array_get(json_object_get(state, "serving"), 0);
-    char cell[2 * LIMIT_SUBJECT_SIZE] = "";
+    char cell[2 * LIMIT_SUBJECT_SIZE];
     struct text text = text_begin(cell, sizeof cell);
 
-    if (serving != NULL)
-        text_put(&text, "%s, %s", out_text_in(state, "state"), out_text_in(serving, "how"));
-    else if (!out_is(state, "state", "not_approved"))
-        text_put(&text, "%s", out_text_in(state, "state"));
-    put_newest(&text, "version", json_object_get(state, "approved"));
-    put_newest(&text, "must stop: version", json_object_get(state, "must_stop"));
-    return json_string(cell[0] == '\0' ? "-" : cell);
+    put_newest(&text, "version", &summary->approved);
+    put_newest(&text, "must stop: version", &summary->must_stop);
+    return json_string(text.at == 0 ? "-" : cell);
 }
 
-static json_t *cells_of(const json_t *row, const json_t *environments)
+static json_t *state_cell(const struct catalog_state *state)
 {
-    const char *version = out_text_or_null(row, "version");
-    json_t *cells =
-        version != NULL
-            ? json_pack("[o, o]", json_sprintf("%.*s%s", CATALOG_SHORT(version)),
-                        json_sprintf("%.10s", out_text_in(row, "registered")))
-            : json_pack("[s, s, s, s, o]", text_last_segment(out_text_in(row, "model")),
-                        out_text_in(row, "state"), out_text_in(row, "tier"),
-                        text_last_segment(out_text_in(row, "owner")),
-                        json_sprintf("%lld", out_number_in(row, "versions")));
+    const char *word = state->word == NULL ? "-" : state->word;
 
-    JSON_EACH (environments, name)
-        out_push(cells, state_cell(json_object_get(json_object_get(row, "environments"),
-                                                   json_string_value(name))));
-    return cells;
+    if (state->serving_count > 0)
+        return json_sprintf("%s, %s", word, tally_serving_how_name(state->serving[0].how));
+    return json_string(text_same(word, "not_approved") ? "-" : word);
 }
 
-/* Models are sorted by name, and versions stay oldest first. */
-static void print_list(struct cli *cli, const json_t *list, bool of_model)
+/* Returns a table for out_table() whose only row has these headings, which it releases, and the
+ * names of the environments. */
+static json_t *begin_table(json_t *headings, const struct catalog *catalog)
 {
-    json_t *environments = json_object_get(list, "environments"),
-           *table = of_model
-                        ? json_pack("[[ss]]", "VERSION", "REGISTERED")
-                        : json_pack("[[sssss]]", "MODEL", "STATE", "TIER", "OWNER", "VERSIONS");
+    for (size_t i = 0; i < catalog->environments.count; i++)
+        out_push(headings, json_string(catalog->environments.items[i]));
+    return json_pack("[o]", headings);
+}
 
-    (void)json_array_extend(json_array_get(table, 0), environments);
-    JSON_EACH (json_object_get(list, of_model ? "versions" : "models"), row) {
-        const char *name = text_last_segment(out_text_in(row, "model"));
-        size_t at = json_array_size(table);
+static int model_order(const void *a, const void *b)
+{
+    const struct catalog_model *one = a, *other = b;
 
-        while (!of_model && at > 1 &&
-               strcmp(name,
-                      json_string_value(json_array_get(json_array_get(table, at - 1), 0))) < 0)
-            at--;
-        (void)json_array_insert_new(table, at, cells_of(row, environments));
+    return strcmp(one->subject, other->subject);
+}
+
+/* Prints the models in the order of their names, and returns their number. */
+static size_t print_models(struct cli *cli, const struct catalog *catalog)
+{
+    json_t *table = begin_table(
+        json_pack("[sssss]", "MODEL", "STATE", "TIER", "OWNER", "VERSIONS"), catalog);
+    struct catalog_model *sorted = NULL;
+    size_t count = 0;
+
+    MAP_EACH (&catalog->models, model) REGION_APPEND(cli->region, sorted, count, *model);
+    if (count > 1) qsort(sorted, count, sizeof *sorted, model_order);
+    for (size_t i = 0; i < count; i++) {
+        const struct catalog_model *model = &sorted[i];
+        json_t *cells =
+            json_pack("[ssss]", text_last_segment(model->subject), catalog_model_state(model),
+                      model->tier, text_last_segment(model->owner));
+
+        out_pushf(cells, "%zu", model->versions_count);
+        for (size_t k = 0; k < catalog->environments.count; k++)
+            out_push(cells, summary_cell(&model->summaries[k]));
+        out_push(table, cells);
     }
-    const bool empty = json_array_size(table) == 1;
-
     out_table(cli->output, NULL, table);
+    return count;
+}
+
+/* Prints the versions, the oldest first, and returns their number. */
+static size_t print_versions(struct cli *cli, const struct catalog *catalog)
+{
+    json_t *table = begin_table(json_pack("[ss]", "VERSION", "REGISTERED"), catalog);
+    size_t count = 0;
+
+    MAP_EACH (&catalog->versions, version) {
+        if (version->is_hidden) continue;
+        json_t *cells = json_array();
+
+        out_pushf(cells, "%.*s%s", CATALOG_SHORT(version->subject));
+        out_pushf(cells, "%.10s", OUT_TIME_MS(version->registered_ms)); /* only the date */
+        for (size_t i = 0; i < version->states_count; i++)
+            out_push(cells, state_cell(&version->states[i]));
+        out_push(table, cells);
+        count++;
+    }
+    out_table(cli->output, NULL, table);
+    return count;
+}
+
+static void print_list(struct cli *cli, const struct catalog *catalog)
+{
+    const size_t count =
+        catalog->of_all_models ? print_models(cli, catalog) : print_versions(cli, catalog);
+
     (void)fflush(cli->output->out);
-    cli_note(cli, "%s",
-             !empty ? "this list is unverified; 'tally show MODEL/VERSION' checks one version"
-             : of_model ? "the model has no version; add one with 'tally register'"
-                        : "there is no model; add one with 'tally model create'");
+    if (count > 0)
+        cli_note(cli, "this list is unverified; 'tally show MODEL/VERSION' checks one version");
+    else if (catalog->of_all_models)
+        cli_note(cli, "there is no model; add one with 'tally model create'");
+    else
+        cli_note(cli, "the model has no version; add one with 'tally register'");
 }
 
 static enum tally_err run_list(struct cli *cli)
 {
     struct tally_diag diag = {""};
     char model[LIMIT_SUBJECT_SIZE + 1] = "";
-    json_t *list = NULL;
+    struct catalog catalog;
 
     if (cli->arguments_count > 0) {
         const char *name = workflow_bare_name(SUBJECT_MODEL, cli->arguments[0]);
@@ -328,11 +425,10 @@ static enum tally_err run_list(struct cli *cli)
     enum tally_err err = options_connect(cli, true);
 
     if (err != TALLY_OK) return err;
-    err = catalog_read(cli->cluster, text_or_null(model), workflow_environment(&cli->context),
-                       true, &list, &diag);
+    err = read_catalog(cli, text_or_null(model), &catalog, &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    if (cli_flag(cli, "json")) return out_json(cli->output, list);
-    print_list(cli, cli_keep(cli, list), model[0] != '\0');
+    if (cli_flag(cli, "json")) return out_json(cli->output, catalog_json(&catalog));
+    print_list(cli, &catalog);
     return TALLY_OK;
 }
 

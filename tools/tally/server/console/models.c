@@ -7,7 +7,7 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
-#include "client/read/catalog.h"
+#include "client/read/catalog_json.h"
 #include "client/read/newest.h"
 #include "client/read/search.h"
 #include "formats/event/event_types.h"
@@ -289,33 +289,48 @@ static enum tally_err begin_version(struct call *call, const char **ret_version)
 
 /* ---- states ---- */
 
-static enum tally_err add_answer(struct call *call, const char *version,
-                                 const char *environment, json_t *states)
+static enum tally_err add_state(struct call *call, const char *version,
+                                const struct catalog_state *state, json_t *states)
 {
     const struct tally_question question = {
-        .check = {.version = version, .environment = environment}};
+        .check = {.version = version, .environment = state->environment}};
     const struct tally_answer *answer = NULL;
     const enum tally_err err =
         cluster_calls->answer(call->client, &question, &answer, &call->diag);
 
     if (answer == NULL) return err;
     const struct tally_gate_result result = answer_of_node(answer);
-    json_t *state = json_pack("{s:o}", "answer", answer_json(&result, NULL));
+    json_t *object = json_pack("{s:o}", "answer", answer_json(&result, NULL));
+
     cluster_calls->free_result(answer);
-    return json_object_set_new(states, environment, state) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    object = out_extended(object, catalog_reviews_json(state));
+    if (json_object_set_new(states, state->environment, object) != 0) return TALLY_E_NO_MEMORY;
+    return TALLY_OK;
+}
+
+static void add_environment(struct catalog_version *version, const char *name,
+                            struct region *region)
+{
+    for (size_t i = 0; i < version->states_count; i++)
+        if (text_same(version->states[i].environment, name)) return;
+    const struct catalog_state state = {.environment = region_strdup(region, name)};
+
+    REGION_APPEND(region, version->states, version->states_count, state);
 }
 
 enum tally_err models_states(struct call *call)
 {
-    const char *names = call_text(call, "environments"), *version = NULL;
+    const char *names = call_text(call, "environments");
     char name[LIMIT_SUBJECT_SIZE + 1];
+    struct catalog_version version = {0};
     json_t *states = json_object();
-    enum tally_err err = begin_version(call, &version);
+    enum tally_err err = begin_version(call, &version.subject);
 
-    while (err == TALLY_OK && text_part(&names, name, sizeof name))
-        err = add_answer(call, version, name, states);
+    while (text_part(&names, name, sizeof name)) add_environment(&version, name, call->region);
     if (err == TALLY_OK)
-        err = catalog_add_reviews(cluster_of(call->client), version, states, &call->diag);
+        err = catalog_add_reviews(cluster_of(call->client), &version, call->arena, &call->diag);
+    for (size_t i = 0; i < version.states_count && err == TALLY_OK; i++)
+        err = add_state(call, version.subject, &version.states[i], states);
     return call_result(call, err, states);
 }
 
