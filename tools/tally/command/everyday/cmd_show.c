@@ -142,12 +142,27 @@ static enum tally_err read_catalog(struct cli *cli, const char *subject,
     return catalog_read(cli->cluster, &query, region_arena(cli->region), ret_catalog, diag);
 }
 
+/* An argument such as dataset/x is first read as MODEL/VERSION, because a model can have the
+ * name "dataset". If none has, the user meant a subject of another kind. */
+static bool names_other_subject(const char *argument, const struct catalog *catalog)
+{
+    const enum event_subject_kind kind = event_subject_kind(argument, NULL);
+
+    return catalog->models.map.count == 0 && kind != SUBJECT_NONE && kind != SUBJECT_VERSION;
+}
+
 static enum tally_err show_read(struct show *show)
 {
     struct cli *cli = show->cli;
+    const char *argument = cli->arguments[0];
     struct catalog catalog;
     enum tally_err err = read_catalog(cli, show->subject, &catalog, &show->diag);
 
+    if (err == TALLY_E_NOT_FOUND && names_other_subject(argument, &catalog))
+        tally_diag_set(
+            &show->diag,
+            "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
+            argument, argument);
     if (err != TALLY_OK) return err;
     show->model = MAP_GET(&catalog.models, SUBJECT_TOP(show->subject));
     show->version = MAP_GET(&catalog.versions, show->subject);
