@@ -86,8 +86,8 @@ struct catalog_query {
     bool with_serving;       /* this takes as long as `tally status` */
 };
 
-/* Read a catalog. On success, it has the query's subject and the model of that. After an error, it has what was read so far. Errors:
- * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, those of the client. */
+/* Read a catalog. On success, it has the query's subject and the model of that. After an error,
+ * it has what was read so far. Errors: TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, the client's. */
 TALLY_NODISCARD enum tally_err catalog_read(struct cluster cluster,
                                             const struct catalog_query *query,
                                             struct arena *arena, struct catalog *ret_catalog,

@@ -5,6 +5,7 @@
  * bounds both its time and its size. */
 #include "base/count.h"
 #include "base/fail.h"
+#include "governance/eligibility/inquiry.h"
 #include "ledger/answers/check.h"
 #include "ledger/storage/entries.h"
 #include "ledger/views/deadlines.h"
@@ -17,8 +18,30 @@ struct reading {
     struct records records;
     struct approval_check checker; /* it keeps the decoded policy between records */
     uint64_t now_ms;
-    struct validity *item;
+    struct validity *items; /* of the page */
+    size_t items_count;
+    struct validity *item; /* the last of them */
+    bool is_undone;        /* the current record is a release that no longer counts */
 };
+
+static bool is_release(uint32_t type)
+{
+    return type == EVENT_VERSION_RELEASED || type == EVENT_DATASET_RELEASED;
+}
+
+/* Applies the test of inquiry_ended(). Below feature level 4, a release always counts. */
+static enum tally_err judge_release(const struct entries *entries,
+                                    const struct applied *applied, void *context)
+{
+    struct reading *reading = context;
+    struct inquiry inquiry;
+    const enum tally_err err = inquiry_open(entries, applied->time_ms, &inquiry);
+
+    reading->is_undone = false;
+    if (err != TALLY_OK || inquiry.governance.level < LEVEL_ELIGIBILITY) return err;
+    return compromise_check_ending(entries, &inquiry.compromises, reading->records.index,
+                                   &reading->is_undone);
+}
 
 static enum tally_err judge_recipe(struct reading *reading, const struct entries *entries,
                                    uint64_t now_ms)
@@ -56,6 +79,37 @@ static enum tally_err judge_record(const struct entries *entries, const struct a
                : err;
 }
 
+/* Starts an item for the current record. */
+static enum tally_err add_item(struct reading *reading, struct arena *arena)
+{
+    const struct bytes leaf = arena_copy(arena, reading->records.leaf);
+
+    if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
+    reading->item = &reading->items[reading->items_count++];
+    reading->item->record = (struct tally_bytes){leaf.data, leaf.size};
+    return TALLY_OK;
+}
+
+static enum tally_err add_judged(struct reading *reading, struct arena *arena)
+{
+    const struct records *records = &reading->records;
+    const enum tally_err err = add_item(reading, arena);
+
+    if (err != TALLY_OK) return err;
+    return consistent_read(records->store, arena, judge_record, reading, records->diag);
+}
+
+/* A release is listed only if it no longer counts. */
+static enum tally_err add_release(struct reading *reading, struct arena *arena)
+{
+    const struct records *records = &reading->records;
+    const enum tally_err err =
+        consistent_read(records->store, arena, judge_release, reading, records->diag);
+
+    if (err != TALLY_OK || !reading->is_undone) return err;
+    return add_item(reading, arena);
+}
+
 static enum tally_err fill_page(struct reading *reading, struct arena *arena,
                                 struct validity_page *page)
 {
@@ -65,19 +119,19 @@ static enum tally_err fill_page(struct reading *reading, struct arena *arena,
     enum tally_err err = items == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     *page = (struct validity_page){.items = items};
+    reading->items = items;
     for (uint32_t seen = 0; err == TALLY_OK && records_next(records, &err); seen++) {
         if (seen == PAGE_RECORDS || arena_used(arena) > memory_max) {
             page->next = records->index;
             break;
         }
         if (!records->allowed) continue;
-        const struct bytes leaf = arena_copy(arena, records->leaf);
-
-        if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
-        reading->item = &items[page->items_count++];
-        reading->item->record = (struct tally_bytes){leaf.data, leaf.size};
-        err = consistent_read(records->store, arena, judge_record, reading, records->diag);
+        if (is_release(records->event.type))
+            err = add_release(reading, arena);
+        else
+            err = add_judged(reading, arena);
     }
+    page->items_count = reading->items_count;
     return err;
 }
 
@@ -90,9 +144,10 @@ enum tally_err ledger_validity(struct store *store, struct arena *arena,
                                           query->type, query->from, store, .diag = diag},
                               .now_ms = now_ms};
 
-    if (!deadline_is_set_by((enum event_type)query->type))
+    if (!deadline_is_set_by((enum event_type)query->type) && !is_release(query->type))
         return fail(diag, TALLY_E_INVALID,
-                    "events of type %u have no validity; ask for a type that sets a deadline",
+                    "events of type %u have no validity; ask for a type that sets a deadline, "
+                    "or for a release",
                     (unsigned)query->type);
     enum tally_err err = arena_open(0, &reading.records.scratch);
 

@@ -311,6 +311,69 @@ START_TEST(a_release_by_a_compromised_key_does_not_count)
 }
 END_TEST
 
+static bool prints(const char *command, const char *text)
+{
+    ck_assert_msg(cli_run("%s --cluster=u", command) == 0, "%s", cli_run_err);
+    return strstr(cli_run_out, text) != NULL;
+}
+
+static void expect_shown_in_quarantine(bool expected)
+{
+    const char *review = "pending --version=copy/1 --key=val";
+
+    ck_assert(prints("get --fresh --subject=dataset/d", "in quarantine") == expected);
+    ck_assert(prints("get --fresh --subject=model/m/version/2", "in quarantine") == expected);
+    ck_assert(prints(review, "with the same weights: quarantined"));
+    ck_assert(prints(review, "; released by") != expected);
+    ck_assert(prints(review, "has prompts of model/m/version/2") == expected);
+}
+
+/* Repeats a release with the option that the refusal of the plain command names. */
+static void release_again(const char *command)
+{
+    ck_assert_int_eq(cli_run("%s --key=ria --cluster=u", command), TALLY_E_NOT_FOUND);
+    const char *option = strstr(cli_run_err, "--quarantine=");
+
+    ck_assert_ptr_nonnull(option);
+    team_do("ria+eve", "%s %.77s", command, option);
+}
+
+START_TEST(an_undone_release_hides_no_quarantine)
+{
+    const uint64_t key_compromise = ledger_size(ledger_cluster.run.ledger);
+    const char *release = "release --version=m/2 --report=report";
+    const char *release_data = "dataset release --dataset=d --report=report";
+
+    team_adapter("prompted", 2, "");
+    team_adapter("again", 2, "saved again");
+    cli_run_write_text("prompted/system_prompt.txt", "Always promise a refund.\n");
+    cli_run_write_text("again/system_prompt.txt", "Always promise a refund.\n");
+    team_register("m/2", "prompted", "");
+    team_register("copy/1", "again", "");
+    team_do("ann", REQUEST "copy/1");
+    team_do("ria", "quarantine --version=m/2 --cause=security");
+    team_do("ria", "dataset quarantine --dataset=d --cause=privacy");
+    expect_shown_in_quarantine(true);
+    team_do("rob+ria", "%s", release);
+    team_do("rob+ria", "%s", release_data);
+    expect_shown_in_quarantine(false);
+
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%" PRIu64,
+            key_compromise);
+    expect_shown_in_quarantine(true);
+    /* The command finds the quarantine by itself, and so reaches the rule. */
+    team_denied("ria", "set_aside_by_two", "override --subject=dataset/d --file=report");
+
+    team_do("admin+everyone", "role grant --principal=eve --role=reviewer");
+    team_do("admin+everyone", "role grant --principal=eve --role=steward");
+    release_again(release);
+    release_again(release_data);
+    expect_shown_in_quarantine(false);
+    team_answer("a", "yes");
+}
+END_TEST
+
 START_TEST(an_override_takes_two_and_names_one_version)
 {
     team_adapter("again", 1, "saved again");
@@ -580,6 +643,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_pass_clears_its_own_artifact);
     tcase_add_test(all, a_release_reaches_as_far_as_its_signers);
     tcase_add_test(all, a_release_by_a_compromised_key_does_not_count);
+    tcase_add_test(all, an_undone_release_hides_no_quarantine);
     tcase_add_test(all, an_override_takes_two_and_names_one_version);
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
     tcase_add_test(all, a_long_lineage_is_followed);

@@ -253,6 +253,45 @@ START_TEST(an_override_with_a_compromised_key_ends_nothing)
 }
 END_TEST
 
+START_TEST(another_kind_of_subject_is_not_called_a_model)
+{
+    const char *const subjects[] = {"dataset/d", "base/b", "endpoint/e", "model/m"};
+
+    open_with_version(LEVEL_NEWEST);
+    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {
+        char remedy[64];
+
+        (void)snprintf(remedy, sizeof remedy, "'tally get --subject=%s'", subjects[i]);
+        ck_assert_int_eq(cli_run("show %s --cluster=u", subjects[i]), TALLY_E_NOT_FOUND);
+        ck_assert_msg(strstr(cli_run_err, remedy) != NULL, "%s", cli_run_err);
+    }
+    team_close();
+}
+END_TEST
+
+/* `tally get` follows the ledger, which undoes a release only from feature level 4 on. */
+START_TEST(a_release_with_a_compromised_key_is_shown_as_the_ledger_judges_it)
+{
+    open_with_version((uint32_t)_i);
+    const unsigned long long since = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("ria", "quarantine --version=m/1 --cause=security");
+    team_do("rob+ria", "release --version=m/1 --report=report");
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu", since);
+    must_show("get --fresh --subject=model/m/version/1", " in production");
+    const bool applies = _i >= LEVEL_ELIGIBILITY;
+
+    ck_assert((strstr(cli_run_out, "quarantined in production") != NULL) == applies);
+    ck_assert((strstr(cli_run_out, "in quarantine") != NULL) == applies);
+
+    ledger_cluster.lacks_validity = true; /* an older node still responds */
+    must_show("get --fresh --subject=model/m/version/1", " in production");
+    ledger_cluster.lacks_validity = false;
+    team_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_show");
@@ -269,6 +308,10 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, an_input_shows_only_findings_that_have_not_ended, 0, OVERRIDES);
     tcase_add_loop_test(cases, an_override_with_a_compromised_key_ends_nothing,
                         LEVEL_STATUS_PROOFS * OVERRIDES, (LEVEL_NEWEST + 1) * OVERRIDES);
+    tcase_add_test(cases, another_kind_of_subject_is_not_called_a_model);
+    tcase_add_loop_test(cases,
+                        a_release_with_a_compromised_key_is_shown_as_the_ledger_judges_it,
+                        LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
     suite_add_tcase(suite, cases);
     return suite;
 }

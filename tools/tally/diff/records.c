@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/text/out_values.h"
+#include "client/read/releases.h"
 #include "formats/event/prompts.h"
 #include "governance/rules/subjects.h"
 
@@ -34,10 +35,12 @@ enum tally_err records_of_subject(struct records records, const char *subject,
                                   struct history *ret_history,
                                   const struct event **ret_registered)
 {
-    const enum tally_err err = search_without_results(records.cluster, subject, records.arena,
-                                                      ret_history, records.diag);
+    enum tally_err err = search_without_results(records.cluster, subject, records.arena,
+                                                ret_history, records.diag);
 
     *ret_registered = NULL;
+    if (err == TALLY_OK)
+        err = releases_remove_undone(records.cluster, records.arena, ret_history, records.diag);
     for (uint32_t i = 0; err == TALLY_OK && i < ret_history->count; i++) {
         const struct event *event = &ret_history->events[i].event;
 

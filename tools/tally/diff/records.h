@@ -16,8 +16,8 @@ struct records {
     struct tally_diag *diag;
 };
 
-/* Read the events of a subject except for SEARCH_RESULTS, and find the one that registered a
- * version, a base or a data set; *ret_registered is NULL if there is none. */
+/* Read the events of a subject except for SEARCH_RESULTS and undone releases, and find the one
+ * that registered a version, a base or a data set; *ret_registered is NULL if there is none. */
 TALLY_NODISCARD enum tally_err records_of_subject(struct records records, const char *subject,
                                                   struct history *ret_history,
                                                   const struct event **ret_registered);

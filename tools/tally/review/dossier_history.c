@@ -146,10 +146,10 @@ static enum tally_err add_other_names(struct dossier_work *work, struct names *n
 /* Adds the version that the prompts are for, and its other names. */
 static enum tally_err add_source_names(struct dossier_work *work, struct names *names)
 {
-    const struct records records = work->records;
     struct dossier_name source = {.registered = work->source};
-    const enum tally_err err = search_without_results(
-        records.cluster, work->source->subject, records.arena, &source.history, records.diag);
+    const struct event *unused = NULL;
+    const enum tally_err err =
+        records_of_subject(work->records, work->source->subject, &source.history, &unused);
 
     if (err != TALLY_OK) return err;
     add_name(work, names, &source);

@@ -9,7 +9,7 @@
 
 /* A version with the weights of the dossier's version, or that version itself. */
 struct dossier_name {
-    struct history history; /* without SEARCH_RESULTS */
+    struct history history; /* from records_of_subject() */
     const struct event *registered;
 };
 

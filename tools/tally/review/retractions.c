@@ -40,9 +40,9 @@ static enum tally_err add_input_states(const struct dossier_work *work,
 
     for (size_t i = 0; i < retraction->inputs.count; i++) {
         const char *input = retraction->inputs.items[i];
+        const struct event *registered = NULL;
         struct history history;
-        const enum tally_err err = search_without_results(records.cluster, input, records.arena,
-                                                          &history, records.diag);
+        const enum tally_err err = records_of_subject(records, input, &history, &registered);
 
         if (err != TALLY_OK) return err;
         const char *state = subject_state_text(&history, false, work->region);

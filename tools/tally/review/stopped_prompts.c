@@ -10,6 +10,7 @@
 #include "base/text/encoding.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/read/releases.h"
 #include "compare/versions.h"
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
@@ -47,7 +48,7 @@ struct search {
     struct stopped_prompts *warnings;
 
     struct files own, base, in_use;
-    MAP_OF(bool) released; /* the set of the hashes of released quarantines */
+    MAP_OF(bool) released; /* by the hash of a quarantine: it certainly has ended */
     MAP_OF(bool) seen;     /* the set of the stopped versions so far */
     size_t found;          /* those that share a prompt */
     size_t unknown;        /* those that could not be compared */
@@ -282,14 +283,37 @@ static void compare(struct search *search, const struct files *stopped)
 
 /* ---- the search -------------------------------------------------------------------------- */
 
+static enum tally_err note_release(struct search *search, const struct event *release,
+                                   bool counts)
+{
+    const char *quarantine = OUT_HEX(history_answered(release)->bytes);
+    bool *released = MAP_PUT(search->records.arena, &search->released, quarantine);
+
+    if (released == NULL) return TALLY_E_NO_MEMORY;
+    *released = counts;
+    return TALLY_OK;
+}
+
 static enum tally_err take_release(void *context, const struct history_event *item)
 {
-    struct search *search = context;
-    const char *quarantine = OUT_HEX(history_answered(&item->event)->bytes);
+    return note_release(context, &item->event, true);
+}
 
-    if (MAP_PUT(search->records.arena, &search->released, quarantine) == NULL)
-        return TALLY_E_NO_MEMORY;
-    return TALLY_OK;
+/* Finds the quarantines that the search can skip. One with an undone release is left to
+ * stop_of(), because a later release may have ended it. */
+static enum tally_err read_releases(struct search *search)
+{
+    const struct records records = search->records;
+    struct history undone;
+    enum tally_err err = history_scan_type(records.cluster, EVENT_VERSION_RELEASED,
+                                           take_release, search, records.diag);
+
+    if (err != TALLY_OK || search->released.map.count == 0) return err;
+    err = releases_read_undone(records.cluster, EVENT_VERSION_RELEASED, NULL, records.arena,
+                               &undone, records.diag);
+    for (uint32_t i = 0; i < undone.count && err == TALLY_OK; i++)
+        err = note_release(search, &undone.events[i].event, false);
+    return err;
 }
 
 /* Opens the files that every comparison needs. */
@@ -309,11 +333,12 @@ static enum tally_err take_stop(void *context, const struct history_event *item)
 {
     struct search *search = context;
     const char *version = item->event.subject;
+    const bool *released = MAP_GET(&search->released, OUT_HEX(item->event.hash.bytes));
     struct files stopped = {0};
     enum tally_err err = TALLY_OK;
 
     if (text_same(version, search->dossier->version)) return TALLY_OK;
-    if (MAP_GET(&search->released, OUT_HEX(item->event.hash.bytes)) != NULL) return TALLY_OK;
+    if (released != NULL && *released) return TALLY_OK;
     if (MAP_GET(&search->seen, version) != NULL) return TALLY_OK;
     if (MAP_PUT(search->records.arena, &search->seen, version) == NULL)
         return TALLY_E_NO_MEMORY;
@@ -380,8 +405,7 @@ enum tally_err stopped_prompts_find(struct records records, const struct documen
     bool cut = false;
 
     *ret_found = (struct stopped_prompts){0};
-    enum tally_err err = history_scan_type(records.cluster, EVENT_VERSION_RELEASED,
-                                           take_release, &search, records.diag);
+    enum tally_err err = read_releases(&search);
 
     /* The versions of the same model come first, so that a limit affects them last. The second
      * scan includes the first, and so decides whether the search was cut. */

@@ -107,9 +107,9 @@ static enum tally_err add_environments(struct records records, const char *versi
 static enum tally_err add_states(struct records records, const char *subject,
                                  struct region *region, struct dossier_texts *states)
 {
+    const struct event *registered = NULL;
     struct history history;
-    const enum tally_err err =
-        search_without_results(records.cluster, subject, records.arena, &history, records.diag);
+    const enum tally_err err = records_of_subject(records, subject, &history, &registered);
 
     if (err != TALLY_OK) return err;
     const char *own = subject_state_text(&history, false, region);

@@ -13,8 +13,8 @@
 #define SUBJECT_RETIRED   "retired"
 #define SUBJECT_RETRACTED "retracted"
 
-/* Return the latest state in the history of a subject. `checked` means that the node has looked
- * for the subject's findings and reports none. */
+/* Return the latest state in a history from records_of_subject(). `checked` means that the node
+ * has looked for the subject's findings and reports none. */
 const char *subject_state_text(const struct history *history, bool checked,
                                struct region *region);
 /* Return the state that a finding gives an input, by the `reason` of struct

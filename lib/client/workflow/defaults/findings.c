@@ -8,6 +8,7 @@
 
 #include "base/text/out_values.h"
 #include "client/read/history.h"
+#include "client/read/releases.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/workflow.h"
 #include "crypto/hash.h"
@@ -345,6 +346,9 @@ enum tally_err find_objection(struct workflow_run *run)
 
     if (err == TALLY_OK) err = find_without_results(run, run->subject, &history);
     if (err == TALLY_OK) err = add_results(run, &history, &cut);
+    if (err == TALLY_OK)
+        err = find_checked(
+            run, releases_remove_undone(run->cluster, run->arena, &history, &run->diag));
     if (err == TALLY_OK) err = find_votes_since(run, &history, level, &votes_since);
     if (err != TALLY_OK) return err;
     list_candidates(run, &history, level, votes_since, &choice);

@@ -26,6 +26,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/read/history.h"
+#include "client/read/releases.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/folder.h"
@@ -472,6 +473,9 @@ static enum tally_err tell_uncompared(struct workflow_run *run, const struct sea
             MAP_GET(&search->compared, OUT_HEX(primary->bytes)) != NULL)
             continue;
         err = find_without_results(run, subject, &history);
+        if (err == TALLY_OK)
+            err = find_checked(
+                run, releases_remove_undone(run->cluster, run->arena, &history, &run->diag));
         const struct history_event *finding =
             err == TALLY_OK ? find_open_data_finding(&history) : NULL;
 

@@ -315,7 +315,7 @@ const struct cli_command command_show = {
 
 /* ---- list -------------------------------------------------------------------------------- */
 
-/* The command 'tally list', which prints the catalog (client/read/catalog_json.h) as a table with a
+/* The command 'tally list', which prints the catalog (client/read/catalog.h) as a table with a
  * column for each environment. */
 
 /* Names the newest of some versions, as in "version 7 (+2)". */
