@@ -78,6 +78,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 # With an empty cache, the analysis needs a quarter of an hour of processor time.
 tally_test(gate 3600 THOROUGH FIRST COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
 tally_test(gate/exits 120 ONCE COMMAND ${here}/gate/test_exits.py)
+tally_test(gate/event_readers 60 THOROUGH COMMAND ${here}/gate/test_event_readers.py)
 tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
 tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
 tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_words.py)
