@@ -72,26 +72,32 @@ void recovery_notice_print(struct output *output, const struct recovery_notice *
 
 /* ---- the list -------------------------------------------------------------------------- */
 
-/* A recovery's record follows the records that it kept. */
-void recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)
+void recoveries_add(struct recoveries *list, uint64_t size, uint64_t time_ms)
 {
-    out_push_pack(list, "{s:o, s:o, s:o}", "record", out_json_number(size), "size",
-                  out_json_number(size), "time", out_json_time(time_ms));
+    const struct known_recovery recovery = {.size = size, .time_ms = time_ms};
+
+    REGION_APPEND(list->region, list->items, list->count, recovery);
 }
 
-void recoveries_learn(json_t *list, const struct event *event)
+static void acknowledge(struct recoveries *list, const struct tally_hash *event_hash)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (hash_equal(&list->items[i].event_hash, event_hash))
+            list->items[i].acknowledged = true;
+}
+
+void recoveries_learn(struct recoveries *list, const struct event *event)
 {
     if (event->type == EVENT_LEDGER_RECOVERED) {
-        recoveries_add(list, event->recovered.size, event->recovered.time_ms);
-        json_t *added = json_array_get(list, json_array_size(list) - 1);
+        const struct known_recovery recovery = {.size = event->recovered.size,
+                                                .time_ms = event->recovered.time_ms,
+                                                .has_event = true,
+                                                .event_hash = event->hash};
 
-        out_put(added, "event_hash", out_json_hash(event->hash.bytes));
-        out_put(added, "acknowledged", json_false());
+        REGION_APPEND(list->region, list->items, list->count, recovery);
     }
     if (event->type == EVENT_RECOVERY_ACKNOWLEDGED)
-        out_put(
-            out_find(list, "event_hash", OUT_HEX(event->recovery_acknowledged.recovery.bytes)),
-            "acknowledged", json_true());
+        acknowledge(list, &event->recovery_acknowledged.recovery);
 }
 
 static enum tally_err learn_event(void *list, const struct history_event *event)
@@ -100,34 +106,56 @@ static enum tally_err learn_event(void *list, const struct history_event *event)
     return TALLY_OK;
 }
 
-enum tally_err recoveries_ask(struct cluster cluster, uint64_t size, json_t *list,
+enum tally_err recoveries_ask(struct cluster cluster, uint64_t size, struct recoveries *list,
                               struct tally_diag *diag)
 {
     struct tally_log_query query = {.type = EVENT_LEDGER_RECOVERED,
                                     .to = size == UINT64_MAX ? 0 : size};
     const enum tally_err err = history_scan_query(cluster, &query, learn_event, list, diag);
 
-    if (err != TALLY_OK || json_array_size(list) == 0) return err;
+    if (err != TALLY_OK || list->count == 0) return err;
     query.type = EVENT_RECOVERY_ACKNOWLEDGED;
     return history_scan_query(cluster, &query, learn_event, list, diag);
 }
 
-const char *recoveries_text(const json_t *recovery, char to[RECOVERIES_TEXT_SIZE])
+const char *recoveries_text(const struct known_recovery *recovery,
+                            char to[RECOVERIES_TEXT_SIZE])
 {
-    const json_t *acknowledged = json_object_get(recovery, "acknowledged");
-    const char *state = json_is_true(acknowledged) ? " (acknowledged)" : " (not acknowledged)";
+    const unsigned long long size = recovery->size;
+    const char *state = recovery->acknowledged ? " (acknowledged)" : " (not acknowledged)";
 
     (void)snprintf(to, RECOVERIES_TEXT_SIZE,
-                   "by the root keys at %s, from a snapshot of %lld records; later records may "
-                   "have been lost%s; see record %lld",
-                   out_text_in(recovery, "time"), out_number_in(recovery, "size"),
-                   acknowledged == NULL ? "" : state, out_number_in(recovery, "record"));
+                   "by the root keys at %s, from a snapshot of %llu records; later records may "
+                   "have been lost%s; see record %llu",
+                   OUT_TIME_MS(recovery->time_ms), size, recovery->has_event ? state : "",
+                   size);
     return to;
 }
 
-void recoveries_print(FILE *to, const json_t *list)
+json_t *recoveries_json(const struct recoveries *list)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct known_recovery *recovery = &list->items[i];
+        json_t *object = json_object();
+
+        out_put(object, "record", out_json_number(recovery->size));
+        out_put(object, "size", out_json_number(recovery->size));
+        out_put(object, "time", out_json_time(recovery->time_ms));
+        if (recovery->has_event) {
+            out_put(object, "event_hash", out_json_hash(recovery->event_hash.bytes));
+            out_put(object, "acknowledged", json_boolean(recovery->acknowledged));
+        }
+        out_push(array, object);
+    }
+    return array;
+}
+
+void recoveries_print(FILE *to, const struct recoveries *list)
 {
     char text[RECOVERIES_TEXT_SIZE];
 
-    JSON_EACH (list, item) (void)fprintf(to, "recovered  %s\n", recoveries_text(item, text));
+    for (size_t i = 0; i < list->count; i++)
+        (void)fprintf(to, "recovered  %s\n", recoveries_text(&list->items[i], text));
 }

@@ -51,13 +51,13 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 {
     *report = (struct report){.output = output, .kind = kind};
     report->clock_ms = clock_wall_ms();
-    report->recoveries = json_array();
     report->region = region_open();
     report->arena = region_arena(report->region);
     report->of_row = region_open();
     for (int i = 0; i < REPORT_SCOPES; i++)
         report->scopes[i] =
             (struct report_scope){.table = &report->table, .section = TABLE_SCOPES + i};
+    report->recoveries.region = report->region;
     report->incidents.arena = report->arena;
     if (kind == NULL || kind->state_size == 0) return TALLY_OK;
     report->state = arena_zalloc(report->arena, 1, kind->state_size);
@@ -67,7 +67,6 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
-    json_decref(report->recoveries);
     naming_free(&report->documents.naming);
     spool_close(&report->rows);
     spool_close(&report->kept);
@@ -259,7 +258,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
     if (err == TALLY_OK) err = event_each_key(event, learn_key, report);
-    if (err == TALLY_OK) recoveries_learn(report->recoveries, event);
+    if (err == TALLY_OK) recoveries_learn(&report->recoveries, event);
     return err;
 }
 

@@ -22,6 +22,7 @@
 #include "ledger/views/incidents.h"
 #include "ledger/views/naming.h"
 #include "log/mirror/mirror.h"
+#include "log/recoveries.h"
 #include "output/output.h"
 #include "program/region.h"
 #include "report/inventory/filter.h"
@@ -117,7 +118,7 @@ struct report {
     struct table table;              /* the passes and the printing check it */
     struct report_policy *policies;  /* that were published, the newest first */
     MAP_OF(const char *) key_owners; /* by key id in hexadecimal */
-    struct json_t *recoveries;       /* see log/recoveries.h */
+    struct recoveries recoveries;    /* of the log */
     struct incidents incidents;      /* of the ledger, for --model and for a bundle */
     bool found;                      /* the subject is named by an event */
     struct tally_diag refusal;       /* why the kind refused to produce a report */

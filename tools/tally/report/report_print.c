@@ -49,14 +49,13 @@ static const char *incomplete(const struct report *report, const struct source *
 static const char *proof_of(const struct report *report, const struct audit_result *result,
                             char to[REASON_SIZE])
 {
-    (void)snprintf(to, REASON_SIZE,
-                   "every record %s %s is covered: all %llu records hash to the signed root%s",
-                   report->has_to ? "before" : "until",
-                   OUT_TIME_MS(report->has_to ? report->to_ms : report->last_ms),
-                   (unsigned long long)result->size,
-                   json_array_size(report->recoveries) > 0
-                       ? "; this excludes any records that a recovery lost"
-                       : "");
+    (void)snprintf(
+        to, REASON_SIZE,
+        "every record %s %s is covered: all %llu records hash to the signed root%s",
+        report->has_to ? "before" : "until",
+        OUT_TIME_MS(report->has_to ? report->to_ms : report->last_ms),
+        (unsigned long long)result->size,
+        report->recoveries.count > 0 ? "; this excludes any records that a recovery lost" : "");
     return to;
 }
 
@@ -102,7 +101,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         "reason", why, "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
 
     out_put(covers, "current", json_boolean(source_is_current(source)));
-    (void)json_object_set(covers, "recoveries", report->recoveries);
+    out_put(covers, "recoveries", recoveries_json(&report->recoveries));
     if (report->kind == &report_inventory)
         out_put(covers, "filters", json_filters(&report->filter_options));
     if (report->mirror != NULL) {
@@ -192,7 +191,7 @@ static void print_covers(const struct report *report, const struct source *sourc
         }
         (void)fputc('\n', to);
     }
-    recoveries_print(to, report->recoveries);
+    recoveries_print(to, &report->recoveries);
     if (source->client == NULL && !report->has_to)
         (void)fputs("copy       no quorum confirmed that this copy of the log has the newest "
                     "records\n",

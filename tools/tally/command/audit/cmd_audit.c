@@ -15,7 +15,7 @@ extern const struct cli_command command_audit, command_snapshot_status;
 /* The facts that the output needs in addition to the audit's result. */
 struct seen {
     uint64_t newest_ms;
-    json_t *recoveries; /* see log/recoveries.h */
+    struct recoveries recoveries;
     bool is_snapshot;
     struct snapshot_manifest manifest;
     bool has_documents; /* the snapshot includes a document store */
@@ -59,7 +59,7 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
     if (source->found.unwitnessed) out_put(object, "unwitnessed", json_true());
     if (result->resumed > 0) out_put(object, "resumed", out_json_number(result->resumed));
     out_put(object, "newest_ms", out_json_number(seen->newest_ms));
-    (void)json_object_set(object, "recoveries", seen->recoveries);
+    out_put(object, "recoveries", recoveries_json(&seen->recoveries));
     if (seen->is_snapshot) (void)snapshot_manifest_json(&seen->manifest, object);
     if (seen->comparison.listed != NULL)
         out_put(object, "documents", reconcile_json(&seen->comparison));
@@ -109,7 +109,7 @@ static void print_text(struct cli *cli, const struct source *source,
     cli_line(cli, "newest", "record dated %s", OUT_TIME_MS(seen->newest_ms));
     if (cli->output->unconfirmed != NULL)
         cli_line(cli, "", "newer records may exist, because %s", cli->output->unconfirmed);
-    recoveries_print(cli->output->out, seen->recoveries);
+    recoveries_print(cli->output->out, &seen->recoveries);
     cli_line(cli, "root", "%s", OUT_HEX(result->root.bytes));
     cli_line(cli, "verified", "%llu signatures, and every decision by replay from %s",
              (unsigned long long)result->signatures,
@@ -137,7 +137,7 @@ static enum tally_err see(void *context, const struct replay_item *item)
     seen->newest_ms = item->record.time_ms;
     if (item->record.kind != RECORD_EVENT || !item->record.event.decision.allowed)
         return TALLY_OK;
-    recoveries_learn(seen->recoveries, event);
+    recoveries_learn(&seen->recoveries, event);
     return seen->has_documents ? inventory_add(&seen->inventory, item->record.index, event)
                                : TALLY_OK;
 }
@@ -229,7 +229,7 @@ static enum tally_err run(struct cli *cli)
             ? options_open_source(cli, source_open_directory, cli->arguments[0], &source)
             : options_open_log(cli, &source);
 
-    struct seen seen = {.recoveries = cli_keep(cli, json_array()),
+    struct seen seen = {.recoveries.region = cli->region,
                         .is_snapshot = cli->command == &command_snapshot_status};
 
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);

@@ -50,8 +50,8 @@ enum tally_err export_steps_extend(struct export_steps *steps)
     if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) && job->old != NULL)
         err = export_fork(steps->cli->output, &steps->source, job->directory, &steps->old, err,
                           &diag);
-    steps->recoveries = cli_keep(steps->cli, json_array());
-    if (err == TALLY_OK) err = source_recoveries(&steps->source, steps->recoveries, &diag);
+    steps->recoveries = (struct recoveries){.region = steps->cli->region};
+    if (err == TALLY_OK) err = source_recoveries(&steps->source, &steps->recoveries, &diag);
     return cli_status(steps->cli, err, &diag);
 }
 
@@ -97,7 +97,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
 
     if (cli_flag(cli, "json")) {
         json_t *object =
-            json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b, s:o*, s:o*, s:O}", "directory",
+            json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b, s:o*, s:o*, s:o}", "directory",
                       job->directory, "origin", (const char *)checkpoint->origin.data,
                       checkpoint->origin.size, "size", out_json_number(checkpoint->size),
                       "root", out_json_hash(checkpoint->root.bytes), "added",
@@ -105,7 +105,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
                       "bytes_written", out_json_number(job->written), "checkpoint_checked",
                       checked && !unwitnessed, "unwitnessed", unwitnessed ? json_true() : NULL,
                       "documents", changes != NULL ? reconcile_json_changes(changes) : NULL,
-                      "recoveries", steps->recoveries);
+                      "recoveries", recoveries_json(&steps->recoveries));
 
         return out_json(cli->output,
                         manifest == NULL ? object : snapshot_manifest_json(manifest, object));
@@ -114,7 +114,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
              (const char *)checkpoint->origin.data);
     cli_line(cli, "records", "%llu, of which %llu are new",
              (unsigned long long)checkpoint->size, (unsigned long long)added);
-    recoveries_print(cli->output->out, steps->recoveries);
+    recoveries_print(cli->output->out, &steps->recoveries);
     cli_line(cli, "root", "%s", OUT_HEX(checkpoint->root.bytes));
     cli_line(cli, "signatures", "%s",
              unwitnessed ? SOURCE_UNWITNESSED

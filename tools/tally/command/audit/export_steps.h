@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "log/audit/reconcile.h"
 #include "log/export/exporter.h"
+#include "log/recoveries.h"
 #include "log/snapshot_manifest.h"
 
 /* The caller zeroes it, sets `cli`, opens `source` for export_steps_extend(), and closes it. */
@@ -16,7 +17,7 @@ struct export_steps {
     struct source source;
     struct export_checkpoint old; /* of the directory; zeros if it had none */
     struct export_job job;
-    struct json_t *recoveries;
+    struct recoveries recoveries;
 };
 
 /* Creates the directory, or reads its checkpoint. Errors: TALLY_E_INVALID (it has other files),

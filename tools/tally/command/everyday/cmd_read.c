@@ -394,14 +394,14 @@ static enum tally_err find_story(struct record_reader *reader, const char *subje
 static enum tally_err note_recoveries(struct record_reader *reader)
 {
     struct tally_diag diag = {""};
-    json_t *recoveries = cli_keep(reader->cli, json_array());
+    struct recoveries recoveries = {.region = reader->cli->region};
     const enum tally_err err =
-        recoveries_ask(reader->cli->cluster, UINT64_MAX, recoveries, &diag);
+        recoveries_ask(reader->cli->cluster, UINT64_MAX, &recoveries, &diag);
     char text[RECOVERIES_TEXT_SIZE];
 
-    JSON_EACH (recoveries, item)
+    for (size_t i = 0; i < recoveries.count; i++)
         cli_note(reader->cli, "warning: the ledger was recovered %s",
-                 recoveries_text(item, text));
+                 recoveries_text(&recoveries.items[i], text));
     return err == TALLY_OK ? err : cluster_fail(reader->cli->output, err, &diag);
 }
 

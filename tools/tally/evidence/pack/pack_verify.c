@@ -31,7 +31,7 @@ struct check {
     struct pack pack;
     struct pack_hunks hunks;
     struct pack_model model;
-    json_t *recoveries;
+    struct recoveries recoveries;
     json_t *matches; /* the versions that have the model's files */
 };
 
@@ -310,10 +310,10 @@ static enum tally_err find_recoveries(struct check *check)
         if (!item->record.event.decision.allowed) continue;
         if (item->event.type == EVENT_LEDGER_RECOVERED && item->record.index == newest.records)
             newest.time_ms = 0;
-        recoveries_learn(check->recoveries, &item->event);
+        recoveries_learn(&check->recoveries, &item->event);
     }
     if (err == TALLY_OK && newest.time_ms != 0 && newest.records < pack->size)
-        recoveries_add(check->recoveries, newest.records, newest.time_ms);
+        recoveries_add(&check->recoveries, newest.records, newest.time_ms);
     return err;
 }
 
@@ -415,12 +415,12 @@ static json_t *result_json(const struct check *check, enum tally_err err)
     for (uint32_t i = 0; err == TALLY_OK && i < pack->subjects_count; i++)
         if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
     return json_pack(
-        "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:O, s:O, s:o}", "ok",
+        "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:o, s:O, s:o}", "ok",
         err == TALLY_OK, "pack", check->pack.directory, "subject", pack->question.subject,
         "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
         out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts, "documents",
         err == TALLY_OK ? documents_json(pack) : json_array(), "faults", check->pack.faults,
-        "recoveries", check->recoveries, "matches", check->matches, "omitted",
+        "recoveries", recoveries_json(&check->recoveries), "matches", check->matches, "omitted",
         err == TALLY_OK ? omitted_json(pack) : json_array());
 }
 
@@ -456,7 +456,7 @@ static void print_text(const struct check *check)
         print_verdict(check->output, &pack->verdicts[i]);
     out_line(check->output, "complete", "%s", pack_tell_complete(pack, complete));
     print_omitted(check);
-    recoveries_print(check->output->out, check->recoveries);
+    recoveries_print(check->output->out, &check->recoveries);
     out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
     print_documents(check);
     JSON_EACH (check->matches, item)
@@ -494,7 +494,7 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
 
     check.pack.region = region_open();
     check.pack.faults = json_array();
-    check.recoveries = json_array();
+    check.recoveries.region = check.pack.region;
     check.matches = json_array();
     check.pack.hunks = &check.hunks;
     const enum tally_err page = read_page(&check);
@@ -517,7 +517,6 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
     err = print_result(&check, err);
     pack_hunks_free(&check.hunks);
     json_decref(check.matches);
-    json_decref(check.recoveries);
     json_decref(check.pack.faults);
     region_close(check.pack.region);
     return err;

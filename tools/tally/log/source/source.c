@@ -798,7 +798,7 @@ bool source_link_is_recovery(struct bytes link, struct arena *arena, struct even
     return ret_event->type == EVENT_LEDGER_RECOVERED;
 }
 
-enum tally_err source_recoveries(struct source *source, struct json_t *list,
+enum tally_err source_recoveries(struct source *source, struct recoveries *list,
                                  struct tally_diag *diag)
 {
     const uint64_t size = source->checkpoint.checkpoint.size;

@@ -162,10 +162,10 @@ struct links source_links(struct source *source);
  * more proofs than it delivered. */
 TALLY_NODISCARD enum tally_err source_read_links(struct source *source, struct links *ret_links,
                                                  struct tally_diag *diag);
-struct json_t;
+struct recoveries;
 /* Fills a list of log/recoveries.h from the nodes, or else from those proofs. Errors: those of
  * recoveries_ask() and source_read_links(). */
-TALLY_NODISCARD enum tally_err source_recoveries(struct source *source, struct json_t *list,
+TALLY_NODISCARD enum tally_err source_recoveries(struct source *source, struct recoveries *list,
                                                  struct tally_diag *diag);
 /* Decodes such a proof without verifying it. Is its event a recovery? */
 bool source_link_is_recovery(struct bytes link, struct arena *arena, struct event *ret_event);

@@ -541,14 +541,13 @@ static atomic_bool unacknowledged;
 static bool find_recovery(const struct server *server)
 {
     struct tally_client *client = NULL;
-    json_t *list = json_array();
+    struct recoveries list = {.region = region_open()};
 
     if (cluster_connect(&server->settings->api.cluster, false, &client, NULL) == TALLY_OK &&
-        recoveries_ask(cluster_of(client), UINT64_MAX, list, NULL) == TALLY_OK)
-        unacknowledged = json_is_false(
-            json_object_get(json_array_get(list, json_array_size(list) - 1), "acknowledged"));
+        recoveries_ask(cluster_of(client), UINT64_MAX, &list, NULL) == TALLY_OK)
+        unacknowledged = list.count > 0 && !list.items[list.count - 1].acknowledged;
     tally_client_close(client);
-    json_decref(list);
+    region_close(list.region);
     return false;
 }
 
