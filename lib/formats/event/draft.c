@@ -88,7 +88,8 @@ static int compare_signers(const void *a, const void *b)
                   out_text_in(*(json_t *const *)b, "key_id"));
 }
 
-/* The format requires signers sorted by key id, but users list them in any order. */
+/* The format requires signers sorted by key id, but users list them in any order. Returns a
+ * new reference, or NULL without memory. */
 static json_t *sorted_signers(json_t *signers)
 {
     json_t *items[LIMIT_EVENT_SIGNERS];
@@ -100,7 +101,9 @@ static json_t *sorted_signers(json_t *signers)
     for (size_t i = 0; i < count; i++) items[i] = json_array_get(signers, i);
     qsort(items, count, sizeof items[0], compare_signers);
     for (size_t i = 0; i < count; i++) (void)json_array_append(sorted, items[i]);
-    return sorted;
+    if (json_array_size(sorted) == count) return sorted;
+    json_decref(sorted);
+    return NULL;
 }
 
 static int fill_signers(json_t *draft, const struct draft_fill *fill,
@@ -118,6 +121,7 @@ static int fill_identity(json_t *draft, const struct draft_fill *fill)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];
     uint64_t time_ms = fill->time_ms;
+    int status = 0;
 
     secret_random(random, sizeof random);
     event_id_make(fill->time_ms, random, id);
@@ -125,9 +129,12 @@ static int fill_identity(json_t *draft, const struct draft_fill *fill)
         memcpy(id, fill->earlier->id, sizeof id);
         time_ms = fill->earlier->claimed_time_ms;
     }
-    return json_object_update_missing_new(
-        draft, json_pack("{s:o, s:I}", "event_id", out_json_hex(id, sizeof id),
-                         "claimed_time_ms", (json_int_t)time_ms));
+    if (absent(draft, "event_id"))
+        status |= json_object_set_new(draft, "event_id", out_json_hex(id, sizeof id));
+    if (absent(draft, "claimed_time_ms"))
+        status |=
+            json_object_set_new(draft, "claimed_time_ms", json_integer((json_int_t)time_ms));
+    return status;
 }
 
 static enum tally_err fill_envelope(json_t *draft, const struct draft_fill *fill,
@@ -169,13 +176,9 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
             diag, TALLY_E_MALFORMED,
             "the event has no payload of a known type, such as \"model_created\"; 'tally "
             "events' lists them");
-    enum tally_err err = fill_envelope(draft, fill, type, diag);
-    if (err != TALLY_OK) return err;
-    char *text = json_dumps(draft, JSON_COMPACT);
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    err = event_json_decode(text_bytes(text), arena, ret_event, diag);
-    free(text);
-    return err;
+    const enum tally_err err = fill_envelope(draft, fill, type, diag);
+
+    return err == TALLY_OK ? event_json_decode_tree(draft, arena, ret_event, diag) : err;
 }
 
 enum tally_err draft_text_encode(struct bytes text, const struct draft_fill *fill,

@@ -16,6 +16,8 @@
 #include "base/count.h"
 #include "crypto/digest.h"
 #include "crypto/hash.h"
+#include "formats/event/draft.h"
+#include "formats/event/json/event_describe.h"
 #include "ledger/storage/entries.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -186,17 +188,18 @@ START_TEST(a_verifier_fails_or_gives_the_same_answer)
 }
 END_TEST
 
+/* The record is allowed in the first run, and denied in the second. */
 START_TEST(a_receipt_is_verified_and_printed_or_fails)
 {
     static struct paper paper;
     const struct fixture_spec spec = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR};
     struct tally_receipt *receipt = NULL;
     enum tally_verdict verdict;
-    char *json = NULL;
+    char *json = NULL, *expected = NULL;
 
     paper_open(&paper, 3);
     const struct bytes event = fixture_event(&paper.fixture, &spec);
-    const uint64_t index = paper_events(&paper, FIXTURE_AUTHOR, &event, 1, true);
+    const uint64_t index = paper_events(&paper, FIXTURE_AUTHOR, &event, 1, _i == 0);
 
     (void)paper_boundary(&paper);
     const struct bytes proof = paper_receipt(&paper, index, PAPER_EVERYBODY);
@@ -208,11 +211,43 @@ START_TEST(a_receipt_is_verified_and_printed_or_fails)
 
     if (err == TALLY_OK)
         err = tally_record_json(receipt->record, receipt->record_size, &json, NULL);
-    /* The text is not compared, because a member that Jansson cannot allocate is left out. */
-    end_without_stops(err, json != NULL && receipt->index == index);
+    forks = false;
+    if (err == TALLY_OK)
+        err = tally_record_json(receipt->record, receipt->record_size, &expected, NULL);
+    end_without_stops(err, err == TALLY_OK && receipt->index == index &&
+                               strcmp(json, expected) == 0);
+    tally_record_json_free(expected);
     tally_record_json_free(json);
     tally_receipt_free(receipt);
     paper_close(&paper);
+}
+END_TEST
+
+START_TEST(a_draft_is_encoded_completely_or_fails)
+{
+    static struct fixture fixture;
+    const struct tally_signer signers[] = {
+        {.name = "author", .public_key = fixture.people[FIXTURE_AUTHOR].public_key},
+        {.name = "admin", .public_key = fixture.people[FIXTURE_ADMIN].public_key}};
+    const struct tally_hash ledger_id = fixture_hash(1);
+    const struct event earlier = {.id = {1}, .claimed_time_ms = 1000};
+    const struct draft_fill fill = {.ledger_id = &ledger_id,
+                                    .signers = signers,
+                                    .signers_count = COUNT(signers),
+                                    .earlier = &earlier};
+    json_t *first = event_example(EVENT_MODEL_CREATED), *second = json_deep_copy(first);
+    struct bytes expected, event = {0};
+
+    fixture_open(&fixture, 3);
+    ck_assert_int_eq(draft_encode(first, &fill, fixture.arena, &expected, NULL), TALLY_OK);
+    forks = in_arenas = true;
+    const enum tally_err err = draft_encode(second, &fill, fixture.arena, &event, NULL);
+
+    end(err == TALLY_OK ? bytes_equal(event, expected) : is_child && err == TALLY_E_NO_MEMORY);
+    ck_assert_uint_eq(stops, 0);
+    json_decref(first);
+    json_decref(second);
+    fixture_close(&fixture);
 }
 END_TEST
 
@@ -381,7 +416,8 @@ int main(void)
     json_set_alloc_funcs(mock_malloc, free);
     tcase_add_checked_fixture(tcase, reset, NULL);
     tcase_add_loop_test(tcase, a_verifier_fails_or_gives_the_same_answer, 0, 4);
-    tcase_add_test(tcase, a_receipt_is_verified_and_printed_or_fails);
+    tcase_add_loop_test(tcase, a_receipt_is_verified_and_printed_or_fails, 0, 2);
+    tcase_add_test(tcase, a_draft_is_encoded_completely_or_fails);
     tcase_add_test(tcase, an_event_is_made_and_signed_or_fails);
     tcase_add_test(tcase, a_true_claim_about_a_file_holds_or_fails);
     tcase_add_test(tcase, the_keys_of_the_state_are_complete_or_exceed_the_limit);

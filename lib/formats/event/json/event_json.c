@@ -10,7 +10,9 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/limits.h"
@@ -76,7 +78,12 @@ static json_t *give_field(const ProtobufCMessage *message,
     if (field->label != PROTOBUF_C_LABEL_REPEATED) return give_value(field, at);
     list = json_array();
     for (size_t i = 0; i < count; i++) {
-        json_array_append_new(list, give_value(field, at + i * canon_value_size(field)));
+        json_t *value = give_value(field, at + i * canon_value_size(field));
+
+        if (json_array_append_new(list, value) != 0) {
+            json_decref(list);
+            return NULL;
+        }
     }
     return list;
 }
@@ -88,22 +95,46 @@ json_t *message_json(const ProtobufCMessage *message)
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
 
-        if (is_present(message, field)) {
-            json_object_set_new(object, field->name, give_field(message, field));
+        if (!is_present(message, field)) continue;
+        if (json_object_set_new(object, field->name, give_field(message, field)) != 0) {
+            json_decref(object);
+            return NULL;
         }
     }
     return object;
 }
 
+struct dump {
+    char *text;
+    size_t size, capacity;
+    bool failed; /* a part of the text is missing */
+};
+
+static int add_to_dump(const char *part, size_t size, void *context)
+{
+    struct dump *dump = context;
+
+    if (!ARRAY_RESERVE(dump->text, dump->capacity, dump->size + size)) {
+        dump->failed = true;
+        return -1;
+    }
+    memcpy(dump->text + dump->size, part, size);
+    dump->size += size;
+    return 0;
+}
+
+/* json_dumps() is not used, because Jansson 2.14 ignores a failure to write a member's name. */
 enum tally_err message_json_text(json_t *json, bool pretty, struct arena *arena,
                                  struct bytes *ret_json)
 {
-    char *text = json == NULL ? NULL : json_dumps(json, pretty ? JSON_INDENT(2) : JSON_COMPACT);
+    const size_t flags = pretty ? JSON_INDENT(2) : JSON_COMPACT;
+    struct dump dump = {.text = NULL};
 
+    *ret_json = (struct bytes){.data = NULL};
+    if (json_dump_callback(json, add_to_dump, &dump, flags) == 0 && !dump.failed)
+        *ret_json = arena_copy(arena, bytes_of(dump.text, dump.size));
     json_decref(json);
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    *ret_json = arena_copy(arena, text_bytes(text));
-    free(text);
+    free(dump.text);
     return ret_json->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -324,26 +355,24 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
     return TALLY_OK;
 }
 
-enum tally_err event_json_decode(struct bytes json, struct arena *arena,
+static enum tally_err check_text_size(size_t size, struct tally_diag *diag)
+{
+    enum { TEXT_SIZE_MAX = 16 * LIMIT_EVENT_SIZE };
+
+    if (size <= TEXT_SIZE_MAX) return TALLY_OK;
+    return fail(diag, TALLY_E_TOO_LARGE, "the JSON text has %zu bytes, over the limit of %d",
+                size, TEXT_SIZE_MAX);
+}
+
+static enum tally_err take_event(const json_t *json, struct arena *arena,
                                  struct bytes *ret_event, struct tally_diag *diag)
 {
     const struct walk walk = {arena, diag};
     const struct key_path top = {NULL, NULL, SIZE_MAX};
     ProtobufCMessage *message = NULL;
-    json_error_t error;
-    enum tally_err err;
-    json_t *root;
+    const enum tally_err err =
+        take_message(&walk, json, &tally__event__descriptor, &top, &message);
 
-    if (json.size > 16 * (size_t)LIMIT_EVENT_SIZE)
-        return fail(diag, TALLY_E_TOO_LARGE,
-                    "the JSON text has %zu bytes, over the limit of %d", json.size,
-                    16 * (int)LIMIT_EVENT_SIZE);
-    root = json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, &error);
-    if (root == NULL)
-        return fail(diag, TALLY_E_MALFORMED, "line %d, column %d: %s", error.line, error.column,
-                    error.text);
-    err = take_message(&walk, root, &tally__event__descriptor, &top, &message);
-    json_decref(root);
     if (err != TALLY_OK) return err;
     *ret_event = canon_pack(message, arena);
     if (ret_event->data == NULL) return TALLY_E_NO_MEMORY;
@@ -351,6 +380,35 @@ enum tally_err event_json_decode(struct bytes json, struct arena *arena,
         return fail(diag, TALLY_E_TOO_LARGE, "the event has %zu bytes, over the limit of %d",
                     ret_event->size, (int)LIMIT_EVENT_SIZE);
     return TALLY_OK;
+}
+
+enum tally_err event_json_decode(struct bytes json, struct arena *arena,
+                                 struct bytes *ret_event, struct tally_diag *diag)
+{
+    json_error_t error;
+    enum tally_err err = check_text_size(json.size, diag);
+
+    if (err != TALLY_OK) return err;
+    json_t *root =
+        json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, &error);
+
+    if (root == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "line %d, column %d: %s", error.line, error.column,
+                    error.text);
+    err = take_event(root, arena, ret_event, diag);
+    json_decref(root);
+    return err;
+}
+
+enum tally_err event_json_decode_tree(const json_t *json, struct arena *arena,
+                                      struct bytes *ret_event, struct tally_diag *diag)
+{
+    const size_t size = json_dumpb(json, NULL, 0, JSON_COMPACT);
+
+    if (size == 0) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = check_text_size(size, diag);
+
+    return err == TALLY_OK ? take_event(json, arena, ret_event, diag) : err;
 }
 
 json_t *event_json_tree(struct bytes event, struct arena *arena)

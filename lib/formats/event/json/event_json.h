@@ -15,6 +15,8 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
+struct json_t; /* of jansson */
+
 /* Encode an event from JSON. Nothing is filled in, and only the syntax and types are checked;
  * event_decode() validates the rest. Errors: TALLY_E_MALFORMED (invalid JSON, an unknown or
  * repeated key, a wrong type, or a number that is fractional or out of range; the diag gives
@@ -22,6 +24,11 @@
 TALLY_NODISCARD enum tally_err event_json_decode(struct bytes json, struct arena *arena,
                                                  struct bytes *ret_event,
                                                  struct tally_diag *diag);
+/* Likewise from an object. The limit on the size applies to its compact text. */
+TALLY_NODISCARD enum tally_err event_json_decode_tree(const struct json_t *json,
+                                                      struct arena *arena,
+                                                      struct bytes *ret_event,
+                                                      struct tally_diag *diag);
 
 struct event;
 /* Return an event, or only its payload, as a new JSON value; NULL after an error. */
@@ -34,8 +41,6 @@ struct json_t *event_json_payload(const struct event *event, struct arena *arena
  *
  * The caller releases a returned json_t or passes it to message_json_text(). NULL means out of
  * memory. Thread-safe. */
-
-struct json_t; /* of jansson */
 
 struct json_t *message_json(const ProtobufCMessage *message);
 /* Serialise `json` with a terminating NUL, and release it. With `pretty` the text is indented
