@@ -15,6 +15,7 @@
 #include "formats/record/genesis.h"
 #include "governance/rule_table/rules.h"
 #include "governance/state/subject.h"
+#include "support/event_text.h"
 #include "support/ledger/policy_run.h"
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
@@ -310,7 +311,7 @@ static struct bytes encode(const struct draft *draft)
 
     ASSERT(json != NULL);
     for (char *quote = json; (quote = strchr(quote, '\'')) != NULL;) *quote = '"';
-    must(event_json_decode(text_bytes(json), fixture->arena, &event, &last_diag));
+    must(event_text_encode(text_bytes(json), fixture->arena, &event, &last_diag));
     return event;
 }
 

@@ -7,6 +7,7 @@
 #include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "formats/event/json/event_json.h"
+#include "support/event_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,7 +18,7 @@ static void round_trip(struct bytes bytes, struct arena *arena)
 
     if (event_decode(bytes, arena, &event, NULL) != TALLY_OK) return;
     ASSERT(message_json_text(event_json_tree(bytes, arena), false, arena, &json) == TALLY_OK);
-    ASSERT(event_json_decode(json, arena, &again, NULL) == TALLY_OK);
+    ASSERT(event_text_encode(json, arena, &again, NULL) == TALLY_OK);
     ASSERT(bytes_equal(bytes, again));
     ASSERT(event_decode(again, arena, &same, NULL) == TALLY_OK);
     ASSERT(hash_equal(&event.hash, &same.hash));
@@ -30,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size == 0 || arena_open(0, &arena) != TALLY_OK) return 0;
     if (data[0] % 2 == 1) {
-        if (event_json_decode(bytes_of(data + 1, size - 1), arena, &from_json, NULL) ==
+        if (event_text_encode(bytes_of(data + 1, size - 1), arena, &from_json, NULL) ==
             TALLY_OK) {
             round_trip(from_json, arena);
         }

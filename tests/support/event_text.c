@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 
@@ -57,6 +58,17 @@ void event_text_set(json_t *event, const char *path, json_t *value)
     }
 }
 
+enum tally_err event_text_encode(struct bytes text, struct arena *arena,
+                                 struct bytes *ret_event, struct tally_diag *diag)
+{
+    json_t *json = NULL;
+    enum tally_err err = draft_parse(text, &json, diag);
+
+    if (err == TALLY_OK) err = event_json_decode(json, arena, ret_event, diag);
+    json_decref(json);
+    return err;
+}
+
 enum tally_err event_text_decode(const json_t *event, struct arena *arena,
                                  struct event *ret_event, struct tally_diag *diag)
 {
@@ -65,7 +77,7 @@ enum tally_err event_text_decode(const json_t *event, struct arena *arena,
     enum tally_err err;
 
     ASSERT(text != NULL);
-    err = event_json_decode(bytes_of(text, strlen(text)), arena, &bytes, diag);
+    err = event_text_encode(bytes_of(text, strlen(text)), arena, &bytes, diag);
     free(text);
     return err == TALLY_OK ? event_decode(bytes, arena, ret_event, diag) : err;
 }

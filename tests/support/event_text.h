@@ -15,6 +15,9 @@ json_t *event_text_example(enum event_type type, struct arena *arena);
 /* Set (or with NULL: remove) what a path like "alias_set.version" or "refs[0].rel" names; takes
  * the value. */
 void event_text_set(json_t *event, const char *path, json_t *value);
+/* Encode a complete event. Errors: as draft_parse and event_json_decode. */
+enum tally_err event_text_encode(struct bytes text, struct arena *arena,
+                                 struct bytes *ret_event, struct tally_diag *diag);
 /* Encode and decode. Errors: as event_json_decode and event_decode. */
 enum tally_err event_text_decode(const json_t *event, struct arena *arena,
                                  struct event *ret_event, struct tally_diag *diag);

@@ -178,7 +178,7 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
             "events' lists them");
     const enum tally_err err = fill_envelope(draft, fill, type, diag);
 
-    return err == TALLY_OK ? event_json_decode_tree(draft, arena, ret_event, diag) : err;
+    return err == TALLY_OK ? event_json_decode(draft, arena, ret_event, diag) : err;
 }
 
 enum tally_err draft_text_encode(struct bytes text, const struct draft_fill *fill,

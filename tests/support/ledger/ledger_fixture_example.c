@@ -8,6 +8,7 @@
 #include "formats/event/canon.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "support/event_text.h"
 
 /* The payload that the spec gives, or the example, as a message; its envelope is not complete.
  */
@@ -22,7 +23,7 @@ static Tally__Event *example_of(struct fixture *fixture, const struct fixture_sp
     else
         ASSERT(message_json_text(event_example(spec->type), true, fixture->arena, &json) ==
                TALLY_OK);
-    if (event_json_decode(json, fixture->arena, &bytes, &diag) != TALLY_OK) {
+    if (event_text_encode(json, fixture->arena, &bytes, &diag) != TALLY_OK) {
         fprintf(stderr, "%.*s: %s\n", (int)json.size, (const char *)json.data, diag.text);
         UNREACHABLE("a wrong payload in a test");
     }

@@ -10,6 +10,7 @@
 #include "formats/event/event.h"
 #include "formats/event/json/event_json.h"
 #include "support/check_main.h"
+#include "support/event_text.h"
 
 #define HASH(digit)                                                                            \
     digit "1" digit "2" digit "3" digit "4" digit "5" digit "6" digit "7" digit "8" digit      \
@@ -135,7 +136,7 @@ START_TEST(accepted_or_refused)
 
     open_arena();
     err =
-        event_json_decode(bytes_of(rows[_i].json, strlen(rows[_i].json)), arena, &bytes, &diag);
+        event_text_encode(bytes_of(rows[_i].json, strlen(rows[_i].json)), arena, &bytes, &diag);
     if (err == TALLY_OK) err = event_decode(bytes, arena, &event, &diag);
     if (rows[_i].word == NULL) {
         ck_assert_msg(err == TALLY_OK, "%s: %s", rows[_i].name, diag.text);
@@ -153,7 +154,7 @@ static struct bytes honest(void)
     struct bytes bytes = {0};
 
     ck_assert_int_eq(
-        event_json_decode(bytes_of(rows[2].json, strlen(rows[2].json)), arena, &bytes, NULL),
+        event_text_encode(bytes_of(rows[2].json, strlen(rows[2].json)), arena, &bytes, NULL),
         TALLY_OK);
     return bytes;
 }
@@ -168,7 +169,7 @@ START_TEST(json_round_trip)
         ck_assert_int_eq(
             message_json_text(event_json_tree(bytes, arena), pretty == 1, arena, &json),
             TALLY_OK);
-        ck_assert_int_eq(event_json_decode(json, arena, &again, NULL), TALLY_OK);
+        ck_assert_int_eq(event_text_encode(json, arena, &again, NULL), TALLY_OK);
         ck_assert(bytes_equal(bytes, again));
     }
     arena_close(arena);

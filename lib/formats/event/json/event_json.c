@@ -2,9 +2,9 @@
  * all types.
  *
  * Byte strings are lower-case hexadecimal, enums are names, and a field with its zero value is
- * absent. An integer above 2^63 - 1, and only such a one, is a string. Unknown and duplicate
- * members are errors, which name their path. The conversion does not validate an event;
- * event_decode() does. */
+ * absent. An integer above 2^63 - 1, and only such a one, is a string. An unknown member is an
+ * error, which names its path. The conversion does not validate an event; event_decode()
+ * does. */
 #include "formats/event/json/event_json.h"
 
 #include <jansson.h>
@@ -355,18 +355,17 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
     return TALLY_OK;
 }
 
-static enum tally_err check_text_size(size_t size, struct tally_diag *diag)
-{
-    enum { TEXT_SIZE_MAX = 16 * LIMIT_EVENT_SIZE };
-
-    if (size <= TEXT_SIZE_MAX) return TALLY_OK;
-    return fail(diag, TALLY_E_TOO_LARGE, "the JSON text has %zu bytes, over the limit of %d",
-                size, TEXT_SIZE_MAX);
-}
-
-static enum tally_err take_event(const json_t *json, struct arena *arena,
+enum tally_err event_json_decode(const json_t *json, struct arena *arena,
                                  struct bytes *ret_event, struct tally_diag *diag)
 {
+    enum { TEXT_SIZE_MAX = 16 * LIMIT_EVENT_SIZE };
+    const size_t text_size = json_dumpb(json, NULL, 0, JSON_COMPACT);
+
+    if (text_size == 0) return TALLY_E_NO_MEMORY;
+    if (text_size > TEXT_SIZE_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the JSON text has %zu bytes, over the limit of %d", text_size,
+                    TEXT_SIZE_MAX);
     const struct walk walk = {arena, diag};
     const struct key_path top = {NULL, NULL, SIZE_MAX};
     ProtobufCMessage *message = NULL;
@@ -380,35 +379,6 @@ static enum tally_err take_event(const json_t *json, struct arena *arena,
         return fail(diag, TALLY_E_TOO_LARGE, "the event has %zu bytes, over the limit of %d",
                     ret_event->size, (int)LIMIT_EVENT_SIZE);
     return TALLY_OK;
-}
-
-enum tally_err event_json_decode(struct bytes json, struct arena *arena,
-                                 struct bytes *ret_event, struct tally_diag *diag)
-{
-    json_error_t error;
-    enum tally_err err = check_text_size(json.size, diag);
-
-    if (err != TALLY_OK) return err;
-    json_t *root =
-        json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, &error);
-
-    if (root == NULL)
-        return fail(diag, TALLY_E_MALFORMED, "line %d, column %d: %s", error.line, error.column,
-                    error.text);
-    err = take_event(root, arena, ret_event, diag);
-    json_decref(root);
-    return err;
-}
-
-enum tally_err event_json_decode_tree(const json_t *json, struct arena *arena,
-                                      struct bytes *ret_event, struct tally_diag *diag)
-{
-    const size_t size = json_dumpb(json, NULL, 0, JSON_COMPACT);
-
-    if (size == 0) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = check_text_size(size, diag);
-
-    return err == TALLY_OK ? take_event(json, arena, ret_event, diag) : err;
 }
 
 json_t *event_json_tree(struct bytes event, struct arena *arena)

@@ -17,18 +17,13 @@
 
 struct json_t; /* of jansson */
 
-/* Encode an event from JSON. Nothing is filled in, and only the syntax and types are checked;
- * event_decode() validates the rest. Errors: TALLY_E_MALFORMED (invalid JSON, an unknown or
- * repeated key, a wrong type, or a number that is fractional or out of range; the diag gives
- * the location), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err event_json_decode(struct bytes json, struct arena *arena,
+/* Encode an event from a JSON object. Nothing is filled in, and only the types are checked;
+ * event_decode() validates the rest. Errors: TALLY_E_MALFORMED (an unknown key, a wrong type,
+ * or a number that is fractional or out of range; the diag gives the location),
+ * TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err event_json_decode(const struct json_t *json, struct arena *arena,
                                                  struct bytes *ret_event,
                                                  struct tally_diag *diag);
-/* Likewise from an object. The limit on the size applies to its compact text. */
-TALLY_NODISCARD enum tally_err event_json_decode_tree(const struct json_t *json,
-                                                      struct arena *arena,
-                                                      struct bytes *ret_event,
-                                                      struct tally_diag *diag);
 
 struct event;
 /* Return an event, or only its payload, as a new JSON value; NULL after an error. */
