@@ -4,6 +4,7 @@
 #include "governance/state/value.h"
 
 enum { REQUEST_VERSION = 1, APPROVAL_VERSION = 1, STAGE_VERSION = 2, CONSENT_VERSION = 1 };
+_Static_assert(REQUEST_APPROVALS_MAX <= 32, "each vote has a bit in `counted`");
 _Static_assert(sizeof(struct tally_hash) == 32, "a list of hashes is read in place");
 _Static_assert(_Alignof(struct tally_hash) == 1, "a hash can be read at any address");
 
@@ -35,6 +36,10 @@ static void code_request(struct codec *codec, void *value)
     VALUE_NUMBER(codec, request->approvals_count, 2);
     value_check(codec, request->approvals_count <= REQUEST_APPROVALS_MAX);
     code_evidence(codec, &request->evidence, &request->evidence_count);
+    if (codec->reads) request->has_counted = false;
+    if (!value_continues(codec, request->has_counted)) return;
+    value_flag(codec, &request->has_counted);
+    VALUE_NUMBER(codec, request->counted, 4);
 }
 
 static enum tally_err request_read(const struct entries *entries, bool *ret_found,

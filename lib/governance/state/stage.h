@@ -31,8 +31,15 @@ struct request {
     uint32_t approvals_count;
     uint32_t evidence_count;
     const struct tally_hash *evidence; /* events */
+    bool has_counted;                  /* it was promoted at feature level 7 or later */
+    uint32_t counted; /* 1 << number, for each vote that counted for that promotion */
 };
 enum { REQUEST_APPROVALS_MAX = 32 };
+/* Is it known that the request's promotion did not count vote `number`? */
+static inline bool request_vote_uncounted(const struct request *request, uint32_t number)
+{
+    return request->has_counted && (request->counted >> number & 1) == 0;
+}
 /* Read the request that this event opened or repeated. */
 TALLY_NODISCARD enum tally_err request_get(const struct entries *entries,
                                            const struct tally_hash *name, bool *ret_found,

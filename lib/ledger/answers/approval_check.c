@@ -65,14 +65,14 @@ static enum tally_err find_end(const struct approval_check *checker,
 
 /* Add the request's votes that were not retracted. */
 static enum tally_err put_votes(const struct approval_check *checker,
-                                const struct tally_hash *name, uint32_t count,
+                                const struct tally_hash *name, const struct request *request,
                                 struct tally_approval *row, struct tally_vote *votes)
 {
     const struct entries *entries = &checker->govern.entries;
     enum tally_err err = TALLY_OK;
 
     row->votes = votes;
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < request->approvals_count && err == TALLY_OK; i++) {
         struct tally_vote *vote = &votes[row->votes_count];
         struct approval approval;
         bool retracted = false;
@@ -83,7 +83,7 @@ static enum tally_err put_votes(const struct approval_check *checker,
         memcpy(vote->event, approval.event.bytes, sizeof vote->event);
         vote->by = (const char *)arena_copy(entries->arena, approval.by).data;
         vote->time_ms = approval.time_ms;
-        vote->lost = "";
+        vote->lost = request_vote_uncounted(request, i) ? "the promotion did not count it" : "";
         row->votes_count++;
         if (vote->by == NULL) err = TALLY_E_NO_MEMORY;
     }
@@ -105,8 +105,7 @@ enum tally_err request_row_fill(const struct approval_check *checker,
     row->expires_ms = request->expires_ms;
     if (row->by == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = find_end(checker, subject, row);
-    return err == TALLY_OK ? put_votes(checker, name, request->approvals_count, row, votes)
-                           : err;
+    return err == TALLY_OK ? put_votes(checker, name, request, row, votes) : err;
 }
 
 /* ---- the checker ------------------------------------------------------------------------- */

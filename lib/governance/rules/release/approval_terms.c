@@ -149,6 +149,7 @@ static enum tally_err add_voters(const struct entries *entries, const struct eve
         struct approval vote;
         bool withdrawn = false;
 
+        if (request_vote_uncounted(request, i)) continue;
         err = approval_at(entries, &event->transition.request, i, &vote);
         if (err == TALLY_OK) err = retracted_get(entries, &vote.event, &withdrawn, NULL);
         if (err != TALLY_OK || withdrawn) continue;

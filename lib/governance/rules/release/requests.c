@@ -181,6 +181,42 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
     return err;
 }
 
+/* Does the promotion list the vote in record `index`, and does the policy accept it? A vote that no clause asks for must still not have lapsed. */
+static bool is_counted(const struct facts *facts, uint64_t index)
+{
+    const struct policy *policy = facts->facts.governed.policy;
+    const struct policy_view *view = &facts->view.view;
+
+    if (policy == NULL || view->approvals_count < facts->approvals_count) return false;
+    /* In the view, the listed votes follow the signatures. */
+    const uint32_t first = view->approvals_count - facts->approvals_count;
+
+    for (uint32_t i = 0; i < facts->approvals_count; i++) {
+        const struct policy_approval *vote = &view->approvals[first + i];
+
+        if (facts->approvals[i].index != index) continue;
+        if (vote->stale || !view->persons[vote->person].active) return false;
+        return policy_vote_counts(policy, view, vote);
+    }
+    return false;
+}
+
+enum tally_err votes_mark_counted(struct facts *facts)
+{
+    struct request *request = &facts->request;
+
+    request->has_counted = true;
+    request->counted = 0;
+    for (uint32_t i = 0; i < request->approvals_count; i++) {
+        struct approval vote;
+        const enum tally_err err = approval_at(facts->entries, &request->name, i, &vote);
+
+        if (err != TALLY_OK) return err;
+        if (is_counted(facts, vote.index)) request->counted |= UINT32_C(1) << i;
+    }
+    return TALLY_OK;
+}
+
 /* ---- open requests --------------------------------------------------------------------- */
 
 /* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise

@@ -72,6 +72,8 @@ TALLY_NODISCARD enum tally_err votes_roles_kept(struct view_maker *maker,
 TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
                                           const struct approval *approval, uint8_t position,
                                           bool *ret_kept);
+/* An allowed stage.transitioned that names a request: set facts->request.counted. */
+TALLY_NODISCARD enum tally_err votes_mark_counted(struct facts *facts);
 
 /* ---- comments -------------------------------------------------------------------------- */
 

@@ -376,8 +376,11 @@ static enum tally_err approve(const struct event *event, struct facts *facts)
     const struct bytes environment = text_bytes(event->environment);
     const bool legacy = facts->governance.level < LEVEL_ELIGIBILITY;
     const bool first = facts->stage.index == 0;
-    enum tally_err err = end_request(event, facts, REQUEST_DONE);
+    const bool requested = !hash_is_zero(&event->transition.request);
+    enum tally_err err = TALLY_OK;
 
+    if (requested && facts->governance.level >= LEVEL_AGEING) err = votes_mark_counted(facts);
+    if (err == TALLY_OK) err = end_request(event, facts, REQUEST_DONE);
     if (err == TALLY_OK && legacy) err = keep_consent(entries, event, &facts->request);
     if (err == TALLY_OK) err = approval_terms_put(event, facts);
     if (err == TALLY_OK)

@@ -115,6 +115,7 @@ static void accept_request(struct view *view, const struct judged *judged)
     const struct request *request = &judged->subject.request;
     const struct tally_approval *row = &judged->row;
     const bool open = judged->state == OPEN;
+    const bool is_counted = open || request->has_counted;
     json_t *votes = json_array(), *demands = json_array();
 
     for (size_t i = 0; i < row->votes_count; i++) {
@@ -124,8 +125,8 @@ static void accept_request(struct view *view, const struct judged *judged)
                     json_pack("{s:s, s:o, s:o, s:o, s:o}", "by", vote->by, "time",
                               out_json_time(vote->time_ms), "event", out_json_hash(vote->event),
                               "counts",
-                              open ? json_boolean(vote->lost[0] == '\0') : json_null(), "lost",
-                              resource_text(text_bytes(vote->lost))));
+                              is_counted ? json_boolean(vote->lost[0] == '\0') : json_null(),
+                              "lost", resource_text(text_bytes(vote->lost))));
     }
     for (size_t i = 0; open && i < row->demands_count; i++)
         view_append(view, demands,
@@ -180,10 +181,12 @@ static enum tally_err describe_request(struct view *view, const struct item *ite
     return err;
 }
 
-SCHEMA(vote, "RequestApproval", "An approval that was not withdrawn.",
-       TEXT("by", "The approver."), TIME("time", "The time of the approval."),
-       HASH("event", "The hash of its event."),
-       FLAG("counts", "Whether it counts; null unless the request is open.", OR_NULL),
+SCHEMA(vote, "RequestApproval", "An approval that was not withdrawn.", TEXT("by", "The voter."),
+       TIME("time", "The time of the approval."), HASH("event", "The hash of its event."),
+       FLAG("counts",
+            "Whether it counts, or counted for the promotion. It is null unless the request is "
+            "open, or was promoted at feature level 7 or later.",
+            OR_NULL),
        TEXT("lost", "Why it has stopped counting.", OR_NULL));
 SCHEMA(demand, "RequestRequirement", "A condition of the promotion.",
        TEXT("text", "The requirement, for people."),
