@@ -343,33 +343,44 @@ static enum tally_err find_deciding(struct inquiry *inquiry, const struct verdic
     return err;
 }
 
+/* The index of ret_limit->pass is 0 if the clause limits the age of no result. */
+static enum tally_err find_age_limit(struct inquiry *inquiry, const struct verdict *verdict,
+                                     const struct requirement *clause,
+                                     struct age_limit *ret_limit)
+{
+    *ret_limit = (struct age_limit){.clause = clause};
+    if (clause->type != POLICY_CLAUSE_EVIDENCE || clause->span_ms == 0) return TALLY_OK;
+    const enum tally_err err = find_deciding(inquiry, verdict, clause, &ret_limit->pass);
+
+    /* A result that is exactly max_age old counts. */
+    ret_limit->stale_ms = time_after(ret_limit->pass.time_ms + 1, clause->span_ms);
+    return err;
+}
+
 /* Add stale_evaluation if the results of this clause are too old. */
 static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *verdict,
                                 const struct requirement *clause, struct warnings *warnings)
 {
-    struct result pass;
+    struct age_limit limit;
+    const enum tally_err err = find_age_limit(inquiry, verdict, clause, &limit);
+    const struct result *pass = &limit.pass;
+    const uint64_t stale_ms = limit.stale_ms;
 
-    if (clause->type != POLICY_CLAUSE_EVIDENCE || clause->span_ms == 0) return TALLY_OK;
-    const enum tally_err err = find_deciding(inquiry, verdict, clause, &pass);
-
-    if (err != TALLY_OK || pass.index == 0) return err;
-    /* A result that is exactly max_age old counts. */
-    const uint64_t stale_ms = time_after(pass.time_ms + 1, clause->span_ms);
-
+    if (err != TALLY_OK || pass->index == 0) return err;
     if (stale_ms > inquiry->time_ms) {
         warnings->stale_ms = time_earlier(warnings->stale_ms, stale_ms);
         inquiry_expect(inquiry, stale_ms);
         return TALLY_OK;
     }
-    WARNINGS_PRINTF(inquiry, warnings, "stale_evaluation", pass.index,
+    WARNINGS_PRINTF(inquiry, warnings, "stale_evaluation", pass->index,
                     "the newest passing %s test%s is from %s, but the policy requires "
                     "one that is at most %s old",
-                    policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
-                    inquiry_at_level_5(inquiry) && pass.suite.size > 0
+                    policy_word_text(POLICY_WORD_EVIDENCE, pass->kind),
+                    inquiry_at_level_5(inquiry) && pass->suite.size > 0
                         ? inquiry_text(inquiry, " that counts in the suite %.*s",
-                                       (int)pass.suite.size, (const char *)pass.suite.data)
+                                       (int)pass->suite.size, (const char *)pass->suite.data)
                         : "",
-                    inquiry_date(inquiry, pass.time_ms), DURATION_TEXT(clause->span_ms));
+                    inquiry_date(inquiry, pass->time_ms), DURATION_TEXT(clause->span_ms));
     return TALLY_OK;
 }
 
@@ -598,17 +609,45 @@ static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
     return err;
 }
 
+/* Find what the policy in force requires of the approval, and warn if that is stricter. */
+static enum tally_err find_requirements(struct inquiry *inquiry, const struct verdict *verdict,
+                                        struct requirements *ret_requirements,
+                                        struct warnings *warnings)
+{
+    *ret_requirements = verdict->terms.requirements;
+    return terms_have_premises(&verdict->terms)
+               ? premises_warn(inquiry, verdict, ret_requirements, warnings)
+               : legacy_stricter_warn(inquiry, verdict, ret_requirements, warnings);
+}
+
 enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *verdict,
                                  struct warnings *warnings)
 {
-    struct requirements requirements = verdict->terms.requirements;
-    enum tally_err err = terms_have_premises(&verdict->terms)
-                             ? premises_warn(inquiry, verdict, &requirements, warnings)
-                             : legacy_stricter_warn(inquiry, verdict, &requirements, warnings);
+    struct requirements requirements;
+    enum tally_err err = find_requirements(inquiry, verdict, &requirements, warnings);
 
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);
     for (uint32_t i = 0; i < requirements.count && err == TALLY_OK; i++)
         err = add_stale(inquiry, verdict, &requirements.items[i], warnings);
+    return err;
+}
+
+enum tally_err warnings_age_limits(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct age_limits *ret_limits)
+{
+    struct warnings unused = {.count = 0};
+    struct requirements requirements;
+    enum tally_err err = find_requirements(inquiry, verdict, &requirements, &unused);
+
+    *ret_limits = (struct age_limits){.count = 0};
+    for (uint32_t i = 0; i < requirements.count && err == TALLY_OK; i++) {
+        struct age_limit limit;
+
+        err = find_age_limit(inquiry, verdict, &requirements.items[i], &limit);
+        if (err == TALLY_OK && limit.pass.index != 0)
+            err = ARENA_APPEND(inquiry->entries->arena, ret_limits->items, ret_limits->count,
+                               limit);
+    }
     return err;
 }

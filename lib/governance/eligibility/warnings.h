@@ -40,4 +40,19 @@ TALLY_NODISCARD enum tally_err warnings_of_terms(struct inquiry *inquiry,
                                                  const struct verdict *verdict,
                                                  struct warnings *warnings);
 
+/* The age limit of one evidence clause, from which stale_evaluation follows. */
+struct age_limit {
+    const struct requirement *clause; /* its span_ms is the maximum age */
+    struct result pass;               /* whose age decides whether the clause still holds */
+    uint64_t stale_ms;                /* the first time at which that result is too old */
+};
+struct age_limits {
+    uint32_t count;
+    struct age_limit *items;
+};
+/* List the limits that warnings_of_terms() applies to an approved version, whether or not they have passed. A clause that would not hold at any age has none. */
+TALLY_NODISCARD enum tally_err warnings_age_limits(struct inquiry *inquiry,
+                                                   const struct verdict *verdict,
+                                                   struct age_limits *ret_limits);
+
 #endif

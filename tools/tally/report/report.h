@@ -101,6 +101,7 @@ struct report {
     const char *subject;                         /* a version, or any input */
     char subject_buffer[LIMIT_SUBJECT_SIZE + 1]; /* storage for `subject` */
     uint64_t threshold_ms, max_age_ms;
+    bool has_max_age; /* false: max_age_ms is the default */
     struct report_scope scopes[REPORT_SCOPES];
     struct model_filter_options filter_options; /* of the inventory */
     bool csv;                                   /* print CSV in place of text */

@@ -2,7 +2,7 @@
  * passed.
  *
  * The pass over the log only keeps candidate records. Each row is decided afterwards, from the
- * state at the report's moment: deadlines by ledger/views/deadlines.h, and results and breaches
+ * state at the report's moment: deadlines by ledger/views/deadlines.h, and results, their age limits and breaches
  * by the ledger's own judgement. Whatever the replay returns is valid only until it is used
  * again, so the texts of a row are copied first. */
 #include <stdio.h>
@@ -15,7 +15,8 @@
 #include "formats/event/event_extras.h"
 #include "formats/event/level.h"
 #include "formats/event/outcome.h"
-#include "governance/eligibility/verdict.h"
+#include "governance/eligibility/requirements.h"
+#include "governance/eligibility/warnings.h"
 #include "governance/state/governance.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
@@ -39,6 +40,7 @@ struct duty {
     struct tally_hash root;                     /* of the artifact there */
     struct tally_hash event; /* the event that requires the task, or the last of its kind */
     const char *suite;       /* of an evaluation */
+    const char *limit;       /* that its age exceeds: "policy" or "max-age" */
 };
 
 static const struct row_column columns[] = {
@@ -53,6 +55,7 @@ static const struct row_column columns[] = {
     {"event_hash", HASH_AT(struct duty, event)},
     {"alias", TEXT_AT(struct duty, alias)},
     {"suite", TEXT_AT(struct duty, suite)},
+    {"limit", TEXT_AT(struct duty, limit)},
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct duty, columns), .head_count = 5};
 
@@ -63,12 +66,23 @@ struct series_end {
     uint64_t index, time_ms;
 };
 
+/* A monitoring report whose breach has not ended. */
+struct open_breach {
+    uint64_t index, time_ms;
+    struct tally_hash event, root;
+    const char *endpoint;
+};
+
 struct overdue {
     text_set marks[MARKS]; /* by a hash in hexadecimal */
     /* For each series of evaluations or monitoring reports of a serving artifact: */
     MAP_OF(struct series_end) ends;
     struct history newest; /* the records in `ends` */
     uint32_t level;        /* of the ledger */
+    struct open_breach *breaches;
+    uint32_t breaches_count;
+    struct age_limits limits; /* of the version that is being checked */
+    struct region *of_limits;
 };
 
 static void set_mark(struct report *report, enum mark mark, const struct tally_hash *hash)
@@ -105,6 +119,107 @@ static enum tally_err add_duty(struct report *report, struct duty duty)
     duty.late_ms = report_moment(report) - duty.due_ms;
     if (duty.late_ms > MINUTE_MS) duty.late_ms -= duty.late_ms % MINUTE_MS;
     return report_add(report, &duty);
+}
+
+/* ---- the policy's age limits ---- */
+
+static const char too_old[] = "the newest evaluation is too old";
+
+/* Sets overdue->limits to those of a version, which may be "". There are none without an approval, or if its verdict has one of the reasons in the set `exempt`. */
+static enum tally_err read_limits(struct report *report, const char *version,
+                                  const char *environment, uint32_t exempt)
+{
+    struct overdue *overdue = report->state;
+    struct inquiry inquiry;
+    struct verdict verdict;
+
+    overdue->limits = (struct age_limits){.count = 0};
+    if (overdue->level < LEVEL_ELIGIBILITY || version[0] == '\0') return TALLY_OK;
+    region_reset(overdue->of_limits);
+    const char *name = region_strdup(overdue->of_limits, version);
+    struct entries entries = *report_entries(report);
+
+    entries.arena = region_arena(overdue->of_limits);
+    enum tally_err err = inquiry_open(&entries, report_moment(report), &inquiry);
+
+    if (err == TALLY_OK) err = verdict_find(&inquiry, name, text_bytes(environment), &verdict);
+    if (err != TALLY_OK || !verdict.stage.approved) return err;
+    if ((verdict.reasons & exempt) != 0) return TALLY_OK;
+    return warnings_age_limits(&inquiry, &verdict, &overdue->limits);
+}
+
+/* Returns the limit that a result exceeded first, or NULL if it is not stale. */
+static const struct age_limit *exceeded_limit(const struct report *report,
+                                              const struct tally_hash *result)
+{
+    const struct age_limits *limits = &((const struct overdue *)report->state)->limits;
+    const struct age_limit *first = NULL;
+
+    for (uint32_t i = 0; i < limits->count; i++) {
+        const struct age_limit *limit = &limits->items[i];
+
+        if (!hash_equal(&limit->pass.event, result)) continue;
+        if (limit->stale_ms > report_moment(report)) continue;
+        if (first == NULL || limit->stale_ms < first->stale_ms) first = limit;
+    }
+    return first;
+}
+
+static bool policy_limits_age(const struct report *report, uint8_t kind, const char *suite)
+{
+    const struct age_limits *limits = &((const struct overdue *)report->state)->limits;
+
+    for (uint32_t i = 0; i < limits->count; i++)
+        if (requirement_about(limits->items[i].clause, kind, text_bytes(suite))) return true;
+    return false;
+}
+
+/* Adds a row for each result that gives a check the warning stale_evaluation. */
+static enum tally_err add_stale_results(struct report *report, struct duty duty)
+{
+    const struct age_limits *limits = &((const struct overdue *)report->state)->limits;
+    enum tally_err err = TALLY_OK;
+
+    duty.limit = "policy";
+    for (uint32_t i = 0; i < limits->count && err == TALLY_OK; i++) {
+        const struct age_limit *limit = &limits->items[i];
+        const struct result *pass = &limit->pass;
+        const bool is_evaluation = pass->kind <= POLICY_EVIDENCE_ROBUSTNESS;
+
+        if (limit != exceeded_limit(report, &pass->event)) continue;
+        duty.event = pass->event;
+        duty.suite = (const char *)region_copy(report->of_row, pass->suite).data;
+        duty.due_ms = limit->stale_ms - 1;
+        duty.note =
+            is_evaluation
+                ? too_old
+                : region_printf(report->of_row, "the newest result of the kind %s is too old",
+                                policy_word_text(POLICY_WORD_EVIDENCE, pass->kind));
+        err = add_duty(report, duty);
+    }
+    return err;
+}
+
+/* A batch job runs a version without a deployment. A version that has served and was replaced needs no further tests, and neither does one that may not run. */
+static enum tally_err check_undeployed(struct report *report, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    struct service service;
+    struct stage stage;
+
+    if (event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
+    const struct entries *entries = report_entries(report);
+    const struct duty duty = {.what = "evaluation",
+                              .subject = event->subject,
+                              .environment = event->environment,
+                              .root = event->transition.manifest_root};
+    enum tally_err err = stage_get(entries, duty.subject, text_bytes(duty.environment), &stage);
+
+    if (err != TALLY_OK || stage.index != item->record.index) return err;
+    err = service_get(entries, &duty.root, text_bytes(duty.environment), &service);
+    if (err != TALLY_OK || service.index != 0) return err;
+    err = read_limits(report, duty.subject, duty.environment, UINT32_MAX);
+    return err == TALLY_OK ? add_stale_results(report, duty) : err;
 }
 
 /* ---- serving artifacts ---- */
@@ -158,6 +273,21 @@ static uint64_t time_about(const struct report *report, const struct event *even
                : recorded_ms;
 }
 
+static void note_breach(struct report *report, const struct replay_item *item)
+{
+    struct overdue *overdue = report->state;
+    const struct open_breach breach = {
+        .index = item->record.index,
+        .time_ms = item->record.time_ms,
+        .event = item->event.hash,
+        .root = item->event.monitoring.manifest_root,
+        .endpoint = region_strdup(report->region, item->event.subject),
+    };
+
+    set_mark(report, BREACH, &breach.event);
+    REGION_APPEND(report->region, overdue->breaches, overdue->breaches_count, breach);
+}
+
 static enum tally_err note_newest(struct report *report, const struct replay_item *item)
 {
     char series[SERIES_SIZE];
@@ -168,7 +298,7 @@ static enum tally_err note_newest(struct report *report, const struct replay_ite
     if (item->event.type == EVENT_MONITORING_REPORTED)
         err =
             judgement_of(report_entries(report), &item->event, item->record.index, &judgement);
-    if (err == TALLY_OK && judgement.adverse) set_mark(report, BREACH, &item->event.hash);
+    if (err == TALLY_OK && judgement.adverse) note_breach(report, item);
 
     if (err != TALLY_OK || !series_of(report, &item->event, series)) return err;
     const uint64_t time_ms = time_about(report, &item->event, item->record.time_ms);
@@ -193,18 +323,20 @@ static enum tally_err load_newest(struct report *report, const struct replay_ite
 /* Adds a row unless the result on which a suite depends is a recent pass. `fault` tells why it
  * is no pass, or is NULL. */
 static enum tally_err check_suite(struct report *report, struct duty duty, const char *suite,
-                                  const struct tally_hash *event, uint64_t time_ms,
-                                  const char *fault)
+                                  const struct result *basis, const char *fault)
 {
-    duty.event = *event;
+    duty.event = basis->event;
     duty.suite = suite;
     if (fault != NULL) {
-        duty.due_ms = time_ms;
+        duty.due_ms = basis->time_ms;
         duty.note = fault;
         return add_duty(report, duty);
     }
-    duty.due_ms = time_ms + report->max_age_ms;
-    duty.note = "the newest evaluation is too old";
+    if (exceeded_limit(report, &basis->event) != NULL) return TALLY_OK; /* it has its row */
+    if (!report->has_max_age && policy_limits_age(report, basis->kind, suite)) return TALLY_OK;
+    duty.due_ms = basis->time_ms + report->max_age_ms;
+    duty.note = too_old;
+    duty.limit = "max-age";
     return report_moment(report) > duty.due_ms ? add_duty(report, duty) : TALLY_OK;
 }
 
@@ -233,14 +365,16 @@ static enum tally_err suites_of_records(struct report *report, struct duty duty,
         if (err != TALLY_OK) return err;
         const bool passed = !judgement.adverse && (event->judged.verdict == RESULT_PASSED ||
                                                    event->judged.verdict == METRIC_MEASURED);
+        const struct result basis = {.event = event->hash,
+                                     .kind = (uint8_t)event->judged.kind,
+                                     .time_ms = item->time_ms};
 
         (void)snprintf(
             fault, sizeof fault, "the newest evaluation of the suite '%s' did not pass%s%s",
             event->judged.suite, judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
         suites->any = true;
         suites->any_failed |= !passed;
-        err = check_suite(report, duty, event->judged.suite, &event->hash, item->time_ms,
-                          passed ? NULL : fault);
+        err = check_suite(report, duty, event->judged.suite, &basis, passed ? NULL : fault);
     }
     return err;
 }
@@ -263,14 +397,13 @@ static enum tally_err suites_of_version(struct report *report, struct duty duty,
         if (suite->basis == NULL) continue;
         suites->any = true;
         suites->any_failed |= suite->fails;
-        err = check_suite(report, duty, suite->name, &suite->basis->event,
-                          suite->basis->time_ms, suite->fault);
+        err = check_suite(report, duty, suite->name, suite->basis, suite->fault);
     }
     return err;
 }
 
 /* Each suite that has no pass, or one that is too old. A failure that the version's own results
- * do not show, such as one of its source, comes from the answer. */
+ * do not show, such as one of its source, comes from the answer, and so does a lost pass. */
 static enum tally_err check_evaluations(struct report *report,
                                         const struct report_target *target,
                                         const struct served *served,
@@ -281,19 +414,28 @@ static enum tally_err check_evaluations(struct report *report,
     char name[LIMIT_SUBJECT_SIZE + 1], why[NOTE_SIZE];
     struct duty duty = duty_at("evaluation", target, served);
     bool failed_elsewhere = strcmp(answer->reason, "evaluation_failed") == 0;
+    const bool lost_pass = strcmp(answer->reason, "evidence_retracted") == 0;
     struct suites suites = {0};
 
     /* The answer lasts only until the replay is used again. */
     (void)snprintf(name, sizeof name, "%s", version);
     (void)snprintf(why, sizeof why, "%s", answer->check.why);
     if (name[0] != '\0') duty.subject = name;
-    const enum tally_err err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
-                                   ? suites_of_version(report, duty, &suites)
-                                   : suites_of_records(report, duty, &suites);
+    enum tally_err err = read_limits(report, answer->check.version, duty.environment, 0);
 
+    if (err == TALLY_OK) err = add_stale_results(report, duty);
+    if (err != TALLY_OK) return err;
+    err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
+              ? suites_of_version(report, duty, &suites)
+              : suites_of_records(report, duty, &suites);
+    if (err != TALLY_OK) return err;
     failed_elsewhere &= !suites.any_failed;
-    if (err != TALLY_OK || (suites.any && !failed_elsewhere)) return err;
-    duty.note = failed_elsewhere ? why : "this artifact has no evaluation";
+    if (failed_elsewhere || lost_pass)
+        duty.note = why;
+    else if (!suites.any)
+        duty.note = "this artifact has no evaluation";
+    else
+        return TALLY_OK;
     duty.due_ms = served->time_ms;
     return add_duty(report, duty);
 }
@@ -342,6 +484,41 @@ static enum tally_err check_monitoring(struct report *report,
                                                                   : err;
 }
 
+/* Returns the breach that a warning is about, or NULL. */
+static const struct open_breach *breach_of(const struct overdue *overdue,
+                                           const struct tally_warning *warning)
+{
+    if (strcmp(warning->type, "monitoring_breach") != 0) return NULL;
+    for (uint32_t i = 0; i < overdue->breaches_count; i++)
+        if (overdue->breaches[i].index == warning->index) return &overdue->breaches[i];
+    return NULL;
+}
+
+/* A check also warns of a breach of the same weights in another artifact or at another endpoint, which check_monitoring() does not see. */
+static enum tally_err check_other_breaches(struct report *report,
+                                           const struct report_target *target,
+                                           const struct served *served,
+                                           const struct tally_answer *answer)
+{
+    struct duty duty = duty_at("monitoring", target, served);
+    enum tally_err err = TALLY_OK;
+
+    if (served->how == SERVED_ALIAS) duty.subject = served->version;
+    for (size_t i = 0; i < answer->warnings_count && err == TALLY_OK; i++) {
+        const struct open_breach *breach = breach_of(report->state, &answer->warnings[i]);
+
+        if (breach == NULL) continue;
+        const bool is_here = strcmp(breach->endpoint, target->endpoint) == 0;
+
+        if (is_here && hash_equal(&breach->root, &duty.root)) continue;
+        duty.note = answer->warnings[i].text;
+        duty.due_ms = breach->time_ms;
+        duty.event = breach->event;
+        err = add_duty(report, duty);
+    }
+    return err;
+}
+
 /* The rollout of a live artifact as another version has its own evaluations. */
 static bool is_other_version(const struct endpoint *served, const struct served *item)
 {
@@ -363,6 +540,8 @@ static enum tally_err check_target(struct report *report, const struct report_ta
 
         if (repeated && !is_other_version(&target->served, item)) continue;
         err = report_serving_answer(report, target, item, &eligibility);
+        if (err == TALLY_OK && !repeated)
+            err = check_other_breaches(report, target, item, &eligibility.answer);
         if (err == TALLY_OK) err = check_evaluations(report, target, item, &eligibility.answer);
         if (err == TALLY_OK && item->how != SERVED_ALIAS && !repeated)
             err = check_monitoring(report, target, item);
@@ -443,7 +622,10 @@ static enum tally_err overdue_state(struct report *report)
     if (err == TALLY_OK) err = report_serving_visit(report, mark_serving);
     if (err == TALLY_OK) err = report_each_kept(report, note_newest);
     if (err == TALLY_OK) err = report_each_kept(report, load_newest);
+    overdue->of_limits = region_open();
     if (err == TALLY_OK) err = report_serving_visit(report, check_target);
+    if (err == TALLY_OK) err = report_each_kept(report, check_undeployed);
+    region_close(overdue->of_limits);
     return err == TALLY_OK ? report_each_kept(report, check_deadline) : err;
 }
 

@@ -134,6 +134,7 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
     report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
     report->documents.folder = cli_text(cli, "documents");
     report->documents.client = cli->context.documents;
+    report->has_max_age = cli_text_if_any(cli, "max-age") != NULL;
     report->csv = cli_flag(cli, "csv");
     report->mirror = cli_text(cli, "state");
     report->trust_file = cli_text(cli, "trust");
@@ -341,9 +342,9 @@ static const struct cli_option inventory_options[] = {
     COMMON_OPTIONS};
 static const struct cli_option overdue_options[] = {
     AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
-    OPTION_TEXT(
-        "max-age", "DURATION",
-        "maximum age of an evaluation or a monitoring report (default " MONITORING_MAX_AGE ")"),
+    OPTION_TEXT("max-age", "DURATION",
+                "maximum age of an evaluation or a monitoring report, besides the policy's "
+                "limits (default " MONITORING_MAX_AGE " where the policy has none)"),
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
@@ -520,8 +521,11 @@ REPORT(command_report_inventory, "inventory", inventory_options,
 REPORT(command_report_overdue, "overdue", overdue_options,
        "list overdue evaluations, monitoring and reviews, and expired approvals",
        "For each artifact that is serving, lists every suite whose newest evaluation did not "
-       "pass or is older than --max-age, and monitoring that reported a breach or is older "
-       "than --max-age. Then lists expired approvals, and emergency reviews and erasures that "
+       "pass or is too old, and monitoring that reported a breach or is older "
+       "than --max-age. A result is too old if 'tally check' finds it stale under the policy, "
+       "or if it exceeds --max-age. "
+       "Stale results are also listed for approved versions that have never served. "
+       "Then lists expired approvals, and emergency reviews and erasures that "
        "are past their due date. A delegation that has not been renewed is listed from 14 "
        "days before until 14 days after its expiry, and an approved recipe for 14 days after "
        "its expiry.",
