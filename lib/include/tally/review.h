@@ -87,8 +87,10 @@ struct tally_metric {
     /* "at_least", "at_most", "max_gap", "max_drop", "max_rise" or "min_samples"; "" if there is
      * no limit. For "min_samples", the value is the number of samples. */
     const char *threshold;
-    const char *limit;   /* The limit of the threshold. */
-    const char *outcome; /* "met", "missed", "lacking", "too_few" or "no_baseline". */
+    const char *limit; /* The limit of the threshold. */
+    /* "met", "missed", "lacking", "too_few" or "no_baseline". A "max_drop" or "max_rise" that
+     * is "met" without a `value_in_use` was not judged, because nothing could be compared. */
+    const char *outcome;
 };
 
 /* The metrics of a version, for its approval in one environment. */

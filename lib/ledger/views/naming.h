@@ -5,7 +5,7 @@
  * if a key of its actor was later declared compromised since that record or an earlier one.
  *
  * The ledger has only the commitment, so the text comes from a document store
- * (review/document_view.h). The index reads no state, and needs only the events of a subject,
+ * (review/people.h). The index reads no state, and needs only the events of a subject,
  * which every released node lists. One thread at a time. */
 #ifndef VIEWS_NAMING_H
 #define VIEWS_NAMING_H
