@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "eligibility/driver.h"
-#include "server/notify/answers.h"
+#include "report/answers.h"
 
 void disclosure_put_effects(struct driver *driver, struct bytes event)
 {

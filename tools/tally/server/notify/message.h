@@ -3,8 +3,8 @@
 #ifndef NOTIFY_MESSAGE_H
 #define NOTIFY_MESSAGE_H
 
+#include "report/answers.h"
 #include "report/report.h"
-#include "server/notify/answers.h"
 #include "server/notify/protections.h"
 
 enum { NOTIFY_ID_SIZE = 128 };

@@ -5,7 +5,7 @@
  * time at which each answer can change by itself. Both may name too many items, but never too
  * few. Items keep their numbers for ever, which gives the changes of one record a stable
  * order. */
-#include "server/notify/answers.h"
+#include "report/answers.h"
 
 #include <inttypes.h>
 #include <jansson.h>

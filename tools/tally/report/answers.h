@@ -9,8 +9,8 @@
  * It has no clock. Errors: TALLY_E_NO_MEMORY, and those of eligibility_answer() and of the
  * visitor; after one, it can only be closed. The process stops if there is no memory for an
  * item. One thread. */
-#ifndef NOTIFY_ANSWERS_H
-#define NOTIFY_ANSWERS_H
+#ifndef REPORT_ANSWERS_H
+#define REPORT_ANSWERS_H
 
 #include "ledger/replay/replay.h"
 
