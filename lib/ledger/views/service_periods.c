@@ -16,11 +16,11 @@ const enum event_type service_types[] = {EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYM
 const enum event_type service_start_types[] = {EVENT_DEPLOYMENT_ACTIVATED,
                                                EVENT_DEPLOYMENT_ROLLED_BACK, 0};
 
-static bool is_service_type(enum event_type type)
+bool service_is_deployment(enum event_type type)
 {
     for (const enum event_type *listed = service_types; *listed != 0; listed++)
         if (*listed == type) return true;
-    return false;
+    return type == EVENT_DEPLOYMENT_FAILED;
 }
 
 const struct tally_hash *service_made_live(const struct event *event)
@@ -43,20 +43,8 @@ struct change {
     struct service_endpoint *endpoint;
     struct service_record record;
     const struct event *event;
+    const char *version; /* that it made live, if the caller knows that; in the arena */
 };
-
-/* Ends the period at this position of the live list, and removes it from that list. */
-static void end_period(const struct change *change, uint32_t at, enum service_end end)
-{
-    struct service_list *live = &change->endpoint->live;
-
-    ASSERT(at < live->count);
-    ASSERT(live->items[at]->end == SERVICE_NOT_ENDED);
-    live->items[at]->end = end;
-    live->items[at]->until = change->record;
-    live->count--;
-    for (uint32_t i = at; i < live->count; i++) live->items[i] = live->items[i + 1];
-}
 
 /* Ends the newest period with the event's artifact and deployment name. There is none if the
  * event retires an artifact that was only observed. */
@@ -68,14 +56,14 @@ static void end_named(const struct change *change, enum service_end end)
     for (uint32_t i = live->count; i-- > 0;) {
         if (!hash_equal(&live->items[i]->manifest_root, &named->manifest_root)) continue;
         if (!text_same(live->items[i]->deployment, named->deployment)) continue;
-        end_period(change, i, end);
+        live->items[i]->end = end;
         return;
     }
 }
 
 static bool is_version_stated(const struct service_period *period)
 {
-    return period->start == SERVICE_ACTIVATED && period->version != NULL;
+    return !period->is_inferred && period->version != NULL;
 }
 
 static bool is_same_version(const struct service_periods *periods,
@@ -94,11 +82,12 @@ static void end_superseded(const struct change *change, const struct service_per
 {
     const struct service_list *live = &change->endpoint->live;
 
-    for (uint32_t i = live->count; i-- > 0;) {
+    for (uint32_t i = 0; i < live->count; i++) {
+        if (live->items[i]->end != SERVICE_NOT_ENDED) continue;
         if (is_same_version(change->periods, live->items[i], next))
-            end_period(change, i, SERVICE_REDEPLOYED);
+            live->items[i]->end = SERVICE_REDEPLOYED;
         else if (service_replaces_all(change->event))
-            end_period(change, i, SERVICE_REPLACED);
+            live->items[i]->end = SERVICE_REPLACED;
     }
 }
 
@@ -122,10 +111,15 @@ static enum tally_err begin_period(const struct change *change, const struct tal
         .endpoint = endpoint,
         .deployment = name,
         .manifest_root = *root,
-        .version = service_periods_version(periods, endpoint, root),
+        .version = change->version,
         .start = start,
         .from = change->record,
     };
+    if (period->version == NULL) {
+        period->version = service_periods_version(periods, endpoint, root);
+        period->is_inferred = start == SERVICE_RESTORED;
+    }
+    periods->last.began = period;
     end_superseded(change, period);
     const enum tally_err err = append(periods->arena, &periods->all, period);
 
@@ -148,31 +142,82 @@ static enum tally_err note_rollout(const struct change *change)
     return *version == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-enum tally_err service_periods_add(struct service_periods *periods,
-                                   struct service_record record, const struct event *event)
+static enum tally_err apply_event(const struct change *change)
 {
-    if (!is_service_type(event->type)) return TALLY_OK;
+    const struct event *event = change->event;
+
+    switch (event->type) {
+    case EVENT_DEPLOYMENT_STARTED:
+        return note_rollout(change);
+    case EVENT_DEPLOYMENT_ACTIVATED:
+        return begin_period(change, &event->deployment.manifest_root, SERVICE_ACTIVATED);
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        end_named(change, SERVICE_ROLLED_BACK);
+        return begin_period(change, &event->deployment.to_root, SERVICE_RESTORED);
+    case EVENT_DEPLOYMENT_RETIRED:
+        end_named(change, SERVICE_RETIRED);
+        return TALLY_OK;
+    default:
+        ASSERT(event->type == EVENT_DEPLOYMENT_FAILED);
+        return TALLY_OK;
+    }
+}
+
+/* Completes the periods that the event has ended, and removes them from the live list. */
+static enum tally_err collect_ended(const struct change *change)
+{
+    struct service_change *last = &change->periods->last;
+    struct service_list *live = &change->endpoint->live;
+    enum tally_err err = TALLY_OK;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < live->count && err == TALLY_OK; i++) {
+        struct service_period *period = live->items[i];
+
+        if (period->end == SERVICE_NOT_ENDED) {
+            live->items[kept++] = period;
+            continue;
+        }
+        period->until = change->record;
+        period->successor = last->began;
+        if (period->end == SERVICE_ROLLED_BACK) period->cause = last->cause;
+        err = append(change->periods->arena, &last->ended, period);
+    }
+    live->count = kept;
+    return err;
+}
+
+enum tally_err service_periods_add_as(struct service_periods *periods,
+                                      struct service_record record, const struct event *event,
+                                      const char *version)
+{
+    if (!service_is_deployment(event->type)) return TALLY_OK;
+    const struct tally_hash *root = &event->deployment.manifest_root;
     const struct change change = {
         .periods = periods,
         .endpoint = MAP_PUT(periods->arena, &periods->endpoints, event->subject),
         .record = record,
         .event = event,
+        .version = version == NULL ? NULL : arena_strdup(periods->arena, version),
     };
 
     if (change.endpoint == NULL) return TALLY_E_NO_MEMORY;
-    switch (event->type) {
-    case EVENT_DEPLOYMENT_STARTED:
-        return note_rollout(&change);
-    case EVENT_DEPLOYMENT_ACTIVATED:
-        return begin_period(&change, &event->deployment.manifest_root, SERVICE_ACTIVATED);
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-        end_named(&change, SERVICE_ROLLED_BACK);
-        return begin_period(&change, &event->deployment.to_root, SERVICE_RESTORED);
-    default:
-        ASSERT(event->type == EVENT_DEPLOYMENT_RETIRED);
-        end_named(&change, SERVICE_RETIRED);
-        return TALLY_OK;
-    }
+    if (version != NULL && change.version == NULL) return TALLY_E_NO_MEMORY;
+    periods->last = (struct service_change){.type = event->type,
+                                            .record = record,
+                                            .manifest_root = *root,
+                                            .cause = event->deployment.cause};
+    const enum tally_err err = apply_event(&change);
+
+    if (err != TALLY_OK) return err;
+    periods->last.rolled_out = service_periods_version(periods, event->subject, root);
+    return collect_ended(&change);
+}
+
+enum tally_err service_periods_add(struct service_periods *periods,
+                                   struct service_record record, const struct event *event)
+{
+    return service_periods_add_as(periods, record, event, NULL);
 }
 
 /* ---- questions ---- */

@@ -34,20 +34,33 @@ struct service_period {
     const char *endpoint;   /* endpoint/<name> */
     const char *deployment; /* the name that the deployer gave it */
     struct tally_hash manifest_root;
-    /* The result of service_periods_version() when it began, which may be NULL. For
-     * SERVICE_RESTORED this is an inference: a rollback names only an artifact, and if several
-     * approved versions have it, the rules choose among them by the state. */
-    const char *version;
+    const char *version; /* NULL if it is not known */
     enum service_start start;
     enum service_end end;
     struct service_record from;
     struct service_record until; /* zeros for SERVICE_NOT_ENDED */
+    /* `version` may be wrong. A rollback names only an artifact, and if several approved
+     * versions have it, the rules choose among them by the state. */
+    bool is_inferred;
+    uint32_t cause;                         /* the DeploymentFault of SERVICE_ROLLED_BACK */
+    const struct service_period *successor; /* that the record `until` began, or NULL */
 };
 
 /* Periods in the order in which they began. The periods themselves never move. */
 struct service_list {
     uint32_t count;
     struct service_period **items;
+};
+
+/* What one deployment event did. */
+struct service_change {
+    enum event_type type;
+    struct service_record record;
+    struct tally_hash manifest_root; /* that the event names */
+    const char *rolled_out;          /* service_periods_version() of that artifact */
+    uint32_t cause;                  /* the DeploymentFault of a failure or a rollback */
+    struct service_period *began;    /* or NULL */
+    struct service_list ended;
 };
 
 struct service_endpoint {
@@ -63,6 +76,7 @@ struct service_periods {
     bool keeps_ambiguous;
     struct service_list all;
     MAP_OF(struct service_endpoint) endpoints; /* by subject */
+    struct service_change last;                /* of the newest event that was not ignored */
 };
 
 /* The types of the events that the view reads, and of those that begin a period. Both lists end
@@ -71,11 +85,18 @@ extern const enum event_type service_types[];
 extern const enum event_type service_start_types[];
 
 /* Adds an allowed event. The events of an endpoint must come in the order of the log, except
- * that a rollout need only keep its order among the events about its artifact. Other types are
- * ignored. Errors: TALLY_E_NO_MEMORY, after which the view must not be used. */
+ * that a rollout need only keep its order among the events about its artifact. An event is ignored
+ * unless service_is_deployment() holds. A new period gets the result of
+ * service_periods_version(). Errors, here and below: TALLY_E_NO_MEMORY, after which the view must not be used. */
 TALLY_NODISCARD enum tally_err service_periods_add(struct service_periods *periods,
                                                    struct service_record record,
                                                    const struct event *event);
+/* Likewise, for a caller that knows which version the event made live. `version` may be NULL,
+ * and is copied. */
+TALLY_NODISCARD enum tally_err service_periods_add_as(struct service_periods *periods,
+                                                      struct service_record record,
+                                                      const struct event *event,
+                                                      const char *version);
 
 /* Lists what is live at an endpoint. The list is valid until the next event is added. */
 struct service_list service_periods_live(const struct service_periods *periods,
@@ -84,6 +105,8 @@ struct service_list service_periods_live(const struct service_periods *periods,
 const char *service_periods_version(const struct service_periods *periods, const char *endpoint,
                                     const struct tally_hash *root);
 
+/* Is it one of `service_types`, or the failure of a rollout, which changes no period? */
+bool service_is_deployment(enum event_type type);
 /* Returns the manifest root that the event makes live, or NULL if it begins no period. */
 const struct tally_hash *service_made_live(const struct event *event);
 /* Does the event end every earlier period of its endpoint? */

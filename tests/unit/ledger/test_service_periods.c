@@ -121,14 +121,15 @@ START_TEST(a_period_has_its_records_and_its_end)
     const struct service_record retired = retire("d", 2);
     const struct service_period expected[] = {
         {endpoint, "a", roots[0], versions[0], SERVICE_ACTIVATED, SERVICE_REPLACED, first,
-         second},
+         .until = second},
         {endpoint, "b", roots[1], versions[1], SERVICE_ACTIVATED, SERVICE_REDEPLOYED, second,
-         again},
+         .until = again},
         {endpoint, "c", roots[1], versions[1], SERVICE_ACTIVATED, SERVICE_ROLLED_BACK, again,
-         back},
+         .until = back},
         {endpoint, "d", roots[2], versions[2], SERVICE_ACTIVATED, SERVICE_RETIRED, beside,
-         retired},
-        {endpoint, "c", roots[0], versions[0], SERVICE_RESTORED, SERVICE_NOT_ENDED, back, {0}},
+         .until = retired},
+        {endpoint, "c", roots[0], versions[0], SERVICE_RESTORED, SERVICE_NOT_ENDED,
+         .from = back},
     };
 
     ck_assert_uint_eq(periods.all.count, COUNT(expected));
@@ -144,6 +145,9 @@ START_TEST(a_period_has_its_records_and_its_end)
         ck_assert_mem_eq(&period->from, &expected[i].from, sizeof period->from);
         ck_assert_mem_eq(&period->until, &expected[i].until, sizeof period->until);
     }
+    ck_assert_ptr_eq(periods.all.items[0]->successor, periods.all.items[1]);
+    ck_assert_ptr_eq(periods.all.items[2]->successor, periods.all.items[4]);
+    ck_assert_ptr_null(periods.all.items[3]->successor);
     ck_assert_uint_eq(service_periods_live(&periods, "endpoint/other").count, 0);
 }
 END_TEST

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents.h"
@@ -20,6 +21,9 @@
 #include "review/retractions.h"
 #include "status/answer.h"
 #include "status/next_steps.h"
+#include "status/service_output.h"
+
+enum { PERIODS_MAX = 50 }; /* the newest service periods that are shown */
 
 /* What the command says about one environment. */
 struct show_environment {
@@ -43,6 +47,8 @@ struct show {
     uint32_t inputs_count;           /* the declared inputs of the version */
     const char *lineage_warning;     /* that it has nearly too many of those, or NULL */
     struct next_steps lineage_steps; /* for that warning */
+    struct service_page periods;
+    const char *endpoint; /* that is shown in place of a version, or NULL */
 };
 
 /* ---- reading ---- */
@@ -142,6 +148,24 @@ static enum tally_err read_catalog(struct cli *cli, const char *subject,
     return catalog_read(cli->cluster, &query, region_arena(cli->region), ret_catalog, diag);
 }
 
+/* Reads the service periods of the endpoint or, without one, those of the version. */
+static enum tally_err add_periods(struct show *show)
+{
+    struct cli *cli = show->cli;
+    struct service_reader reader = {
+        .cluster = cli->cluster, .region = cli->region, .diag = &show->diag};
+    struct service_query query = {.endpoint = show->endpoint,
+                                  .environment = workflow_environment(&cli->context),
+                                  .limit = PERIODS_MAX};
+
+    if (show->endpoint == NULL) {
+        query.subject = reader.likely_version = show->subject;
+        event_terms_add(&query.roots, region_arena(cli->region),
+                        term_of_digest(&show->version->manifest_root));
+    }
+    return service_reader_list(&reader, &query, &show->periods);
+}
+
 /* An argument such as dataset/x is first read as MODEL/VERSION, because a model can have the
  * name "dataset". If none has, the user meant a subject of another kind. */
 static bool names_other_subject(const char *argument, const struct catalog *catalog)
@@ -149,6 +173,16 @@ static bool names_other_subject(const char *argument, const struct catalog *cata
     const enum event_subject_kind kind = event_subject_kind(argument, NULL);
 
     return catalog->models.map.count == 0 && kind != SUBJECT_NONE && kind != SUBJECT_VERSION;
+}
+
+static enum tally_err read_other_subject(struct show *show, const char *subject)
+{
+    if (event_subject_kind(subject, NULL) != SUBJECT_ENDPOINT)
+        return fail(&show->diag, TALLY_E_NOT_FOUND,
+                    "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
+                    subject, subject);
+    show->endpoint = subject;
+    return add_periods(show);
 }
 
 static enum tally_err show_read(struct show *show)
@@ -159,10 +193,7 @@ static enum tally_err show_read(struct show *show)
     enum tally_err err = read_catalog(cli, show->subject, &catalog, &show->diag);
 
     if (err == TALLY_E_NOT_FOUND && names_other_subject(argument, &catalog))
-        tally_diag_set(
-            &show->diag,
-            "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
-            argument, argument);
+        return read_other_subject(show, argument);
     if (err != TALLY_OK) return err;
     show->model = MAP_GET(&catalog.models, SUBJECT_TOP(show->subject));
     show->version = MAP_GET(&catalog.versions, show->subject);
@@ -172,6 +203,7 @@ static enum tally_err show_read(struct show *show)
     for (size_t i = 0; i < show->version->states_count && err == TALLY_OK; i++)
         err = add_environment(show, &show->version->states[i]);
     if (err == TALLY_OK) err = add_lineage_warning(show);
+    if (err == TALLY_OK) err = add_periods(show);
     return err;
 }
 
@@ -194,7 +226,7 @@ static json_t *environment_json(const struct show_environment *environment)
     return object;
 }
 
-static json_t *show_json(const struct show *show)
+static json_t *version_json(const struct show *show)
 {
     json_t *states = json_object();
 
@@ -210,6 +242,23 @@ static json_t *show_json(const struct show *show)
     out_set_text(object, "lineage_warning", show->lineage_warning);
     next_steps_put_json(object, &show->lineage_steps);
     return object;
+}
+
+static json_t *show_json(const struct show *show)
+{
+    json_t *object = show->endpoint == NULL ? version_json(show)
+                                            : json_pack("{s:s}", "endpoint", show->endpoint);
+
+    out_put(object, "service_periods", service_page_json(&show->periods));
+    out_put(object, "has_older_service_periods", json_boolean(show->periods.next != 0));
+    return object;
+}
+
+static void print_endpoint(struct output *output, const struct show *show)
+{
+    out_line(output, "endpoint", "%s", text_last_segment(show->endpoint));
+    if (show->periods.count == 0) out_line(output, "service", "no service period is recorded");
+    service_page_print(output, &show->periods);
 }
 
 static void print_environment(struct output *output, const struct show_environment *environment)
@@ -239,7 +288,7 @@ static void print_environment(struct output *output, const struct show_environme
     next_steps_print(output, &environment->steps);
 }
 
-static void show_print(struct output *output, const struct show *show)
+static void print_version(struct output *output, const struct show *show)
 {
     const struct catalog_model *model = show->model;
 
@@ -251,6 +300,7 @@ static void show_print(struct output *output, const struct show *show)
         out_line(output, "  warning", "%s", show->lineage_warning);
     next_steps_print(output, &show->lineage_steps);
     dossier_print_results(output, show->dossier, false);
+    service_page_print(output, &show->periods);
     for (size_t i = 0; i < show->environments_count; i++)
         print_environment(output, &show->environments[i]);
     if (show->environments_count == 0)
@@ -280,8 +330,10 @@ static enum tally_err run(struct cli *cli)
         err = cluster_fail(cli->output, err, &show.diag);
     else if (cli_flag(cli, "json"))
         err = out_json(cli->output, show_json(&show));
+    else if (show.endpoint != NULL)
+        print_endpoint(cli->output, &show);
     else
-        show_print(cli->output, &show);
+        print_version(cli->output, &show);
     show_free(&show);
     return err;
 }
@@ -295,7 +347,7 @@ static const struct cli_option options[] = {
     CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND, "the version or the environment is not registered"},
+    {TALLY_E_NOT_FOUND, "the version, the endpoint or the environment is not registered"},
 };
 const struct cli_command command_show = {
     .name = "show",
@@ -307,8 +359,12 @@ const struct cli_command command_show = {
         "verified or unverified. Everything else is an unverified response from one node. The "
         "exit status is 0 even for a no, so use 'tally check' in scripts.\n\n"
         "A no, a warning and a coming expiry each have a 'next' command, and 'or' marks an "
-        "alternative. Replace the words in capitals; KEY is the key file of a second person.",
-    .examples = "tally show credit-scorer/7",
+        "alternative. Replace the words in capitals; KEY is the key file of a second "
+        "person.\n\n"
+        "The table 'service' has the 50 newest periods in which the version was live, as "
+        "deployers recorded them. With the argument endpoint/NAME, the command shows only that "
+        "table, for all versions at the endpoint.",
+    .examples = "tally show credit-scorer/7\ntally show endpoint/scoring",
     CLI_EXITS(exits),
     .run = run,
 };

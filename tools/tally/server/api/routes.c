@@ -47,6 +47,7 @@ static const struct route *const routes[] = {
     &route_impact,
     &route_inventory,
     &route_inventory_csv,
+    &route_service_periods,
     RESOURCE_ROUTES,
 };
 
@@ -115,18 +116,30 @@ static enum tally_err take_parameter(struct call *call, const struct api_field *
     return schema_parse_parameter(field, text, call->parameters, &call->diag);
 }
 
-/* Reads `at` and `on`, which mean the same on every route as in a report. A URL's query turns a
- * plus sign into a space, so the last space of an invalid time is taken for that sign. */
+/* A URL's query turns a plus sign into a space, so the last space of an invalid time is taken
+ * for that sign. */
+static const char *time_parameter(const struct call *call, const char *name)
+{
+    const char *text = call_text(call, name);
+    const char *space = text == NULL ? NULL : strrchr(text, ' ');
+    uint64_t time_ms = 0;
+
+    if (space == NULL || moment_parse(text, &time_ms)) return text;
+    return region_printf(call->region, "%.*s+%s", (int)(space - text), text, space + 1);
+}
+
+enum tally_err routes_read_time(struct call *call, const char *name, bool *ret_has,
+                                uint64_t *ret_time_ms)
+{
+    return report_time_read("", name, time_parameter(call, name), ret_has, ret_time_ms,
+                            &call->diag);
+}
+
+/* Reads `at` and `on`, which mean the same on every route as in a report. */
 static enum tally_err take_moment(struct call *call)
 {
-    const char *at = call_text(call, "at"), *on = call_text(call, "on");
-    const char *space = at == NULL ? NULL : strrchr(at, ' ');
-
-    if (space != NULL && !moment_parse(at, &call->moment_ms)) {
-        at = arena_printf(call->arena, "%.*s+%s", (int)(space - at), at, space + 1);
-        if (at == NULL) return TALLY_E_NO_MEMORY;
-    }
-    return report_moment_read("", at, on, &call->has_moment, &call->moment_ms, &call->diag);
+    return report_moment_read("", time_parameter(call, "at"), call_text(call, "on"),
+                              &call->has_moment, &call->moment_ms, &call->diag);
 }
 
 /* The parameter of the path, if there is one, comes first in the table. */

@@ -68,10 +68,15 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
 extern const struct route route_named_draft, route_named_draft_dry_run;
 extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
+extern const struct route route_service_periods;
 
 /* Deletes the signature requests that no longer wait, and with them their comments. Errors:
  * TALLY_E_IO, and those of the client. */
 TALLY_NODISCARD enum tally_err routes_drop_settled(struct call *call);
+
+/* Reads a parameter that is a time as in a report. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err routes_read_time(struct call *call, const char *name,
+                                                bool *ret_has, uint64_t *ret_time_ms);
 
 /* Returns the n-th route, or NULL after the last one. */
 const struct route *route_at(size_t n);

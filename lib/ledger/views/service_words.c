@@ -1,0 +1,172 @@
+#include "ledger/views/service_words.h"
+
+#include <string.h>
+
+#include "base/count.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+
+enum { REPLACED_NAMED_MAX = 3 }; /* a sentence only counts the other replaced versions */
+
+const char *const service_start_words[] = {
+    [SERVICE_ACTIVATED] = "activated", [SERVICE_RESTORED] = "restored", NULL};
+const char *const service_end_words[] = {
+    [SERVICE_NOT_ENDED] = "",
+    [SERVICE_REPLACED] = "replaced",
+    [SERVICE_REDEPLOYED] = "redeployed",
+    [SERVICE_ROLLED_BACK] = "rolled_back",
+    [SERVICE_RETIRED] = "retired",
+    NULL,
+};
+
+const char *service_cause_word(uint32_t cause)
+{
+    static const char *const words[] = {NULL,        "mismatch", "health", "capacity",
+                                        "cancelled", "quality",  "safety", "fairness"};
+
+    return cause < COUNT(words) ? words[cause] : NULL;
+}
+
+/* ---- names ---- */
+
+static void put_version(struct text *text, const char *version, const struct tally_hash *root)
+{
+    if (version == NULL) {
+        text_put(text, "the artifact %.12s", OUT_HEX(root->bytes));
+        return;
+    }
+    const char *model = version + strlen("model/");
+
+    text_put(text, "%.*s/%s", (int)strcspn(model, "/"), model, text_last_segment(version));
+}
+
+static void put_name(struct text *text, const char *before, const struct service_period *period)
+{
+    text_put(text, "%s", before);
+    if (period->is_inferred && period->version != NULL) text_put(text, "the artifact of ");
+    put_version(text, period->version, &period->manifest_root);
+}
+
+static void put_cause(struct text *text, uint32_t cause)
+{
+    const char *word = service_cause_word(cause);
+
+    if (word != NULL) text_put(text, " with the cause %s", word);
+}
+
+/* ---- periods ---- */
+
+const char *service_name_text(const struct service_period *period, char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    put_name(&text, "", period);
+    return to;
+}
+
+const char *service_end_text(const struct service_period *period, char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    switch (period->end) {
+    case SERVICE_NOT_ENDED:
+        return NULL;
+    case SERVICE_REPLACED:
+        put_name(&text, "replaced by ", period->successor);
+        break;
+    case SERVICE_REDEPLOYED:
+        text_put(&text, "continued by a new deployment");
+        break;
+    case SERVICE_ROLLED_BACK:
+        put_name(&text, "rolled back to ", period->successor);
+        put_cause(&text, period->cause);
+        break;
+    case SERVICE_RETIRED:
+        text_put(&text, "taken out of service");
+        break;
+    }
+    return to;
+}
+
+/* ---- events ---- */
+
+/* Returns a period that the event ended in this way, or NULL. */
+static const struct service_period *find_ended(const struct service_change *change,
+                                               enum service_end end)
+{
+    for (uint32_t i = 0; i < change->ended.count; i++)
+        if (change->ended.items[i]->end == end) return change->ended.items[i];
+    return NULL;
+}
+
+/* An artifact that was only observed has no period. */
+static void put_taken_down(struct text *text, const struct service_change *change,
+                           enum service_end end)
+{
+    const struct service_period *period = find_ended(change, end);
+
+    if (period == NULL)
+        put_version(text, NULL, &change->manifest_root);
+    else
+        put_name(text, "", period);
+}
+
+static void put_activation(struct text *text, const struct service_change *change)
+{
+    const bool was_live = find_ended(change, SERVICE_REDEPLOYED) != NULL;
+    uint32_t replaced = 0;
+
+    put_name(text, "", change->began);
+    text_put(text, was_live ? " was deployed again" : " went live");
+    for (uint32_t i = 0; i < change->ended.count; i++) {
+        const struct service_period *period = change->ended.items[i];
+
+        if (period->end != SERVICE_REPLACED) continue;
+        if (replaced < REPLACED_NAMED_MAX)
+            put_name(text, replaced == 0 ? " and replaced " : ", ", period);
+        replaced++;
+    }
+    if (replaced > REPLACED_NAMED_MAX)
+        text_put(text, " and %u more", (unsigned)(replaced - REPLACED_NAMED_MAX));
+}
+
+static void put_rollback(struct text *text, const struct service_change *change)
+{
+    const bool was_live = find_ended(change, SERVICE_REDEPLOYED) != NULL;
+
+    put_taken_down(text, change, SERVICE_ROLLED_BACK);
+    text_put(text, " was taken out of service");
+    put_cause(text, change->cause);
+    put_name(text, ", and ", change->began);
+    text_put(text, was_live ? " stayed live" : " was restored");
+}
+
+static void put_rollout(struct text *text, const struct service_change *change)
+{
+    text_put(text, "the rollout of ");
+    put_version(text, change->rolled_out, &change->manifest_root);
+    text_put(text, change->type == EVENT_DEPLOYMENT_STARTED ? " began" : " failed");
+    put_cause(text, change->cause);
+}
+
+const char *service_change_text(const struct service_change *change, char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    switch (change->type) {
+    case EVENT_DEPLOYMENT_ACTIVATED:
+        put_activation(&text, change);
+        break;
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        put_rollback(&text, change);
+        break;
+    case EVENT_DEPLOYMENT_RETIRED:
+        put_taken_down(&text, change, SERVICE_RETIRED);
+        text_put(&text, " was taken out of service");
+        break;
+    default:
+        put_rollout(&text, change);
+        break;
+    }
+    return to;
+}

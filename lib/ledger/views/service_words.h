@@ -1,0 +1,26 @@
+/* service_words - The words and sentences for service periods and deployment events.
+ *
+ * Commands, reports, notifications and the API share them. Evidence packs have their own,
+ * because a released page must never change. Thread-safe. */
+#ifndef VIEWS_SERVICE_WORDS_H
+#define VIEWS_SERVICE_WORDS_H
+
+#include "ledger/views/service_periods.h"
+
+enum { SERVICE_TEXT_SIZE = 1536 };
+
+/* By enum service_start and enum service_end. SERVICE_NOT_ENDED is "". Both end with NULL. */
+extern const char *const service_start_words[];
+extern const char *const service_end_words[];
+/* Returns the word for a DeploymentFault, or NULL for 0. */
+const char *service_cause_word(uint32_t cause);
+
+/* Names the version as MODEL/VERSION, or else its artifact. */
+const char *service_name_text(const struct service_period *period, char to[SERVICE_TEXT_SIZE]);
+/* Says why the period ended, as in "replaced by m/2". Returns NULL if it has not ended. */
+const char *service_end_text(const struct service_period *period, char to[SERVICE_TEXT_SIZE]);
+/* Says what an event did to each version, without a final full stop. */
+const char *service_change_text(const struct service_change *change,
+                                char to[SERVICE_TEXT_SIZE]);
+
+#endif

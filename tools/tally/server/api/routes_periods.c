@@ -1,0 +1,246 @@
+/* The route that lists service periods.
+ *
+ * A node searches for the periods that began inside the interval. The mirror supplies what only
+ * a state can: the artifacts of a model, the periods that were live when the interval began,
+ * and the version that a rollback restored. A cursor's position is a service_page's `next`. */
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "base/text/text.h"
+#include "governance/state/registration.h"
+#include "governance/state/subject.h"
+#include "ledger/views/keys.h"
+#include "ledger/views/place.h"
+#include "ledger/views/service_words.h"
+#include "log/cluster.h"
+#include "output/out.h"
+#include "report/service_mirror.h"
+#include "server/api/list_cursor.h"
+#include "server/api/schemas.h"
+#include "status/service_output.h"
+
+SCHEMA(period_schema, "ServicePeriod",
+       "A time in which a version was live at an endpoint, as deployers recorded it.",
+       TEXT("version", "The subject of the version.", OR_NULL),
+       FLAG("version_inferred",
+            "A rollback restored the artifact, possibly as another version that has it."),
+       TEXT("endpoint", "The subject of the endpoint."),
+       TEXT("environment", "The name of its environment."),
+       TEXT("deployment", "The name of the deployment."),
+       HASH("manifest_root", "The manifest root of the artifact."),
+       TIME("from", "When the period began."),
+       NUMBER("from_index", "The record that began it."),
+       TEXT("began", "How it began. A rollback restores a version.",
+            .words = service_start_words),
+       TIME("until", "When it ended, or null if the version is still live.", OR_NULL),
+       NUMBER("until_index", "The record that ended it.", OR_NULL),
+       TEXT("ended", "This is replaced, redeployed, rolled_back or retired.", OR_NULL),
+       TEXT("cause", "The cause of the rollback that ended it.", OR_NULL),
+       TEXT("successor", "The version that went live when it ended.", OR_NULL),
+       TEXT("why", "Why it ended, for people.", OR_NULL));
+SCHEMA(page_schema, "ServicePeriodPage", "One page of service periods.",
+       LIST_FIELDS(&period_schema), TIME("time", "The time of the first page."));
+
+/* ---- the query ---- */
+
+/* An empty list for a mistyped name would look as if nothing had served. */
+static enum tally_err read_subject(struct call *call, enum event_subject_kind kind,
+                                   const char **ret_subject)
+{
+    const char *name = event_subject_word(kind);
+    struct subject_state state;
+    enum tally_err err = call_subject(call, name, kind, ret_subject);
+
+    if (err != TALLY_OK || *ret_subject == NULL) return err;
+    err = subject_state_of(replay_entries(call->replay, &call->diag), *ret_subject, &state);
+    if (err != TALLY_OK || state.registered) return err;
+    return call_fail(call, TALLY_E_NOT_FOUND, "'%s' names %s, which is not registered", name,
+                     *ret_subject);
+}
+
+static enum tally_err add_root(struct call *call, const char *version,
+                               struct event_terms *roots)
+{
+    struct registration registration;
+    const enum tally_err err =
+        registration_get(replay_entries(call->replay, &call->diag), version, &registration);
+
+    if (err == TALLY_OK)
+        event_terms_add(roots, region_arena(call->region), term_of_digest(&registration.root));
+    return err;
+}
+
+static enum tally_err add_roots_of_model(struct call *call, const char *model,
+                                         struct event_terms *roots)
+{
+    enum { TAG_REGISTRATION = 'O' };
+    const char *prefix = region_printf(call->region, "%s/version/", model);
+    struct state_keys keys;
+    enum tally_err err = state_keys_read(call->replay, TAG_REGISTRATION, text_bytes(prefix),
+                                         region_arena(call->region), &keys, &call->diag);
+
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
+        err = add_root(call, (const char *)keys.items[i].data, roots);
+    return err;
+}
+
+static enum tally_err read_filters(struct call *call, struct service_query *query)
+{
+    const char *model = NULL, *version = NULL, *environment = NULL;
+    enum tally_err err = read_subject(call, SUBJECT_MODEL, &model);
+
+    if (err == TALLY_OK) err = read_subject(call, SUBJECT_VERSION, &version);
+    if (err == TALLY_OK) err = read_subject(call, SUBJECT_ENDPOINT, &query->endpoint);
+    if (err == TALLY_OK) err = read_subject(call, SUBJECT_ENVIRONMENT, &environment);
+    if (err != TALLY_OK) return err;
+    if (model != NULL && version != NULL && !text_is_below(version, model))
+        return call_fail(call, TALLY_E_INVALID, "%s is not a version of %s; omit 'model'",
+                         version, model);
+    if (environment != NULL) query->environment = text_last_segment(environment);
+    query->subject = version != NULL ? version : model;
+    if (version != NULL) return add_root(call, version, &query->roots);
+    return model == NULL ? TALLY_OK : add_roots_of_model(call, model, &query->roots);
+}
+
+/* Converts the interval and the cursor to record indexes. */
+static enum tally_err read_bounds(struct call *call, const struct list_cursor *cursor,
+                                  struct service_query *query)
+{
+    uint64_t from_ms = 0, to_ms = 0, from = 0, to = cursor->size;
+    bool has_from = false, has_to = false;
+    enum tally_err err = routes_read_time(call, "from", &has_from, &from_ms);
+
+    if (err == TALLY_OK) err = routes_read_time(call, "to", &has_to, &to_ms);
+    if (err != TALLY_OK) return err;
+    if (has_from && has_to && from_ms >= to_ms)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'to' must be later than 'from'; the interval excludes 'to'");
+    if (has_from) err = mirror_count_before(call->reader, from_ms, &from, &call->diag);
+    if (has_to && err == TALLY_OK)
+        err = mirror_count_before(call->reader, to_ms, &to, &call->diag);
+    if (cursor->position != 0) to = min_u64(to, cursor->position);
+    query->from = min_u64(from, cursor->size);
+    query->to = max_u64(min_u64(to, cursor->size), 1); /* 0 would be no bound */
+    return err;
+}
+
+/* ---- the mirror ---- */
+
+static enum tally_err find_restored(void *context, const char *endpoint, uint64_t index,
+                                    const char **ret_version)
+{
+    struct call *call = context;
+
+    return service_mirror_restored(call->reader, endpoint, index, call->region, ret_version,
+                                   &call->diag);
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t *one = a, *other = b;
+
+    return (*one > *other) - (*one < *other);
+}
+
+static void add_live(const struct place *place, const struct service_query *query,
+                     struct region *region, struct indexes *found)
+{
+    if (query->endpoint != NULL && !text_same(place->subject, query->endpoint)) return;
+    for (uint32_t i = 0; i < place->served.count; i++) {
+        const struct served *item = &place->served.items[i];
+
+        if (item->how != SERVED_LIVE || item->index >= query->to) continue;
+        if (query->subject != NULL && !text_is_below(item->version, query->subject)) continue;
+        REGION_APPEND(region, found->items, found->count, item->index);
+    }
+}
+
+/* Lists, in order, the records that began what was live at the start of the interval. */
+static enum tally_err find_earlier(struct call *call, const struct service_query *query,
+                                   struct indexes *found)
+{
+    struct ledger_replay *replay = NULL;
+    struct places places = {.count = 0};
+    enum tally_err err =
+        mirror_replay_at(call->reader, query->from, NULL, &replay, &call->diag);
+
+    if (err == TALLY_OK)
+        err = places_read(replay, region_arena(call->region), &places, &call->diag);
+    for (uint32_t i = 0; i < places.count; i++)
+        add_live(&places.items[i], query, call->region, found);
+    replay_close(replay);
+    if (found->count > 1) qsort(found->items, found->count, sizeof *found->items, compare_indexes);
+    return err;
+}
+
+static enum tally_err add_earlier(struct call *call, struct service_reader *reader,
+                                  const struct service_query *query, struct service_page *page)
+{
+    struct indexes found = {.count = 0};
+    enum tally_err err = find_earlier(call, query, &found);
+
+    for (uint32_t i = found.count; i > 0 && err == TALLY_OK && page->next == 0; i--) {
+        struct replay_item item;
+
+        err = mirror_record(call->reader, found.items[i - 1], region_arena(call->region), &item,
+                            &call->diag);
+        if (err != TALLY_OK) break;
+        const struct history_event beginning = {item.record.index, item.record.time_ms,
+                                                item.event};
+
+        err = service_reader_add(reader, query, &beginning, page);
+    }
+    return err;
+}
+
+/* ---- the route ---- */
+
+static enum tally_err respond(struct call *call, const struct list_cursor *cursor,
+                              const struct service_query *query)
+{
+    struct service_reader reader = {.cluster = cluster_of(call->client),
+                                    .region = call->region,
+                                    .diag = &call->diag,
+                                    .size = cursor->size,
+                                    .restored = find_restored,
+                                    .context = call};
+    struct service_page page = {.count = 0};
+    enum tally_err err = service_reader_list(&reader, query, &page);
+
+    if (err == TALLY_OK && page.next == 0 && query->from > 0)
+        err = add_earlier(call, &reader, query, &page);
+    if (err != TALLY_OK) return err;
+    return list_respond(call, cursor, page.next,
+                        json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "items",
+                                  service_page_json(&page)));
+}
+
+static enum tally_err list_periods(struct call *call)
+{
+    struct list_cursor cursor;
+    enum tally_err err = list_open(call, &cursor);
+
+    if (err != TALLY_OK) return err;
+    struct service_query query = {.limit = cursor.limit};
+
+    err = read_filters(call, &query);
+    if (err == TALLY_OK) err = read_bounds(call, &cursor, &query);
+    return err == TALLY_OK ? respond(call, &cursor, &query) : err;
+}
+
+static const struct api_field parameters[] = {
+    TEXT("model", "List only the periods of this model's versions.", MAYBE),
+    TEXT("version", "List only the periods of this version, given as MODEL/VERSION.", MAYBE),
+    TEXT("endpoint", "List only the periods at this endpoint.", MAYBE),
+    TEXT("environment", "List only the periods in this environment.", MAYBE),
+    TEXT("from", "Omit the periods that ended before this date or time.", MAYBE),
+    TEXT("to", "List only the periods that began before this date or time.", MAYBE),
+    LIST_PARAMETERS,
+};
+READ_ROUTE(route_service_periods, list_periods, "/v1/service-periods", "listServicePeriods",
+           "List what was live at each endpoint, newest first",
+           "The periods are those that deployers recorded. They do not say whether a version "
+           "was allowed to run; `tally report live --periods` does.",
+           .asks_nodes = true, ROUTE_PARAMETERS(parameters), .response = &page_schema,
+           ROUTE_ERRORS({404, .text = "A filter names a subject that is not registered."},
+                        LIST_ERROR));

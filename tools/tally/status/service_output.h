@@ -1,0 +1,14 @@
+/* service_output - Presents a page of service periods as a table or as JSON, whose schema is in
+ * server/api/routes_periods.c. One thread for each output. */
+#ifndef STATUS_SERVICE_OUTPUT_H
+#define STATUS_SERVICE_OUTPUT_H
+
+#include "output/output.h"
+#include "status/service_reader.h"
+
+/* Returns a new array, or NULL without memory. */
+struct json_t *service_page_json(const struct service_page *page);
+/* Prints nothing for an empty page. */
+void service_page_print(struct output *output, const struct service_page *page);
+
+#endif
