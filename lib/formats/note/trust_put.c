@@ -310,6 +310,12 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
 
 /* ---- the fingerprint ------------------------------------------------------------------- */
 
+static bool is_white_space(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+/* Tally adds no blank line or trailing space, so its own files keep their plain SHA-256. */
 const char *trust_fingerprint(struct bytes text, char to[TRUST_FINGERPRINT_SIZE])
 {
     struct hash_state state;
@@ -318,7 +324,8 @@ const char *trust_fingerprint(struct bytes text, char to[TRUST_FINGERPRINT_SIZE]
     (void)!lines_utf8(&text, NULL);
     hash_begin(&state);
     for (struct bytes line; trust_take_line(&text, &line);) {
-        if (line.size > 0 && line.data[line.size - 1] == '\r') line.size--;
+        while (line.size > 0 && is_white_space(line.data[line.size - 1])) line.size--;
+        if (line.size == 0) continue;
         hash_update(&state, line.data, line.size);
         hash_update(&state, "\n", 1);
     }

@@ -188,11 +188,7 @@ static enum tally_err event(struct tally_diag *diag)
 
 static enum tally_err trust(struct tally_diag *diag)
 {
-    const enum tally_err err = command("verify --trust=x --proof=receipt", diag);
-    char *fingerprint = strstr(to, "\ntrust ");
-
-    if (fingerprint != NULL) *fingerprint = '\0'; /* it covers the spaces in the file */
-    return err;
+    return command("verify --trust=x --proof=receipt", diag);
 }
 
 static enum tally_err receipt(struct tally_diag *diag)
