@@ -209,7 +209,7 @@ static char *generate_page(struct region *region, struct pack *pack)
     *pack = (struct pack){.directory = "pack",
                           .trust = cli_run_read("trust"),
                           .region = region,
-                          .faults = json_array(),
+                          .findings = region_zalloc(region, 1, sizeof *pack->findings),
                           .edition = PACK_EDITION,
                           .question.subject = "model/c/version/3",
                           .hunks = &hunks};
@@ -217,7 +217,6 @@ static char *generate_page(struct region *region, struct pack *pack)
         ck_assert_int_eq(pack_page(pack, &page), TALLY_OK);
     pack->hunks = NULL;
     pack_hunks_free(&hunks);
-    json_decref(pack->faults);
     return (char *)page.data;
 }
 

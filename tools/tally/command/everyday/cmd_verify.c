@@ -25,6 +25,7 @@
 #include "crypto/webauthn.h"
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_archive.h"
+#include "evidence/pack/pack_folder.h"
 #include "formats/event/event.h"
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
@@ -500,8 +501,8 @@ static enum tally_err check_pack(struct cli *cli, struct bytes trust, const char
     if (model.directory != NULL)
         err = folder_or_file_read(&cli->context, model.directory, &manifest);
     if (err == TALLY_OK)
-        err = (pack_is(path) ? pack_verify : pack_archive_verify)(cli->output, path, trust,
-                                                                  model);
+        err = (pack_is_folder(path) ? pack_verify : pack_archive_verify)(cli->output, path,
+                                                                         trust, model);
     tally_manifest_free(&manifest);
     return err;
 }
@@ -577,8 +578,14 @@ static enum tally_err run(struct cli *cli)
     if (err != TALLY_OK) return err;
     if (fingerprint == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     cli->output->trust = trust_fingerprint(trust, fingerprint);
-    if (!present && (pack_is(file) || pack_archive_is(file)))
+    if (!present && (pack_is_folder(file) || pack_archive_is(file)))
         return check_pack(cli, trust, file);
+    const char *advice = pack_archive_advice(file);
+
+    if (advice != NULL) {
+        cli_note(cli, "'%s' %s", file, advice);
+        return TALLY_E_MALFORMED;
+    }
     err = read_input(cli, file, TLOGPROOF_SIZE_MAX, &proof);
     if (err != TALLY_OK) return err;
     if (present) return check_status_proof(cli, trust, proof);
@@ -592,8 +599,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     CLI_TRUST("trust file of the ledger", .required = true),
     OPTION_TEXT("proof", "FILE",
-                "receipt (.tlog-proof), status proof, or directory written by 'tally report "
-                "pack', instead of PROOF"),
+                "receipt (.tlog-proof), status proof, or evidence pack, instead of PROOF"),
     OPTION_TEXT("adapter", "DIR",
                 "check that this directory matches the adapter in the record"),
     OPTION_TEXT(
@@ -637,7 +643,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SPLIT_VIEW, "the proof's checkpoint conflicts with the one stored in the trust "
                          "file; or a fork is proven"},
     {TALLY_E_NOT_FOUND, "a file or DIR does not exist"},
-    {TALLY_E_IO, "a file cannot be read"},
+    {TALLY_E_IO, "a file cannot be read; or PROOF is a directory with no pack or with several"},
     {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires"},
     {TALLY_E_MISMATCH,
      "DIR does not match the recorded artifact; the status proof was made for a different "
@@ -666,11 +672,13 @@ const struct cli_command command_verify = {
         "If the directory does not match the recorded artifact, the command names the files "
         "that differ. For this it uses the file list that was written next to the receipt, "
         "PROOF.files. The verdict does not depend on that list.\n\n"
-        "If PROOF is a directory written by 'tally report pack', the command verifies its "
-        "proofs and documents, and checks that the evidence page matches them. It names each "
-        "file that was altered, and each document that is absent. PROOF may also be the zip "
-        "file that the console offers for download. DIR must have the files of the pack's "
-        "version, or of a version in an environment's pack.\n\n"
+        "If PROOF is an evidence pack, the command verifies its proofs and documents, and "
+        "checks that the evidence page matches them. The first three lines say that the pack "
+        "is unaltered, for what it is complete, and what may run. The command names each file "
+        "that was altered or ignored, and each document that is absent. Give the zip file that "
+        "Tally wrote, the pack's directory, or a directory that contains only the pack. "
+        "Extract any other archive first. DIR must have the files of the pack's version, or of "
+        "a version in an environment's pack.\n\n"
         "If PROOF is a fork proof from 'tally witness run' or 'tally export', the command "
         "names the keys that signed both histories. It exits with 5 if the fork is proven, "
         "with 31 if an authorised recovery explains it, and with 3 otherwise.\n\n"

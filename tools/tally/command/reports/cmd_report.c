@@ -377,7 +377,10 @@ static const struct cli_option pack_options[] = {
                 .alias = "subject"),
     ENVIRONMENT_OPTION,
     INTERVAL_OPTIONS,
-    OPTION_TEXT("out", "DIR", "directory to create for the evidence pack", .required = true),
+    OPTION_TEXT(
+        "out", "PATH",
+        "directory to create for the evidence pack, or a zip file if the name ends in .zip",
+        .required = true),
     OPTION_TEXT("without", "WHAT",
                 "leave out all 'documents', or the 'personal' ones: names, reasons, comments, "
                 "other salted documents and those of the data class personal"),

@@ -9,27 +9,23 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <jansson.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "artifact/leftovers.h"
 #include "base/fail.h"
 #include "base/map.h"
-#include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_folder.h"
 #include "formats/event/event_types.h"
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
-#include "output/out.h"
 #include "program/allocated.h"
 #include "program/region.h"
 
-enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8 };
+enum { NOTES_MAX = 8 };
 
 /* The lines end as Windows expects. */
 const char pack_guide[] =
@@ -91,79 +87,6 @@ const char *pack_file_path(const char *directory, const char *name, char to[PACK
     return to;
 }
 
-bool pack_is(const char *path)
-{
-    return disk_exists(PACK_FILE(path, PACK_PAGE)) ||
-           disk_exists(PACK_FILE(path, PACK_RECEIPTS));
-}
-
-/* JSON requires UTF-8, but a modified file or a foreign file name may not be valid UTF-8. */
-static json_t *readable(const char *text)
-{
-    char plain[MESSAGE_SIZE];
-
-    (void)snprintf(plain, sizeof plain, "%s", text);
-    for (char *c = plain; !bytes_utf8(plain, strlen(plain)) && *c != '\0'; c++)
-        if ((unsigned char)*c >= 0x80) *c = '?';
-    return json_string(plain);
-}
-
-enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
-                          const char *format, ...)
-{
-    char text[MESSAGE_SIZE];
-    size_t at = (size_t)snprintf(text, sizeof text, "%s: ", file);
-    va_list arguments;
-
-    va_start(arguments, format);
-    if (at < sizeof text) (void)vsnprintf(text + at, sizeof text - at, format, arguments);
-    va_end(arguments);
-    out_push_pack(pack->faults, "{s:o, s:s, s:o}", "file", readable(file), "error",
-                  tally_err_name(err), "message", readable(text));
-    return err;
-}
-
-enum tally_err pack_missing(const struct pack *pack, const char *path)
-{
-    return pack_fault(pack, path, TALLY_E_NOT_FOUND, "the file is missing");
-}
-
-enum tally_err pack_refused(const struct pack *pack, const char *path, enum tally_err err,
-                            const struct tally_diag *diag)
-{
-    return pack_fault(pack, path, err, "%s%s%s", tally_err_text(err),
-                      diag->text[0] == '\0' ? "" : ": ", diag->text);
-}
-
-enum tally_err pack_foreign(const struct pack *pack, const char *path)
-{
-    return pack_fault(pack, path, TALLY_E_MISMATCH,
-                      "the file does not belong to the pack; remove it");
-}
-
-enum tally_err pack_each_file(const struct pack *pack, const char *folder, pack_visit *visit,
-                              void *context)
-{
-    char path[PACK_FILE_SIZE];
-    DIR *directory = opendir(pack_file_path(pack->directory, folder, path));
-    enum tally_err result = TALLY_OK;
-
-    if (directory == NULL) return disk_exists(path) ? pack_foreign(pack, folder) : TALLY_OK;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): own stream */
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-        const char *name = entry->d_name;
-
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-            (leftover(name, false, 0) && !leftover_always(name)))
-            continue;
-        const enum tally_err err = visit(context, pack_file_path(folder, name, path));
-
-        if (result == TALLY_OK || (err != TALLY_OK && err < result)) result = err;
-    }
-    (void)closedir(directory);
-    return result;
-}
-
 /* ---- the receipts of a folder ------------------------------------------------------------ */
 
 /* A checkpoint that some receipts contain. All have the same one unless a file was modified. */
@@ -213,6 +136,19 @@ static bool is_part(const struct pack *pack, const char *name)
             (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }
 
+/* Without their folders, the pack's own files lie next to the page, and must not be removed. */
+static enum tally_err refuse_file(const struct pack *pack, const char *path)
+{
+    if (disk_exists(PACK_FILE(pack->directory, PACK_RECEIPTS))) return pack_foreign(pack, path);
+    return pack_damaged(pack, path, TALLY_E_MISMATCH, PACK_CAUSE_FOLDERS_LOST);
+}
+
+static enum tally_err refuse_folder(const struct pack *pack, const char *path, int error)
+{
+    if (error != ENOENT) return pack_fault(pack, path, TALLY_E_IO, "%s", strerror(error));
+    return pack_damaged(pack, path, TALLY_E_NOT_FOUND, PACK_CAUSE_FOLDERS_LOST);
+}
+
 /* Lists the receipts or, with `top`, the files next to the page. Reports foreign files, because
  * they could be mistaken for evidence. */
 static void list_folder(struct reader *reader, bool top)
@@ -221,24 +157,22 @@ static void list_folder(struct reader *reader, bool top)
     struct dirent *entry;
 
     if (directory == NULL) {
-        note_error(reader,
-                   pack_fault(reader->pack, top ? reader->pack->directory : PACK_RECEIPTS,
-                              errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
-                              strerror(errno)));
+        note_error(reader, refuse_folder(reader->pack,
+                                         top ? reader->pack->directory : PACK_RECEIPTS, errno));
         return;
     }
     while ((entry = readdir(directory)) !=
            NULL) { /* NOLINT(concurrency-mt-unsafe): own stream */
         const char *name = entry->d_name;
+        const char *path = top ? name : PACK_FILE(PACK_RECEIPTS, name);
         uint64_t number;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) continue;
-        if (top && (is_part(reader->pack, name) || file_belongs_to_volume(name))) continue;
+        if (top && is_part(reader->pack, name)) continue;
         if (!top && number_of(name, &number) && reader->count <= PACK_RECORDS_MAX)
             reader->numbers[reader->count++] = number;
-        else if (!leftover(name, false, 0))
-            note_error(reader,
-                       pack_foreign(reader->pack, top ? name : PACK_FILE(PACK_RECEIPTS, name)));
+        else if (!pack_ignore(reader->pack, path))
+            note_error(reader, refuse_file(reader->pack, path));
     }
     (void)closedir(directory);
     if (!top)
@@ -252,6 +186,9 @@ static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_
     struct tlogproof proof;
     const enum tally_err err = tlogproof_parse(file.data, file.size, &proof, diag);
 
+    /* The judge tolerates white space, but such a note must not be taken for the usual one. */
+    if (err == TALLY_OK && pack_cause_of_proof(file) != PACK_CAUSE_UNKNOWN)
+        return TALLY_E_MISMATCH;
     for (uint8_t i = 0; i < NOTES_MAX && err == TALLY_OK; i++) {
         struct pack_note *known = &reader->known[i];
 
@@ -306,18 +243,18 @@ static void read_receipt(struct reader *reader, uint32_t position)
     struct tally_receipt *receipt = NULL;
     struct tally_diag diag = {""};
     enum tally_verdict verdict;
-    struct bytes file;
+    struct bytes file = {0};
 
     reader->notes[position] = NOTES_MAX;
     enum tally_err err = read_file(reader->pack, number, &file, &diag);
-    if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[position], &diag);
     if (err == TALLY_OK)
         err = receipt_judge(reader->judge, file, NULL, &verdict, &receipt, &diag);
+    if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[position], &diag);
     if (err == TALLY_OK) err = keep_receipt(reader, number, file, receipt, &diag);
     tally_receipt_free(receipt);
     if (err == TALLY_OK) return;
     reader->notes[position] = NOTES_MAX; /* one fault is enough */
-    note_error(reader, pack_refused(reader->pack, PACK_PATH(number), err, &diag));
+    note_error(reader, pack_refused(reader->pack, PACK_PATH(number), file, err, &diag));
 }
 
 /* A change to an unsigned line can be detected only by comparison with the other receipts. */
@@ -417,7 +354,7 @@ static enum tally_err learn_from_receipts(struct reader *reader)
     enum tally_err err = learn_subjects(pack);
 
     if (err == TALLY_OK) err = learn_complete(reader, &diag);
-    return err == TALLY_OK ? TALLY_OK : pack_refused(pack, name, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : pack_refused(pack, name, reader->newest, err, &diag);
 }
 
 static void read_all(struct reader *reader, struct output *output)

@@ -25,11 +25,10 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "evidence/pack/pack_findings.h"
 #include "ledger/replay/replay.h"
 #include "output/output.h"
 #include "program/region.h"
-
-struct json_t;
 
 #define PACK_PAGE      "evidence.html"
 #define PACK_DIFF      "diff.json"
@@ -103,11 +102,12 @@ struct pack_verdict {
 
 struct pack {
     const char *directory;
+    const char *prefix; /* its path below the folder that the user gave, with a "/"; or NULL */
     struct bytes trust;
-    struct region *region; /* for the whole pack */
-    struct arena *scratch; /* for one file while it is read */
-    struct json_t *faults; /* a list of {file, error, message} */
-    uint32_t edition;      /* of its page, from 1 to PACK_EDITION */
+    struct region *region;          /* for the whole pack */
+    struct arena *scratch;          /* for one file while it is read */
+    struct pack_findings *findings; /* of the caller */
+    uint32_t edition;               /* of its page, from 1 to PACK_EDITION */
     struct pack_question question;
     uint32_t count;
     struct pack_record *records; /* events, by index */
@@ -160,7 +160,7 @@ const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
 
 /* Read the receipts in a folder and verify them against the trust file. The function fills the
  * records and subjects of a new `pack`. The caller sets `directory`, `trust`, `region`,
- * `faults` and, if it is known, `edition`. Each problem adds a fault, and the first gives the
+ * `findings` and, if it is known, `edition`. Each problem adds a fault, and the first gives the
  * error. Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong to
  * the pack, or has a different checkpoint), TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err pack_read(struct output *output, struct pack *pack);
@@ -171,38 +171,20 @@ TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack *pack);
 TALLY_NODISCARD enum tally_err pack_read_verdicts(struct pack *pack);
 /* Return the highest use that a verdict makes of the result in this record. */
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
-/* Visit the files of a subfolder of edition 2, except those that a file manager adds. `path` is
- * below the pack. It returns the error with the lowest number, because the status of a pack
- * must not depend on the order in which a file system lists a folder. */
-typedef enum tally_err pack_visit(void *context, const char *path);
-enum tally_err pack_each_file(const struct pack *pack, const char *folder, pack_visit *visit,
-                              void *context);
-/* Append the fault that a file does not belong to the pack. Returns TALLY_E_MISMATCH. */
-enum tally_err pack_foreign(const struct pack *pack, const char *path);
-/* Likewise for a file that is missing, and for one that failed verification with `err`. */
-enum tally_err pack_missing(const struct pack *pack, const char *path);
-enum tally_err pack_refused(const struct pack *pack, const char *path, enum tally_err err,
-                            const struct tally_diag *diag);
-/* Append a fault to pack->faults. Returns `err`. */
-enum tally_err pack_fault(const struct pack *pack, const char *file, enum tally_err err,
-                          const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Generate the page (page.c); the caller frees its data. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pack_page(const struct pack *pack, struct bytes *ret_page);
 
-/* Return whether the folder has a page or receipts, so that `tally verify` treats it as a
- * pack. */
-bool pack_is(const char *path);
 /* A model's folder that must have the files of the pack's version, or of one of the versions in
  * an environment's pack. */
 struct pack_model {
     const char *directory; /* NULL: nothing is compared */
     const struct tally_manifest *manifest;
 };
-/* Verify every file of a pack, and print the faults or what was proven (pack_verify.c).
- * `output->trust` must be set. Errors, reported: those of pack_read(), TALLY_E_MISMATCH (the
- * page or the model does not match the records), TALLY_E_LEVEL (a newer edition), TALLY_E_STALE
- * (the trust file has expired). */
+/* Verify the pack in or below a folder, and print the faults or what was proven
+ * (pack_verify.c). `output->trust` must be set. Errors, reported: those of pack_locate() and
+ * pack_read(), TALLY_E_MISMATCH (the page or the model does not match the records),
+ * TALLY_E_LEVEL (a newer edition), TALLY_E_STALE (the trust file has expired). */
 TALLY_NODISCARD enum tally_err pack_verify(struct output *output, const char *directory,
                                            struct bytes trust, struct pack_model model);
 

@@ -10,6 +10,7 @@
 
 #include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"
+#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
@@ -22,6 +23,7 @@ enum {
     END_SIZE = 22,
     ENTRIES_MAX = 65534, /* more would need ZIP64 */
     NAME_SIZE = sizeof PACK_DOCUMENTS + NAME_MAX + 1,
+    SIGNATURE_SIZE_MAX = 32,
     PART_SIZE = 16 * 1024,
 };
 
@@ -56,7 +58,7 @@ static enum tally_err too_large(struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_TOO_LARGE,
                 "the pack exceeds %d MiB or %d files, the limits of a zip file; write it as "
-                "a folder with 'tally report pack'",
+                "a folder with 'tally report pack --out=DIR'",
                 PACK_ARCHIVE_SIZE_MAX >> 20, ENTRIES_MAX);
 }
 
@@ -175,18 +177,44 @@ enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *re
 
 /* ---- verifying --------------------------------------------------------------------------- */
 
-bool pack_archive_is(const char *path)
+/* Does a regular file have this text at this offset? */
+static bool has_signature(const char *path, size_t at, const char *signature)
 {
-    uint8_t start[4];
+    const size_t size = strlen(signature);
+    uint8_t found[SIGNATURE_SIZE_MAX];
     struct stat info;
 
+    ASSERT(size <= sizeof found);
     if (stat(path, &info) != 0 || !S_ISREG(info.st_mode)) return false;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return false;
-    const bool found =
-        file_read_at(fd, start, sizeof start, 0) && memcmp(start, "PK\3\4", sizeof start) == 0;
+    const bool same = file_read_at(fd, found, size, at) && memcmp(found, signature, size) == 0;
     (void)close(fd);
-    return found;
+    return same;
+}
+
+bool pack_archive_is(const char *path)
+{
+    return has_signature(path, 0, "PK\3\4");
+}
+
+const char *pack_archive_advice(const char *path)
+{
+    /* gzip, bzip2, xz, Zstandard, 7-Zip and RAR */
+    static const char *const signatures[] = {"\x1f\x8b",         "BZh",        "\3757zXZ",
+                                             "\x28\xb5\x2f\xfd", "7z\xbc\xaf", "Rar!"};
+    enum { TAR_SIGNATURE_AT = 257 };
+
+    /* A proof's base64 can spell tar's signature. */
+    bool is_archive = has_signature(path, TAR_SIGNATURE_AT, "ustar") && text_ends(path, ".tar");
+
+    for (size_t i = 0; i < COUNT(signatures); i++)
+        is_archive |= has_signature(path, 0, signatures[i]);
+    if (is_archive)
+        return "is an archive of another program; extract it and verify its content";
+    if (has_signature(path, 0, "<!doctype html>\n<!-- tally-pack"))
+        return "is only the page of an evidence pack; give the pack's whole folder or zip file";
+    return NULL;
 }
 
 /* Returns the subfolder of an entry, "" if it is in none, or NULL if no pack has its name. */
@@ -266,10 +294,36 @@ static enum tally_err compare(int fd, uint64_t size, const char *directory,
     return same ? TALLY_OK : TALLY_E_MALFORMED;
 }
 
+/* Returns what happened to a refused file, and the remedy. */
+static const char *explain(int fd, uint64_t size)
+{
+    /* The first header up to its checksum, as put_entry() writes it. */
+    static const uint8_t own[] = {'P', 'K', 3, 4, 10, 0, 0, 0, 0, 0, 0, 0, 0x21, 0};
+    uint8_t start[sizeof own], end[2 * END_SIZE];
+    struct zip zip = {0};
+    struct zip_entry entry;
+    const bool has_directory = zip_open(fd, size, &zip) && zip_next(&zip, &entry);
+    const bool has_end = size >= sizeof end &&
+                         file_read_at(fd, end, sizeof end, size - sizeof end) &&
+                         bytes_contain(bytes_of(end, sizeof end), "PK\5\6");
+    const bool begins_as_own =
+        file_read_at(fd, start, sizeof start, 0) && memcmp(start, own, sizeof own) == 0;
+
+    zip_close(&zip);
+    if (!has_directory && !has_end)
+        return "it lacks its end, as after an interrupted download; get it again";
+    if (!has_directory)
+        return "bytes were added or removed, as when a transfer changes line ends; copy it "
+               "again in binary mode";
+    if (begins_as_own)
+        return "it was changed or damaged; get it again, or extract it and verify the folder";
+    return "another program made it; extract it and verify the folder";
+}
+
 static enum tally_err unpack(const char *path, const char *directory, struct tally_diag *diag)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    struct stat info;
+    struct stat info = {0};
     enum tally_err err = TALLY_OK;
 
     if (fd < 0 || fstat(fd, &info) != 0) {
@@ -280,12 +334,10 @@ static enum tally_err unpack(const char *path, const char *directory, struct tal
         err = extract(fd, (uint64_t)info.st_size, directory, diag);
         if (err == TALLY_OK) err = compare(fd, (uint64_t)info.st_size, directory, diag);
     }
-    if (fd >= 0) (void)close(fd);
     if (err == TALLY_E_MALFORMED)
-        tally_diag_set(diag,
-                       "'%.80s' is damaged, or is not a zip file as the console writes it; "
-                       "download it again, or extract it and verify the folder",
-                       path);
+        tally_diag_set(diag, "'%.80s' is not a zip file as Tally writes it: %s", path,
+                       explain(fd, (uint64_t)info.st_size));
+    if (fd >= 0) (void)close(fd);
     return err;
 }
 
@@ -298,8 +350,12 @@ enum tally_err pack_archive_verify(struct output *output, const char *path, stru
 
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     err = unpack(path, directory, &diag);
-    err = err == TALLY_OK ? pack_verify(output, directory, trust, model)
-                          : output_fail(output, err, &diag);
+    if (err == TALLY_OK)
+        err = pack_verify(output, directory, trust, model);
+    else if (err == TALLY_E_MALFORMED)
+        output_note(output, "%s", diag.text); /* the files in it may well be intact */
+    else
+        (void)output_fail(output, err, &diag);
     scratch_remove(directory);
     return err;
 }

@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "evidence/pack/pack.h"
+#include "evidence/pack/pack_folder.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "formats/note/tlogproof.h"
@@ -239,7 +240,7 @@ static enum tally_err read_verdict(const struct pack *pack, struct pack_subject 
     struct tally_status *status = NULL;
     struct tally_diag diag = {""};
     struct tlogproof proof;
-    struct bytes file;
+    struct bytes file = {0};
 
     arena_reset(pack->scratch);
     enum tally_err err = disk_read(path, TLOGPROOF_SIZE_MAX, pack->scratch, &file, &diag);
@@ -261,7 +262,7 @@ static enum tally_err read_verdict(const struct pack *pack, struct pack_subject 
     if (err == TALLY_OK && pack->edition >= 3) err = take_results(status, pack, verdict);
     if (err == TALLY_OK && pack->edition >= 5) err = take_count(status, version);
     tally_status_free(status);
-    return err == TALLY_OK ? err : pack_refused(pack, verdict->file, err, &diag);
+    return err == TALLY_OK ? err : pack_refused(pack, verdict->file, file, err, &diag);
 }
 
 static int compare_verdicts(const void *a, const void *b)
@@ -276,6 +277,7 @@ static enum tally_err add_verdict(void *context, const char *path)
     struct pack_verdict verdict = {0};
     struct pack_subject *version = take_name(pack, path, &verdict);
 
+    if (version == NULL && pack_ignore(pack, path)) return TALLY_OK;
     if (version == NULL || pack->verdicts_count == PACK_RECORDS_MAX)
         return pack_foreign(pack, path);
     const enum tally_err err = read_verdict(pack, version, &verdict);

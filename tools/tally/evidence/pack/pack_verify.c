@@ -9,10 +9,14 @@
 
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/workflow/register/folder.h"
 #include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_folder.h"
 #include "evidence/pack/pack_hunks.h"
+#include "evidence/pack/pack_result.h"
 #include "formats/event/event_types.h"
 #include "formats/note/trust_history.h"
 #include "log/recoveries.h"
@@ -22,8 +26,11 @@
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,
+    GUIDE_SIZE_MAX = 16 * 1024,
     EXCERPT_SIZE = 60,
 };
+
+static const char page_start[] = "<!doctype html>\n<!-- tally-pack v";
 
 struct check {
     struct output *output;
@@ -31,8 +38,8 @@ struct check {
     struct pack pack;
     struct pack_hunks hunks;
     struct pack_model model;
-    struct recoveries recoveries;
-    json_t *matches; /* the versions that have the model's files */
+    struct pack_findings findings;
+    struct pack_result result;
 };
 
 /* ---- the page's subject and interval ----------------------------------------------------- */
@@ -59,12 +66,11 @@ static bool take_limit(const char **at, bool *ret_has, uint64_t *ret_time_ms)
 /* The second line: "<!-- tally-pack vEDITION SUBJECT FROM TO -->". */
 static enum tally_err take_question(struct check *check)
 {
-    static const char begin[] = "<!doctype html>\n<!-- tally-pack v";
     struct pack_question *question = &check->pack.question;
-    const char *at = (const char *)check->page.data + sizeof begin - 1;
+    const char *at = (const char *)check->page.data + strlen(page_start);
     uint64_t edition = 0;
 
-    if (!bytes_begin_with(check->page, bytes_of(begin, sizeof begin - 1)))
+    if (!bytes_begin_with(check->page, text_bytes(page_start)))
         return pack_fault(&check->pack, PACK_PAGE, TALLY_E_MALFORMED,
                           "the file does not start with the header of an evidence page");
     const struct bytes number = next_word(&at), subject = next_word(&at);
@@ -97,7 +103,16 @@ static enum tally_err read_page(struct check *check)
 
     if (err == TALLY_E_NOT_FOUND) return pack_missing(pack, PACK_PAGE);
     if (err != TALLY_OK) return pack_fault(pack, PACK_PAGE, err, "%s", tally_err_text(err));
-    return take_question(check);
+    const enum pack_cause cause = pack_cause_of_page(check->page);
+    const bool has_header = bytes_begin_with(check->page, text_bytes(page_start));
+
+    if (cause != PACK_CAUSE_UNKNOWN && !has_header)
+        return pack_damaged(pack, PACK_PAGE, TALLY_E_MALFORMED, cause);
+    /* The header comes first, because a newer edition may end differently. */
+    const enum tally_err header = take_question(check);
+
+    if (header != TALLY_OK || cause == PACK_CAUSE_UNKNOWN) return header;
+    return pack_damaged(pack, PACK_PAGE, TALLY_E_MISMATCH, cause);
 }
 
 /* ---- comparing the page with the records ------------------------------------------------- */
@@ -225,10 +240,16 @@ static enum tally_err compare_guide(struct check *check)
 
     if (check->pack.edition < 4) return TALLY_OK;
     const enum tally_err err =
-        disk_read(path, strlen(pack_guide), region_arena(check->pack.region), &text, NULL);
+        disk_read(path, GUIDE_SIZE_MAX, region_arena(check->pack.region), &text, NULL);
 
     if (err == TALLY_E_NOT_FOUND) return pack_missing(&check->pack, PACK_GUIDE);
     if (err == TALLY_OK && bytes_equal(text, text_bytes(pack_guide))) return TALLY_OK;
+    const enum pack_cause cause = err == TALLY_OK
+                                      ? pack_cause_of_difference(text, text_bytes(pack_guide))
+                                      : PACK_CAUSE_UNKNOWN;
+
+    if (cause != PACK_CAUSE_UNKNOWN)
+        return pack_damaged(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH, cause);
     return pack_fault(&check->pack, PACK_GUIDE, TALLY_E_MISMATCH, "the file was changed");
 }
 
@@ -240,25 +261,39 @@ static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
     (void)snprintf(to, EXCERPT_SIZE, "%.*s", (int)strcspn(rest, "\n"), rest);
 }
 
+static enum tally_err refuse_page(const struct check *check, struct bytes expected)
+{
+    const struct pack *pack = &check->pack;
+    const struct bytes page = check->page;
+    const enum pack_cause cause = pack_cause_of_difference(page, expected);
+    char says[EXCERPT_SIZE], should[EXCERPT_SIZE];
+    size_t at = 0, line = 1;
+
+    if (cause != PACK_CAUSE_UNKNOWN)
+        return pack_damaged(pack, PACK_PAGE, TALLY_E_MISMATCH, cause);
+    /* The page states the hash of the diff file, which is written without a newline. */
+    if (check->hunks.given != NULL && bytes_contain(check->hunks.file, "\n"))
+        return pack_damaged(pack, PACK_DIFF, TALLY_E_MISMATCH, PACK_CAUSE_WHITE_SPACE);
+    while (at < expected.size && at < page.size && expected.data[at] == page.data[at])
+        line += page.data[at++] == '\n';
+    excerpt(page, at, says);
+    excerpt(expected, at, should);
+    return pack_fault(pack, PACK_PAGE, TALLY_E_MISMATCH,
+                      "line %zu does not match the records: '%s' should be '%s'", line, says,
+                      should);
+}
+
 static enum tally_err compare_page(struct check *check)
 {
-    char says[EXCERPT_SIZE], should[EXCERPT_SIZE];
-    struct bytes page = {0};
-    size_t at = 0, line = 1;
-    const enum tally_err err = pack_page(&check->pack, &page);
+    struct bytes expected = {0};
+    enum tally_err err = pack_page(&check->pack, &expected);
 
     if (err != TALLY_OK) return pack_fault(&check->pack, PACK_PAGE, err, "%s", "");
-    while (at < page.size && at < check->page.size && page.data[at] == check->page.data[at])
-        line += page.data[at++] == '\n';
-    const bool same = at == page.size && at == check->page.size;
-    excerpt(check->page, at, says);
-    excerpt(page, at, should);
-    free((void *)page.data);
-    if (pack_hunks_check(&check->hunks, &check->pack) != TALLY_OK) return TALLY_E_MISMATCH;
-    return same ? TALLY_OK
-                : pack_fault(&check->pack, PACK_PAGE, TALLY_E_MISMATCH,
-                             "line %zu does not match the records: '%s' should be '%s'", line,
-                             says, should);
+    err = pack_hunks_check(&check->hunks, &check->pack);
+    if (err == TALLY_OK && !bytes_equal(check->page, expected))
+        err = refuse_page(check, expected);
+    free((void *)expected.data);
+    return err;
 }
 
 /* A version's pack also has the versions that it replaced or was built from. Their files must
@@ -282,18 +317,19 @@ static enum tally_err compare_model(struct check *check)
             continue;
         if (memcmp(subject->files_root, model->manifest->root.bytes, TALLY_HASH_BYTES) == 0 ||
             (has_whole && memcmp(subject->files_root, whole.root.bytes, TALLY_HASH_BYTES) == 0))
-            out_push(check->matches, json_string(subject->name));
+            REGION_APPEND(pack->region, check->result.matches, check->result.matches_count,
+                          subject->name);
     }
     tally_manifest_free(&whole);
     folder_tell(&check->output->reporter, model->manifest);
-    if (json_array_size(check->matches) > 0) return TALLY_OK;
+    if (check->result.matches_count > 0) return TALLY_OK;
     return pack_fault(&check->pack, model->directory, TALLY_E_MISMATCH,
                       "these are not the files of %s; their manifest root is %s",
                       of_version ? pack->question.subject : "any version in the pack",
                       OUT_HEX(model->manifest->root.bytes));
 }
 
-/* ---- output ------------------------------------------------------------------------------ */
+/* ---- the result -------------------------------------------------------------------------- */
 
 /* A pack of an early edition may lack a recovery's record, and anybody can remove one and
  * generate the page again. The trust file's newest recovery is therefore listed too. */
@@ -302,168 +338,23 @@ static enum tally_err find_recoveries(struct check *check)
     const struct pack *pack = &check->pack;
     struct bytes_writer unused = bytes_writer(NULL, 0);
     struct trust_end newest = {0};
-    enum tally_err err = trust_history_read(pack->trust, &unused, &newest, NULL);
+    size_t size = pack->trust.size;
+    uint8_t *trust = memcpy(region_alloc(pack->region, size), pack->trust.data, size);
+    enum tally_err err = lines_tidy(trust, &size, false, NULL);
 
+    if (err == TALLY_OK)
+        err = trust_history_read(bytes_of(trust, size), &unused, &newest, NULL);
     for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
         const struct replay_item *item = pack->records[i].item;
 
         if (!item->record.event.decision.allowed) continue;
         if (item->event.type == EVENT_LEDGER_RECOVERED && item->record.index == newest.records)
             newest.time_ms = 0;
-        recoveries_learn(&check->recoveries, &item->event);
+        recoveries_learn(&check->result.recoveries, &item->event);
     }
     if (err == TALLY_OK && newest.time_ms != 0 && newest.records < pack->size)
-        recoveries_add(&check->recoveries, newest.records, newest.time_ms);
+        recoveries_add(&check->result.recoveries, newest.records, newest.time_ms);
     return err;
-}
-
-static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *verdict)
-{
-    const struct tally_answer *answer = verdict->answer;
-    json_t *warnings = json_array(), *texts = json_array(), *inputs = json_array();
-    json_t *approvers = json_array();
-    const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
-
-    for (size_t i = 0; i < answer->inputs_count; i++)
-        out_push_pack(inputs, "{s:s, s:o}", "subject", answer->inputs[i].subject,
-                      "manifest_root", out_json_hash(answer->inputs[i].manifest_root));
-    for (size_t i = 0; i < answer->warnings_count; i++) {
-        out_push(warnings, json_string(answer->warnings[i].type));
-        out_push(texts, json_string(answer->warnings[i].text));
-    }
-    for (size_t i = 0; i < answer->check.approvers_count; i++)
-        out_push(approvers, json_string(answer->check.approvers[i]));
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "version",
-                     verdict->version, "environment", verdict->environment, "may_run",
-                     reason[0] == '\0', "reason", reason, "why", answer->check.why, "recipe",
-                     answer->recipe, "approvers", approvers, "warnings", warnings,
-                     "warning_texts", texts, "inputs", inputs, "as_of",
-                     out_json_time(pack->time_ms), "valid_until",
-                     out_json_time_or_null(answer->valid_until_ms));
-}
-
-static json_t *documents_json(const struct pack *pack)
-{
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < pack->documents_count; i++) {
-        const struct pack_document *document = &pack->documents[i];
-        const bool present = pack_document_present(document);
-        const char *state = document->erased_by != 0 ? "erased" : "absent";
-
-        out_push_pack(list, "{s:o, s:s, s:o, s:s, s:s?}", "record",
-                      out_json_number(pack->records[document->position].index), "role",
-                      document->role, "hash", out_json_hash(document->file->id.hash.bytes),
-                      "state", present ? "verified" : state, "file",
-                      present ? document->file->path : NULL);
-    }
-    return list;
-}
-
-static void print_documents(const struct check *check)
-{
-    enum { LISTED_MAX = 20 };
-    const struct pack *pack = &check->pack;
-    uint32_t absent = 0, listed = 0;
-
-    for (uint32_t i = 0; i < pack->documents_count; i++)
-        absent += !pack_document_present(&pack->documents[i]);
-    if (pack->documents_count > 0)
-        out_line(check->output, "documents", "%u of %u, each matching the hash in its record",
-                 pack->documents_count - absent, pack->documents_count);
-    for (uint32_t i = 0; i < pack->documents_count; i++) {
-        const struct pack_document *document = &pack->documents[i];
-
-        if (pack_document_present(document) || listed++ >= LISTED_MAX) continue;
-        out_line(check->output, document->erased_by != 0 ? "erased" : "absent",
-                 "%s of record %llu", document->role,
-                 (unsigned long long)pack->records[document->position].index);
-    }
-    if (absent > LISTED_MAX)
-        out_line(check->output, "absent", "%u more, which --json lists", absent - LISTED_MAX);
-}
-
-static json_t *omitted_json(const struct pack *pack)
-{
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < pack->subjects_count; i++)
-        if (pack_count_omitted(&pack->subjects[i]) > 0)
-            out_push_pack(list, "{s:s, s:o}", "subject", pack->subjects[i].name, "records",
-                          out_json_number(pack_count_omitted(&pack->subjects[i])));
-    return list;
-}
-
-static void print_omitted(const struct check *check)
-{
-    uint64_t count = 0;
-
-    for (uint32_t i = 0; i < check->pack.subjects_count; i++)
-        count += pack_count_omitted(&check->pack.subjects[i]);
-    if (count > 0)
-        out_line(check->output, "omitted", "at least %llu of the records about its subjects",
-                 (unsigned long long)count);
-}
-
-static json_t *result_json(const struct check *check, enum tally_err err)
-{
-    const struct pack *pack = &check->pack;
-    json_t *complete = json_array(), *verdicts = json_array();
-
-    for (uint32_t i = 0; err == TALLY_OK && i < pack->verdicts_count; i++)
-        out_push(verdicts, verdict_json(pack, &pack->verdicts[i]));
-    for (uint32_t i = 0; err == TALLY_OK && i < pack->subjects_count; i++)
-        if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
-    return json_pack(
-        "{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O, s:o, s:O, s:o}", "ok",
-        err == TALLY_OK, "pack", check->pack.directory, "subject", pack->question.subject,
-        "records", (int)pack->count, "size", out_json_number(pack->size), "as_of",
-        out_json_time(pack->time_ms), "complete", complete, "verdicts", verdicts, "documents",
-        err == TALLY_OK ? documents_json(pack) : json_array(), "faults", check->pack.faults,
-        "recoveries", recoveries_json(&check->recoveries), "matches", check->matches, "omitted",
-        err == TALLY_OK ? omitted_json(pack) : json_array());
-}
-
-static void print_verdict(struct output *output, const struct pack_verdict *verdict)
-{
-    const struct tally_answer *answer = verdict->answer;
-    const bool ends = answer->valid_until_ms != 0, automatic = answer->recipe[0] != '\0';
-
-    if (verdict->reason[0] != '\0') {
-        out_line(output, "verdict", "%s may not run in %s: %s [%s]", verdict->version,
-                 verdict->environment, answer->check.why, verdict->reason);
-        return;
-    }
-    out_line(output, "verdict", "%s %s in %s%s%s%s%s%s%s", verdict->version,
-             verdict->expired ? "was permitted" : "may run", verdict->environment,
-             ends ? " until " : "", ends ? OUT_TIME_MS(answer->valid_until_ms) : "",
-             automatic ? ", approved automatically by " : "", answer->recipe,
-             answer->warnings_count > 0 ? ", with a warning" : "",
-             verdict->expired ? "; this verdict has expired, so ask 'tally check'" : "");
-}
-
-static void print_text(const struct check *check)
-{
-    const struct pack *pack = &check->pack;
-    const char *origin = (const char *)pack->checkpoint.data;
-    char complete[PACK_TEXT_SIZE];
-
-    out_line(check->output, "about", "%s", pack->question.subject);
-    out_line(check->output, "ledger", "%.*s", (int)strcspn(origin, "\n"), origin);
-    out_line(check->output, "as of", "%s, when it had %llu records", OUT_TIME_MS(pack->time_ms),
-             (unsigned long long)pack->size);
-    for (uint32_t i = 0; i < pack->verdicts_count; i++)
-        print_verdict(check->output, &pack->verdicts[i]);
-    out_line(check->output, "complete", "%s", pack_tell_complete(pack, complete));
-    print_omitted(check);
-    recoveries_print(check->output->out, &check->recoveries);
-    out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
-    print_documents(check);
-    JSON_EACH (check->matches, item)
-        out_line(check->output, "folder", "has the files of %s", json_string_value(item));
-    out_line(check->output, "trust", "%s", check->output->trust);
-    (void)fprintf(check->output->out,
-                  "no file was changed, and the page matches the records\n");
 }
 
 static enum tally_err check_expiry(const struct check *check)
@@ -474,15 +365,43 @@ static enum tally_err check_expiry(const struct check *check)
                       OUT_TIME_S(check->pack.expires_s));
 }
 
-static enum tally_err print_result(const struct check *check, enum tally_err err)
+static enum tally_err check_files(struct check *check)
 {
+    const enum tally_err page = read_page(check);
+    enum tally_err err = pack_read(check->output, &check->pack);
+    if (page == TALLY_OK && check->pack.size > 0) {
+        const enum tally_err missing = compare_receipts(check);
+
+        if (err == TALLY_OK) err = missing;
+        if (err == TALLY_OK) err = pack_read_attachments(&check->pack);
+        if (err == TALLY_OK) err = read_diff(check);
+        if (err == TALLY_OK) err = compare_verdicts(check);
+        if (err == TALLY_OK) err = compare_documents(check);
+        if (err == TALLY_OK) err = compare_page(check);
+        if (err == TALLY_OK) err = compare_guide(check);
+    }
+    if (err == TALLY_OK) err = page;
+    if (err == TALLY_OK) err = check_expiry(check);
+    if (err == TALLY_OK) err = compare_model(check);
+    if (err == TALLY_OK) err = find_recoveries(check);
+    return err;
+}
+
+static enum tally_err print_result(struct check *check, enum tally_err err)
+{
+    struct output *output = check->output;
+    struct pack_findings *findings = &check->findings;
+
+    check->result.is_verified = err == TALLY_OK;
+    if (findings->ignored_count > 1)
+        qsort((void *)findings->ignored, findings->ignored_count, sizeof *findings->ignored,
+              text_compare);
     const enum tally_err printed =
-        check->output->json ? out_json(check->output, result_json(check, err)) : TALLY_OK;
+        output->json ? out_json(output, pack_result_json(&check->result)) : TALLY_OK;
 
     if (printed != TALLY_OK) return printed;
-    if (!check->output->json && err == TALLY_OK) print_text(check);
-    JSON_EACH (check->pack.faults, fault)
-        output_note(check->output, "%s", out_text_or_null(fault, "message"));
+    if (!output->json && err == TALLY_OK) pack_result_print(output, &check->result);
+    pack_result_note_faults(output, &check->result);
     return err;
 }
 
@@ -491,33 +410,20 @@ enum tally_err pack_verify(struct output *output, const char *directory, struct 
 {
     struct check check = {
         .output = output, .pack = {.directory = directory, .trust = trust}, .model = model};
+    struct tally_diag diag = {""};
 
     check.pack.region = region_open();
-    check.pack.faults = json_array();
-    check.recoveries.region = check.pack.region;
-    check.matches = json_array();
+    check.pack.findings = &check.findings;
     check.pack.hunks = &check.hunks;
-    const enum tally_err page = read_page(&check);
-    enum tally_err err = pack_read(output, &check.pack);
-    if (page == TALLY_OK && check.pack.size > 0) {
-        const enum tally_err missing = compare_receipts(&check);
+    check.result =
+        (struct pack_result){.pack = &check.pack, .recoveries.region = check.pack.region};
+    enum tally_err err = pack_locate(&check.pack, &diag);
 
-        if (err == TALLY_OK) err = missing;
-        if (err == TALLY_OK) err = pack_read_attachments(&check.pack);
-        if (err == TALLY_OK) err = read_diff(&check);
-        if (err == TALLY_OK) err = compare_verdicts(&check);
-        if (err == TALLY_OK) err = compare_documents(&check);
-        if (err == TALLY_OK) err = compare_page(&check);
-        if (err == TALLY_OK) err = compare_guide(&check);
-    }
-    if (err == TALLY_OK) err = page;
-    if (err == TALLY_OK) err = check_expiry(&check);
-    if (err == TALLY_OK) err = compare_model(&check);
-    if (err == TALLY_OK) err = find_recoveries(&check);
-    err = print_result(&check, err);
+    if (err == TALLY_E_IO)
+        output_note(output, "%s", diag.text);
+    else
+        err = print_result(&check, err == TALLY_OK ? check_files(&check) : err);
     pack_hunks_free(&check.hunks);
-    json_decref(check.matches);
-    json_decref(check.pack.faults);
     region_close(check.pack.region);
     return err;
 }

@@ -26,6 +26,7 @@ struct pack_asked {
 struct pack_work {
     struct report *report;
     struct prover *prover;
+    const char *folder;                  /* into which the files are written */
     uint64_t records[PACK_RECORDS_MAX];  /* in the order in which they were found */
     const char *about[PACK_RECORDS_MAX]; /* their subjects, once their support is chosen */
     uint32_t count;
@@ -129,7 +130,11 @@ TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work);
 /* Add the other files to that folder, and the rows to the report. Errors: those of pack_read()
  * and documents_get(), with a text in report->refusal. */
 TALLY_NODISCARD enum tally_err pack_write_page(struct report *report, const char *out);
-/* Of the rows that it adds to the report. */
+/* Create the zip file of that folder atomically. Errors: those of pack_archive_write() and
+ * file_create(). */
+TALLY_NODISCARD enum tally_err pack_write_zip(const char *folder, const char *path,
+                                              struct tally_diag *diag);
+/* Of the rows that pack_write_page() adds to the report. */
 extern const struct row_layout pack_row_layout;
 
 #endif

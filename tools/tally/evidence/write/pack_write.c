@@ -4,20 +4,20 @@
  * The documents and the page are derived from what was read, by the verifier's own code, so a
  * pack that was written without an error verifies. */
 #include <errno.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "diff/diff.h"
+#include "evidence/pack/pack_archive.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
 #include "evidence/write/pack_work.h"
-#include "output/out.h"
 
 /* ---- receipts and status proofs ---------------------------------------------------------- */
 
@@ -91,12 +91,12 @@ static enum tally_err write_proof(void *context, uint64_t number, struct bytes p
 {
     struct pack_work *work = context;
 
-    return write_file(work->report->pack_folder, work->proof_names[number], proof, &work->diag);
+    return write_file(work->folder, work->proof_names[number], proof, &work->diag);
 }
 
 enum tally_err pack_write_files(struct pack_work *work)
 {
-    const char *out = work->report->pack_folder;
+    const char *out = work->folder;
     enum tally_err err = write_receipts(work, out);
 
     if (err == TALLY_OK && work->proofs_count > 0)
@@ -281,9 +281,10 @@ static void note_expired(const struct report *report, const struct pack *pack)
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
+    struct pack_findings findings = {0};
     struct pack pack = {.directory = out,
                         .region = report->region,
-                        .faults = json_array(),
+                        .findings = &findings,
                         .edition = PACK_EDITION,
                         .hunks = &hunks,
                         .question = {.has_from = report->has_from,
@@ -299,11 +300,9 @@ enum tally_err pack_write_page(struct report *report, const char *out)
     if (err == TALLY_OK) err = pack_read(report->output, &pack);
     if (err == TALLY_OK) err = pack_read_attachments(&pack);
     if (err == TALLY_OK) err = add_documents(report, &pack);
-    if (json_array_size(pack.faults) > 0)
-        tally_diag_set(&report->refusal, "%s",
-                       out_text_or_null(json_array_get(pack.faults, 0), "message"));
-    json_decref(pack.faults);
-    pack.faults = NULL;
+    if (findings.faults_count > 0)
+        tally_diag_set(&report->refusal, "%s: %s", findings.faults[0].file,
+                       findings.faults[0].text);
     if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
@@ -316,4 +315,26 @@ enum tally_err pack_write_page(struct report *report, const char *out)
         err = file_create(PACK_FILE(out, PACK_PAGE), page, 0644, &report->refusal);
     free((void *)page.data);
     return err == TALLY_OK ? add_rows(report, &pack) : err;
+}
+
+/* ---- the zip file ------------------------------------------------------------------------ */
+
+enum tally_err pack_write_zip(const char *folder, const char *path, struct tally_diag *diag)
+{
+    size_t size = 0;
+    int fd = -1;
+    enum tally_err err = pack_archive_write(folder, &fd, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    uint8_t *content = malloc(size);
+
+    if (content == NULL)
+        err = TALLY_E_NO_MEMORY;
+    else if (!file_read_at(fd, content, size, 0))
+        err = fail(diag, TALLY_E_IO, "cannot read the temporary zip file: %s", strerror(errno));
+    else
+        err = file_create(path, bytes_of(content, size), 0644, diag);
+    free(content);
+    (void)close(fd);
+    return err;
 }

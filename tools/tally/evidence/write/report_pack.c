@@ -7,12 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "artifact/file_names.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/os/scratch.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "evidence/pack/pack_folder.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_extras.h"
@@ -418,6 +421,11 @@ static enum tally_err pack_state(struct report *report)
 
 /* ---- the folder -------------------------------------------------------------------------- */
 
+static bool names_zip(const char *out)
+{
+    return file_name_matches(text_last_segment(out), "*.zip") && !pack_is_folder(out);
+}
+
 static enum tally_err pack_begin(struct report *report)
 {
     struct output *output = report->output;
@@ -434,24 +442,48 @@ static enum tally_err pack_begin(struct report *report)
         return output_failf(output, TALLY_E_INVALID,
                             "--without must be 'personal' or 'documents'");
     if (!disk_exists(out) || disk_is_empty(out)) return TALLY_OK;
-    return output_failf(output, TALLY_E_INVALID,
-                        "--out=%s already exists; name a new folder or an empty one", out);
+    return output_failf(output, TALLY_E_INVALID, "--out=%s already exists; name a new %s", out,
+                        names_zip(out) ? "file" : "folder or an empty one");
+}
+
+static enum tally_err write_folder(struct report *report, const char *folder)
+{
+    report->work->folder = folder;
+    const enum tally_err err = pack_write_files(report->work);
+
+    if (err != TALLY_OK) report->refusal = report->work->diag;
+    if (err == TALLY_OK) pack_note_omitted(report->work);
+    pack_close(report);
+    return err == TALLY_OK ? pack_write_page(report, folder) : err;
+}
+
+static enum tally_err write_zip(struct report *report, const char *path)
+{
+    char *folder = region_alloc(report->region, DISK_PATH_MAX);
+    enum tally_err err = scratch_folder(folder, &report->refusal);
+
+    if (err != TALLY_OK) return err;
+    err = write_folder(report, folder);
+    if (err == TALLY_OK) err = pack_write_zip(folder, path, &report->refusal);
+    scratch_remove(folder);
+    return err;
 }
 
 static enum tally_err pack_end(struct report *report)
 {
     const char *out = report->pack_folder;
-    enum tally_err err = pack_write_files(report->work);
+    const bool is_zip = names_zip(out);
+    const enum tally_err err = is_zip ? write_zip(report, out) : write_folder(report, out);
 
-    if (err != TALLY_OK) report->refusal = report->work->diag;
-    if (err == TALLY_OK) pack_note_omitted(report->work);
-    pack_close(report);
-    if (err == TALLY_OK) err = pack_write_page(report, out);
-    if (err == TALLY_OK)
+    if (err != TALLY_OK) return err;
+    if (is_zip)
+        output_note(report->output,
+                    "send %s as it is; 'tally verify %s' verifies the whole pack", out, out);
+    else
         output_note(report->output,
                     "open %s/" PACK_PAGE "; 'tally verify %s' verifies the whole pack", out,
                     out);
-    return err;
+    return TALLY_OK;
 }
 
 static const enum event_type interval_types[] = {

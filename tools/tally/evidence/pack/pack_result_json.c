@@ -1,0 +1,125 @@
+/* Makes the JSON of a pack's verification, which docs/reference/formats.md specifies. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "evidence/pack/pack_documents.h"
+#include "evidence/pack/pack_result.h"
+#include "output/out.h"
+#include "program/region.h"
+
+/* JSON requires UTF-8, but a modified file or a foreign file name may not be valid UTF-8. */
+static json_t *readable(const struct pack *pack, const char *text)
+{
+    if (bytes_utf8(text, strlen(text))) return json_string(text);
+    char *plain = region_strdup(pack->region, text);
+
+    for (char *c = plain; *c != '\0'; c++)
+        if ((unsigned char)*c >= 0x80) *c = '?';
+    return json_string(plain);
+}
+
+static json_t *texts_json(const struct pack *pack, const char *const *texts, uint32_t count)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++) out_push(list, readable(pack, texts[i]));
+    return list;
+}
+
+static json_t *faults_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->findings->faults_count; i++) {
+        const struct pack_fault *fault = &pack->findings->faults[i];
+        const char *message = region_printf(pack->region, "%s: %s", fault->file, fault->text);
+
+        out_push_pack(list, "{s:o, s:s, s:o, s:s?}", "file", readable(pack, fault->file),
+                      "error", tally_err_name(fault->err), "message", readable(pack, message),
+                      "cause", pack_cause_name(fault->cause));
+    }
+    return list;
+}
+
+static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *verdict)
+{
+    const struct tally_answer *answer = verdict->answer;
+    json_t *warnings = json_array(), *texts = json_array(), *inputs = json_array();
+    json_t *approvers = json_array();
+    const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
+
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        out_push_pack(inputs, "{s:s, s:o}", "subject", answer->inputs[i].subject,
+                      "manifest_root", out_json_hash(answer->inputs[i].manifest_root));
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        out_push(warnings, json_string(answer->warnings[i].type));
+        out_push(texts, json_string(answer->warnings[i].text));
+    }
+    for (size_t i = 0; i < answer->check.approvers_count; i++)
+        out_push(approvers, json_string(answer->check.approvers[i]));
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "version",
+                     verdict->version, "environment", verdict->environment, "may_run",
+                     reason[0] == '\0', "reason", reason, "why", answer->check.why, "recipe",
+                     answer->recipe, "approvers", approvers, "warnings", warnings,
+                     "warning_texts", texts, "inputs", inputs, "as_of",
+                     out_json_time(pack->time_ms), "valid_until",
+                     out_json_time_or_null(answer->valid_until_ms));
+}
+
+static json_t *documents_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_document *document = &pack->documents[i];
+        const bool present = pack_document_present(document);
+        const char *state = document->erased_by != 0 ? "erased" : "absent";
+
+        out_push_pack(list, "{s:o, s:s, s:o, s:s, s:s?}", "record",
+                      out_json_number(pack->records[document->position].index), "role",
+                      document->role, "hash", out_json_hash(document->file->id.hash.bytes),
+                      "state", present ? "verified" : state, "file",
+                      present ? document->file->path : NULL);
+    }
+    return list;
+}
+
+static json_t *omitted_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->subjects_count; i++)
+        if (pack_count_omitted(&pack->subjects[i]) > 0)
+            out_push_pack(list, "{s:s, s:o}", "subject", pack->subjects[i].name, "records",
+                          out_json_number(pack_count_omitted(&pack->subjects[i])));
+    return list;
+}
+
+json_t *pack_result_json(const struct pack_result *result)
+{
+    const struct pack *pack = result->pack;
+    const struct pack_findings *findings = pack->findings;
+    const bool ok = result->is_verified;
+    json_t *object = json_object(), *complete = json_array(), *verdicts = json_array();
+
+    for (uint32_t i = 0; ok && i < pack->verdicts_count; i++)
+        out_push(verdicts, verdict_json(pack, &pack->verdicts[i]));
+    for (uint32_t i = 0; ok && i < pack->subjects_count; i++)
+        if (pack->subjects[i].complete) out_push(complete, json_string(pack->subjects[i].name));
+    out_put(object, "ok", json_boolean(ok));
+    out_put(object, "pack", readable(pack, pack->directory));
+    out_put(object, "subject", readable(pack, pack->question.subject));
+    out_put(object, "records", out_json_number(pack->count));
+    out_put(object, "size", out_json_number(pack->size));
+    out_put(object, "as_of", out_json_time(pack->time_ms));
+    out_put(object, "complete", complete);
+    out_put(object, "verdicts", verdicts);
+    out_put(object, "documents", ok ? documents_json(pack) : json_array());
+    out_put(object, "faults", faults_json(pack));
+    out_put(object, "recoveries", recoveries_json(&result->recoveries));
+    out_put(object, "matches", texts_json(pack, result->matches, result->matches_count));
+    out_put(object, "omitted", ok ? omitted_json(pack) : json_array());
+    out_put(object, "ignored", texts_json(pack, findings->ignored, findings->ignored_count));
+    return object;
+}
