@@ -198,7 +198,7 @@ set(further
   new_member recover_copies sites story
   # the console's other pages and its verifier,
   console console_models console_review console_votes decide incident_page passkeys retract review_history verifier
-  witnessed_console
+  console_timeline witnessed_console
   # other ways to install, which download from PyPI,
   install_llhttp wheel
   # and more cases of a feature that another test has.

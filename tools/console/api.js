@@ -63,6 +63,21 @@ export function rowOf(record) {
   };
 }
 
+/**
+ * Sets `undone` in each release of a quarantine, and returns the rows. A record does not show that it depends on a
+ * compromised key, so every reader of a list calls this. A node is asked only if the list has a release.
+ * @param {any[]} rows @returns {Promise<any[]>}
+ */
+export async function markUndone(rows) {
+  const releases = rows.filter((row) => row.allowed && ['version.released', 'dataset.released'].includes(row.type));
+  if (releases.length === 0) return rows;
+  const { subject } = releases[0];
+  const query = releases.every((row) => row.subject === subject) ? { subject } : {};
+  const { indexes } = await askJson('undone-releases', query);
+  for (const row of releases) row.undone = indexes.includes(row.index);
+  return rows;
+}
+
 // So many records the ledger has. Lists of one page ask at the same time: they share the answer.
 let size = null;
 export function ledgerSize() {
@@ -90,7 +105,7 @@ export async function* backwards({ text = '', ...filter } = {}, firstPart = 1000
       if (full) from = JSON.parse(lines.at(-1)).index + 1;
       rows.push(...lines.filter((line) => line.toLowerCase().includes(text)).map((line) => rowOf(parse(line))));
     }
-    yield { rows: rows.reverse(), from: start };
+    yield { rows: await markUndone(rows.reverse()), from: start };
     to = start;
   }
 }
@@ -121,7 +136,7 @@ export async function forwards({ from = 0, ...filter }) {
     rows.push(...lines.map((line) => rowOf(parse(line))));
     full = lines.length === 500;
   }
-  return rows;
+  return markUndone(rows);
 }
 
 // The newest allowed record that `keep` accepts, or null.
@@ -137,7 +152,7 @@ export async function newest(filter, keep = () => true) {
 export async function* newestFirst(query, to = undefined) {
   while (to !== 0) {
     const { records, next } = await askJson('records', { limit: 50, ...query, to });
-    yield* records.map(({ record }) => rowOf(record));
+    yield* await markUndone(records.map(({ record }) => rowOf(record)));
     to = next;
   }
 }

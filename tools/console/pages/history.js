@@ -3,7 +3,7 @@
 import { documentOf, loadDocument, showDocument } from '../ui/documents.js';
 import { filterAddress, filterControls, filtered } from '../ui/filters.js';
 import { deferred, pagedList } from '../ui/paging.js';
-import { rowMark } from '../ui/records.js';
+import { rowMark, undoneNote } from '../ui/records.js';
 import { DEPLOYMENT_TYPES, INCIDENT_TYPES, recordPage } from './registry.js';
 import { sentence } from './sentences.js';
 import { h, icon } from '../ui/ui.js';
@@ -68,6 +68,7 @@ export function historyItem(row) {
     tone === 'neutral' ? h.span({ class: 'dot' }) : icon(tone),
     h.div(
       sentence(row),
+      undoneNote(row),
       remark(row),
       h.div(
         { class: 'row note' },

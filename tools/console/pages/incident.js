@@ -10,7 +10,7 @@ import { incidentButtons, newestRating } from '../sign/incidents.js';
 import { unverifiedNote } from '../ui/mirrored.js';
 import { person, personLink, rootLink, subjectLink } from '../ui/names.js';
 import { deferred, pagedList } from '../ui/paging.js';
-import { rowMark } from '../ui/records.js';
+import { rowMark, undoneNote } from '../ui/records.js';
 import { reportView } from '../sign/report.js';
 import { cosignAddress } from '../sign/signing.js';
 import { severityBadge } from '../ui/state.js';
@@ -59,7 +59,7 @@ function deed(row) {
   const what = `the event "${word(row.type)}"`;
   if (!row.allowed) return [`tried to record ${what}. `, h.span({ class: 'no' }, 'The ledger denied it.')];
   const [verb, rest] = DEEDS[row.type]?.(row) ?? ['recorded', what];
-  return [h.b(verb), ' ', rest, '.'];
+  return [h.b(verb), ' ', rest, '.', undoneNote(row)];
 }
 
 /** The documents of the opening are at the top of the page instead. @param {Row} row */

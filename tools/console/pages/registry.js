@@ -1,6 +1,6 @@
 // Reads models and versions from the console (tools/tally/server/console/models.h). The results are unverified responses;
 // a page gives each record that it shows a mark.
-import { askJson, every, newestFirst, rowOf, withoutRetracted } from '../api.js';
+import { askJson, every, markUndone, newestFirst, rowOf, withoutRetracted } from '../api.js';
 import { readStatus } from './attention.js';
 
 /**
@@ -28,7 +28,8 @@ export const isVersion = (subject) => /^model\/[^/]+\/version\/[^/]+$/.test(subj
  */
 export async function recordPage(query, to) {
   const { records, ...page } = await askJson('records', { ...query, to });
-  return { rows: records.map((/** @type {any} */ { record, ...more }) => ({ ...rowOf(record), ...more })), ...page };
+  const rows = records.map((/** @type {any} */ { record, ...more }) => ({ ...rowOf(record), ...more }));
+  return { rows: await markUndone(rows), ...page };
 }
 
 /**

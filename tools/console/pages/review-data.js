@@ -1,6 +1,6 @@
 // Reads what the review page shows, and verifies it. The page takes its facts from the version's records, which the
 // browser can verify. A node's answer to `tally pending` adds only what the policy says about them.
-import { askJson, forwards, newestFirst, rowOf } from '../api.js';
+import { askJson, forwards, markUndone, newestFirst, rowOf } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { checkLong, readAbridged } from './long-history.js';
@@ -55,7 +55,7 @@ export async function recordsOf(hashes) {
       (record) => ({ ...rowOf(record), hash: event }),
       (error) => (error.status === 404 ? null : Promise.reject(error)),
     );
-  return (await Promise.all([...new Set(hashes)].map(find))).filter((found) => found?.allowed);
+  return markUndone((await Promise.all([...new Set(hashes)].map(find))).filter((found) => found?.allowed));
 }
 
 /** The allowed records that a record refers to in one way. @param {Row | undefined} row @param {string} rel */

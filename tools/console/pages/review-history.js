@@ -6,7 +6,7 @@ import { outcomeOf } from './evaluations.js';
 import { inert } from '../ui/inert.js';
 import { judgement, metricName } from './metrics.js';
 import { personLink, subjectLink } from '../ui/names.js';
-import { rowMark } from '../ui/records.js';
+import { rowMark, undoneNote } from '../ui/records.js';
 import { badge, callout, capitalised, h } from '../ui/ui.js';
 import { ago, counted, word } from '../ui/words.js';
 
@@ -113,6 +113,12 @@ export function missesCallout(review) {
   return lines.length > 0 && callout('warning', 'A suite was run again after a miss', h.ul(lines));
 }
 
+/** @param {Row} row */
+const releaseSentence = (row) => [
+  [' ', personLink(row.actor), ' ', h.b('released'), ' it from that quarantine ', ago(row.time), '.'],
+  [undoneNote(row), ' ', rowMark(row)],
+];
+
 /** @param {Review} review */
 export function setbacksCallout(review) {
   const rows = recordsOf(review).filter((row) => SETBACKS[row.type] && row !== review.ended);
@@ -126,13 +132,13 @@ export function setbacksCallout(review) {
       : target
         ? 'an approval of '
         : type === 'approval.withdrawn' && 'a request or an approval of ';
-    const release = recordsOf(review).find((one) => one.type === 'version.released' && one.payload.quarantine === row.hash);
+    const releases = recordsOf(review).filter((one) => one.type === 'version.released' && one.payload.quarantine === row.hash);
     return h.li(
       [personLink(row.actor), ' ', h.b(SETBACKS[type]), ' ', what],
       subject === review.version ? 'this version' : [subjectLink(subject), ', which has the same weights'],
       [target?.payload.environment && ` in ${target.payload.environment}`, ', ', ago(row.time)],
       [payload.cause && `, with the cause ${word(payload.cause)}`, '. ', rowMark(row)],
-      release && [' ', personLink(release.actor), ' ', h.b('released'), ' it from that quarantine ', ago(release.time), '. ', rowMark(release)],
+      releases.map(releaseSentence),
     );
   }
   const older = rows.slice(0, -SETBACKS_MAX);

@@ -3,7 +3,7 @@
 import { documentOf, documentView, documentsOf, foldedDocument } from '../ui/documents.js';
 import { outcomeOf } from './evaluations.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
-import { rowMark } from '../ui/records.js';
+import { rowMark, undoneNote } from '../ui/records.js';
 import { h, icon } from '../ui/ui.js';
 import { moment, word } from '../ui/words.js';
 
@@ -48,7 +48,7 @@ function entryOf(row, { version, rows }) {
     case 'version.revoked':
       return ['danger', h.b(word(type).split(' ')[1]), ' the version', cause];
     case 'version.released':
-      return ['neutral', 'released the version from quarantine'];
+      return ['neutral', 'released the version from quarantine', row.undone && ['.', undoneNote(row)]];
     case 'version.deprecated':
     case 'version.retired':
       return ['warning', h.b(word(type).split(' ')[1]), ' the version', cause];

@@ -1,6 +1,6 @@
 // The top of the page of a subject that is not a model, a version or an incident: what it is, what was recorded against
 // it, and which serving versions it concerns.
-import { releaseButton } from '../sign/assessments.js';
+import { quarantinesOf, releaseButton } from '../sign/assessments.js';
 import { withdrawDataButton } from '../sign/consent.js';
 import { quarantineDataButton } from '../sign/containment.js';
 import { documentOf, documentView } from '../ui/documents.js';
@@ -25,23 +25,19 @@ const REGISTRATION = /\.registered$|^recipe\.proposed$/;
  * @type {Map<string, {tone: import('../ui/ui.js').Tone, text: string, end?: string}>}
  */
 const MARKERS = new Map([
-  ['dataset.quarantined', { tone: 'danger', text: 'Quarantined', end: 'dataset.released' }],
   ['dataset.consent_withdrawn', { tone: 'warning', text: 'Withdrawal of consent recorded' }],
   ['principal.suspended', { tone: 'danger', text: 'Suspended', end: 'principal.reinstated' }],
 ]);
 
-/** @param {Row[]} rows Allowed records, newest first. */
-function badges(rows) {
-  const count = (/** @type {string | undefined} */ type) => rows.filter((row) => row.type === type).length;
-  const current = [...MARKERS].filter(([type, { end }]) =>
-    // Each quarantine needs its own release; for the other types, the newest record counts.
-    type === 'dataset.quarantined'
-      ? count(type) > count(end)
-      : rows.find((row) => row.type === type || row.type === end)?.type === type,
+/** @param {string} subject @param {Row[]} rows Its allowed records, newest first. */
+function badges(subject, rows) {
+  const current = [...MARKERS].filter(
+    ([type, { end }]) => rows.find((row) => row.type === type || row.type === end)?.type === type,
   );
   const statuses = rows.filter((row) => row.type === 'base_model.status').map((row) => word(row.payload.status));
   return [
     rows.some((row) => row.payload.retracts) && badge('warning', 'Retracted'),
+    quarantinesOf(subject, rows).length > 0 && badge('danger', 'Quarantined'),
     current.map(([, { tone, text }]) => badge(tone, text)),
     [...new Set(statuses)].map((text) => badge(text === 'revoked' ? 'danger' : 'warning', `Status recorded: ${text}`)),
   ];
@@ -117,7 +113,7 @@ export function subjectSummary(subject, history, serving, inherited) {
   return [
     pageHeader(subjectName(subject), {
       subtitle: KINDS.get(kind) ?? capitalised(kind),
-      badges: badges(rows),
+      badges: badges(subject, rows),
       actions: [
         kind === 'principal' &&
           h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),

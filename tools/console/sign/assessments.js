@@ -87,13 +87,14 @@ export const assessButton = (subject) =>
   });
 
 /**
- * The quarantines that were recorded for a version or a data set, and not released.
+ * The quarantines that were recorded for a version or a data set, and have no release that counts.
  * @param {string} subject
  * @param {Row[]} rows They include its quarantines and releases.
  */
 export function quarantinesOf(subject, rows) {
   const own = rows.filter((row) => row.allowed && row.subject === subject);
-  const ended = new Set(own.filter(({ type }) => type.endsWith('.released')).map(({ payload }) => payload.quarantine));
+  const releases = own.filter(({ type, undone }) => type.endsWith('.released') && !undone);
+  const ended = new Set(releases.map(({ payload }) => payload.quarantine));
   return own.filter(({ type, hash }) => type.endsWith('.quarantined') && !ended.has(hash));
 }
 

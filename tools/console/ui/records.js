@@ -11,6 +11,10 @@ const OVERRIDES = new Map([
   ['set_aside_for_version', 'override for one version'],
 ]);
 
+/** The sentence that follows a release which a key compromise has undone. @param {{undone?: boolean}} row */
+export const undoneNote = ({ undone }) =>
+  undone && h.span({ class: 'no undone' }, ' This release no longer counts, because it depends on a compromised key.');
+
 // What a record adds to its type, in a few words.
 function detail({ payload = {}, rules = [], allowed, reason }) {
   const words = [
@@ -45,7 +49,7 @@ const line = (row) =>
     { class: row.allowed === false ? 'denied' : null },
     h.td({ class: 'when' }, h.a({ class: 'plain quiet', href: `#/record/${row.index}` }, moment(row.time))),
     h.td(capitalised(word(row.type)), ' ', row.subject && subjectLink(row.subject)),
-    h.td(detail(row)),
+    h.td(detail(row), undoneNote(row)),
     h.td(row.event && personLink(row.actor)),
     h.td({ class: 'proof' }, rowMark(row)),
   );

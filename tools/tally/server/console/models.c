@@ -9,6 +9,7 @@
 #include "base/text/text.h"
 #include "client/read/catalog_json.h"
 #include "client/read/newest.h"
+#include "client/read/releases.h"
 #include "client/read/search.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
@@ -367,4 +368,25 @@ enum tally_err models_inherited(struct call *call)
             err = TALLY_E_NO_MEMORY;
     cluster_calls->free_result(result);
     return call_result(call, err, json_pack("{s:o}", "inherited", list));
+}
+
+enum tally_err models_undone_releases(struct call *call)
+{
+    static const enum event_type types[] = {EVENT_VERSION_RELEASED, EVENT_DATASET_RELEASED};
+    const char *subject = call_text(call, "subject");
+
+    if (subject != NULL && !event_scope_valid(subject))
+        return call_fail(call, TALLY_E_INVALID, "'subject' must name a version or a data set");
+    json_t *indexes = json_array();
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++) {
+        struct history undone;
+
+        err = releases_read_undone(cluster_of(call->client), types[i], subject, call->arena,
+                                   &undone, &call->diag);
+        for (uint32_t k = 0; k < undone.count; k++)
+            out_push(indexes, json_integer((json_int_t)undone.events[k].index));
+    }
+    return call_result(call, err, json_pack("{s:o}", "indexes", indexes));
 }

@@ -323,6 +323,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/strict-status", answer_strict_status),
     OF_NODES("/api/subject", answer_subject, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/trust", answer_trust),
+    OF_NODES("/api/undone-releases", models_undone_releases, WITH(MAY_TEXT("subject"))),
     OF_NODES("/api/version", models_version, WITH(NEEDS("version", API_TEXT))),
     {0},
 };
