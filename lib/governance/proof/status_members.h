@@ -25,6 +25,17 @@ void status_refuse_mismatch(struct tally_status *status);
 /* The entries of a verified proof. They borrow from `status`; reading one that the proof lacks
  * is TALLY_E_PROOF. */
 struct entries status_proven_entries(struct tally_status *status, struct tally_diag *diag);
+/* Together, these two do the work of tally_story_verify() for many subjects, and have its
+ * errors. Outside witnesses are required. The result has no answer; free it with
+ * tally_status_free() even after an error. */
+struct subject_state;
+TALLY_NODISCARD enum tally_err status_verify_entries(struct bytes trust, struct bytes proof,
+                                                     struct tally_status **ret_status,
+                                                     struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err status_proven_subject(struct tally_status *status,
+                                                     const char *subject,
+                                                     struct subject_state *ret_state,
+                                                     struct tally_diag *diag);
 /* As tally_story_verify(), but with outside witnesses assumed present. */
 TALLY_NODISCARD enum tally_err story_verify_members(struct bytes trust, struct bytes proof,
                                                     const char *subject,

@@ -421,19 +421,41 @@ void tally_story_add(struct tally_story *story, const uint8_t *record, size_t si
     memcpy(story->chain, subject_state.story.bytes, sizeof story->chain);
 }
 
+enum tally_err status_verify_entries(struct bytes trust, struct bytes proof,
+                                     struct tally_status **ret_status, struct tally_diag *diag)
+{
+    struct checked *checked = NULL;
+    const enum tally_err err =
+        open_proof((struct receipt_verifier){.trust = trust}, proof, &checked, diag);
+
+    *ret_status = checked == NULL ? NULL : &checked->status;
+    return err;
+}
+
+enum tally_err status_proven_subject(struct tally_status *status, const char *subject,
+                                     struct subject_state *ret_state, struct tally_diag *diag)
+{
+    struct checked *checked = (struct checked *)status;
+    const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
+    struct governance governance = {0};
+    enum tally_err err = governance_get(&entries, &governance);
+
+    *ret_state = (struct subject_state){.records = 0};
+    if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
+    if (err == TALLY_OK) err = subject_state_of(&entries, subject, ret_state);
+    if (err == TALLY_E_PROOF)
+        return fail(diag, TALLY_E_MISMATCH, "the proof was not made for %s", subject);
+    return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
+}
+
 static enum tally_err read_story(struct checked *checked, const char *subject,
                                  struct tally_story *ret_story, struct tally_diag *diag)
 {
-    const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
-    struct governance governance = {0};
     struct subject_state subject_state;
-    enum tally_err err = governance_get(&entries, &governance);
+    const enum tally_err err =
+        status_proven_subject(&checked->status, subject, &subject_state, diag);
 
-    if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
-    if (err == TALLY_OK) err = subject_state_of(&entries, subject, &subject_state);
-    if (err == TALLY_E_PROOF)
-        return fail(diag, TALLY_E_MISMATCH, "the proof was not made for %s", subject);
-    if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
+    if (err != TALLY_OK) return err;
     ret_story->records = subject_state.records;
     memcpy(ret_story->chain, subject_state.story.bytes, sizeof ret_story->chain);
     return TALLY_OK;

@@ -46,7 +46,7 @@ def check_page(pack: str) -> None:
     check("<script" not in page and "&lt;script src=http://evil" in page and "[U+202E]" in page, "text did not stay text")
     links = re.findall(r'(?:href|src|url)[=(]"?([^">)]*)', page.replace("src=http://evil", ""))
     check(links and all(re.fullmatch(r"#\w+|(receipts/\d+|status/[\w@.-]+)\.tlog-proof", link) for link in links), links)
-    check("Denied by" in page and "approver</bdi> approved <b><bdi>" + VERSION in page, "the story is not told")
+    check("Denied by" in page and "approver</bdi> voted to approve <b><bdi>" + VERSION in page, "the story is not told")
 
 
 def check_changes(pack: str, trust: str) -> int:

@@ -120,7 +120,7 @@ START_TEST(environment)
 {
     make("--environment=production");
     ck_assert_ptr_nonnull(
-        strstr(page(), "activated deployment <bdi>d</bdi> at <b><bdi>endpoint/e"));
+        strstr(page(), "activated <bdi>model/m/version/1</bdi> at <b><bdi>endpoint/e"));
     /* What it rests on, and the test that nobody named. */
     ck_assert_ptr_nonnull(strstr(page(), "registered the base model <b><bdi>base/b"));
     ck_assert_ptr_nonnull(strstr(page(), "<bdi>evaluator</bdi> tested <b>"));

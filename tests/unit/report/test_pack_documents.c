@@ -115,7 +115,7 @@ START_TEST(opens_with_verdict)
     says("Retrained on newer loans.");
     says("Convincing.");
     says("dataset/d, with no declared licence");
-    says("Deployment\neveryone activated deployment d-a1 at endpoint/e.");
+    says("Deployment\neveryone activated model/a/version/1 at endpoint/e, as deployment d-a1.");
     ck_assert(strstr(page, "Verdict") < strstr(page, "Summary"));
     ck_assert(strstr(page, "Summary") < strstr(page, "About this pack"));
 }
@@ -203,7 +203,7 @@ START_TEST(metrics_beside_thresholds)
     AS("author", 0, "request --version=a/2 --environment=production");
     make("--subject=model/a/version/2");
     says("auc0.51at least 0.8: missed (rule good, for production)"
-         "at most 0.01 below the version in use (rule good");
+         "at most 0.01 below the version in use: not judged by this page (rule good");
     says("suite s, recorded as passed");
     says("loss1.5at most 1.5: met");
     says("f10.7none");
@@ -323,7 +323,7 @@ START_TEST(newest_name_counts)
 
     AS("admin", 0, "principal name --principal=approver --name=Grace");
     make(VERSION);
-    says("Grace (approver) approved");
+    says("Grace (approver) voted to approve");
     omits("Ada-L");
     ck_assert(!find("pack/documents/*", "Ada-L", path));
 }

@@ -18,10 +18,13 @@
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_folder.h"
+#include "evidence/pack/pack_service.h"
 #include "formats/event/event_types.h"
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "governance/proof/status_members.h"
+#include "governance/state/subject.h"
 #include "program/allocated.h"
 #include "program/region.h"
 
@@ -317,9 +320,24 @@ static bool is_shown(const struct proof_extra *extra, const char *subject)
     return false;
 }
 
+static enum tally_err learn_state(struct tally_status *proof, struct pack_subject *subject,
+                                  struct tally_diag *diag)
+{
+    struct subject_state state;
+    const enum tally_err err = status_proven_subject(proof, subject->name, &state, diag);
+
+    if (err != TALLY_OK) return err;
+    subject->ledger_records = state.records;
+    subject->head_index = state.head_index;
+    subject->complete = state.records == subject->story.records &&
+                        memcmp(state.story.bytes, subject->story.chain, TALLY_HASH_BYTES) == 0;
+    return TALLY_OK;
+}
+
 static enum tally_err learn_complete(struct reader *reader, struct tally_diag *diag)
 {
     struct pack *pack = reader->pack;
+    struct tally_status *proof = NULL;
     struct tally_receipt *receipt = NULL;
     enum tally_verdict verdict;
     enum tally_err err =
@@ -327,16 +345,14 @@ static enum tally_err learn_complete(struct reader *reader, struct tally_diag *d
 
     for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++) {
         struct pack_subject *subject = &pack->subjects[i];
-        struct tally_story story;
 
         if (!pack_provable(subject->name) || !is_shown(receipt_extra(receipt), subject->name))
             continue;
-        err = tally_story_verify(pack->trust.data, pack->trust.size, reader->newest.data,
-                                 reader->newest.size, subject->name, &story, NULL, diag);
-        if (err == TALLY_OK) subject->ledger_records = story.records;
-        subject->complete = err == TALLY_OK && story.records == subject->story.records &&
-                            memcmp(story.chain, subject->story.chain, sizeof story.chain) == 0;
+        if (proof == NULL)
+            err = status_verify_entries(pack->trust, reader->newest, &proof, diag);
+        if (err == TALLY_OK) err = learn_state(proof, subject, diag);
     }
+    tally_status_free(proof);
     tally_receipt_free(receipt);
     return err;
 }
@@ -404,6 +420,7 @@ enum tally_err pack_read(struct output *output, struct pack *pack)
 enum tally_err pack_read_attachments(struct pack *pack)
 {
     if (pack->edition < 2) return TALLY_OK;
+    if (pack->edition >= 5) pack->service = pack_service_find(pack);
     pack->scratch = arena_or_stop();
     enum tally_err err = pack_list_documents(pack);
 

@@ -8,7 +8,8 @@
  * that its records name. From edition 3 on, it has the records of all recoveries, and of the
  * versions that were in use when its version was approved. From edition 4 on, it has a diff
  * file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
- * was written. From edition 5 on, it may omit routine records, and its page says so.
+ * was written. From edition 5 on, it shows service periods. It may then omit routine records,
+ * and its page says so.
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -43,8 +44,9 @@ enum {
      * for years. */
     PACK_EDITION = 5,
     PACK_RECORDS_MAX = 60000,
-    PACK_CLASS_MAX = 5000,  /* the writer shortens a class with so many optional records */
-    PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
+    PACK_CLASS_MAX = 5000,    /* the writer shortens a class with so many optional records */
+    PACK_SUBJECTS_MAX = 64,   /* that one file proves to be complete */
+    PACK_ENDPOINTS_MAX = 512, /* whose newest deployment that file proves in addition */
     PACK_TEXT_SIZE = 160,
     PACK_PATH_SIZE = sizeof PACK_STATUS + 3 * (LIMIT_NAME_SIZE + 1) + sizeof ".tlog-proof",
     PACK_FILE_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE,
@@ -72,6 +74,7 @@ struct pack_subject {
     struct tally_story story; /* computed over the records in the pack */
     bool complete;            /* proven: the pack has all its records */
     uint64_t ledger_records;  /* proven: the ledger had so many about it; 0: unknown */
+    uint64_t head_index;      /* proven: the newest record that changed it; 0: unknown */
     /* Of a version whose registration is in the pack, or NULL. The two differ if the version
      * is more than its files. */
     const uint8_t *root, *files_root;
@@ -98,6 +101,7 @@ struct pack_verdict {
     uint64_t approval_index; /* or 0 */
     uint8_t approved_class;
     bool approved_as_unknown;
+    const struct pack_terms *terms; /* from edition 5 on; NULL: the proof does not tell */
 };
 
 struct pack {
@@ -122,6 +126,7 @@ struct pack {
     uint32_t documents_count;
     const struct pack_document *documents; /* by record; see pack_documents.h */
     struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
+    const struct pack_service *service;    /* NULL below edition 5; see pack_service.h */
 };
 
 /* The content of PACK_GUIDE. It is verified, so changing it needs a new edition. */

@@ -5,6 +5,8 @@
 #include "base/text/out_values.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
+#include "evidence/pack/pack_service.h"
+#include "evidence/pack/pack_terms.h"
 #include "output/out.h"
 #include "program/region.h"
 
@@ -58,13 +60,14 @@ static json_t *verdict_json(const struct pack *pack, const struct pack_verdict *
     }
     for (size_t i = 0; i < answer->check.approvers_count; i++)
         out_push(approvers, json_string(answer->check.approvers[i]));
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "version",
-                     verdict->version, "environment", verdict->environment, "may_run",
-                     reason[0] == '\0', "reason", reason, "why", answer->check.why, "recipe",
-                     answer->recipe, "approvers", approvers, "warnings", warnings,
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b}",
+                     "version", verdict->version, "environment", verdict->environment,
+                     "may_run", reason[0] == '\0', "reason", reason, "why", answer->check.why,
+                     "recipe", answer->recipe, "approvers", approvers, "warnings", warnings,
                      "warning_texts", texts, "inputs", inputs, "as_of",
                      out_json_time(pack->time_ms), "valid_until",
-                     out_json_time_or_null(answer->valid_until_ms));
+                     out_json_time_or_null(answer->valid_until_ms), "votes_counted",
+                     verdict->terms != NULL && verdict->terms->votes_counted);
 }
 
 static json_t *documents_json(const struct pack *pack)
@@ -96,6 +99,48 @@ static json_t *omitted_json(const struct pack *pack)
     return list;
 }
 
+static json_t *period_json(const struct pack_period *period)
+{
+    const struct service_period *recorded = period->recorded;
+    json_t *object = json_pack("{s:s?}", "version", period->artifact.version);
+
+    out_put(object, "version_inferred", json_boolean(!period->artifact.is_stated));
+    out_put(object, "manifest_root", out_json_hash(recorded->manifest_root.bytes));
+    out_put(object, "from", out_json_time(recorded->from.time_ms));
+    out_put(object, "until", out_json_time_or_null(recorded->until.time_ms));
+    out_put(object, "proven", json_boolean(period->is_proven));
+    return object;
+}
+
+static json_t *endpoint_json(const struct pack_endpoint *endpoint)
+{
+    json_t *spans = json_array(), *periods = json_array();
+
+    for (uint32_t i = 0; i < endpoint->spans_count; i++)
+        out_push_pack(spans, "{s:o, s:o}", "from", out_json_time(endpoint->spans[i].from_ms),
+                      "until", out_json_time(endpoint->spans[i].until_ms));
+    for (uint32_t i = 0; i < endpoint->periods_count; i++)
+        out_push(periods, period_json(&endpoint->periods[i]));
+    return json_pack("{s:s, s:b, s:o, s:o}", "endpoint", endpoint->name, "complete",
+                     endpoint->is_complete, "spans", spans, "periods", periods);
+}
+
+static json_t *service_json(const struct pack *pack)
+{
+    const struct pack_question *question = &pack->question;
+
+    if (pack->service == NULL) return json_null();
+    json_t *object = json_object(), *endpoints = json_array();
+
+    for (uint32_t i = 0; i < pack->service->endpoints_count; i++)
+        out_push(endpoints, endpoint_json(&pack->service->endpoints[i]));
+    out_put(object, "from",
+            question->has_from ? out_json_time(question->from_ms) : json_null());
+    out_put(object, "until", question->has_to ? out_json_time(question->to_ms) : json_null());
+    out_put(object, "endpoints", endpoints);
+    return object;
+}
+
 json_t *pack_result_json(const struct pack_result *result)
 {
     const struct pack *pack = result->pack;
@@ -121,5 +166,6 @@ json_t *pack_result_json(const struct pack_result *result)
     out_put(object, "matches", texts_json(pack, result->matches, result->matches_count));
     out_put(object, "omitted", ok ? omitted_json(pack) : json_array());
     out_put(object, "ignored", texts_json(pack, findings->ignored, findings->ignored_count));
+    out_put(object, "service", ok ? service_json(pack) : json_null());
     return object;
 }

@@ -8,6 +8,7 @@
 #include "base/text/text.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
+#include "evidence/pack/pack_service.h"
 #include "formats/event/event_types.h"
 #include "log/recoveries.h"
 #include "output/out.h"
@@ -120,9 +121,19 @@ static void print_verdict(struct output *output, const struct pack *pack)
 
 static void print_complete(struct output *output, const struct pack *pack)
 {
-    char records[PACK_TEXT_SIZE];
+    const struct pack_service *service = pack->service;
+    char records[PACK_TEXT_SIZE], line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
 
-    out_line(output, "complete", "%s", pack_tell_complete(pack, records));
+    text_put(&text, "%s", pack_tell_complete(pack, records));
+    if (service != NULL && service->endpoints_count > 0) {
+        text_put(&text, "; service periods are proven at %u of %u listed endpoint%s",
+                 service->complete_count, service->endpoints_count,
+                 service->endpoints_count == 1 ? "" : "s");
+        if (pack->question.has_from || pack->question.has_to)
+            text_put(&text, ", in the pack's interval");
+    }
+    out_line(output, "complete", "%s", line);
 }
 
 /* ---- qualifications and details ---------------------------------------------------------- */
@@ -185,12 +196,15 @@ static void print_documents(struct output *output, const struct pack *pack)
         out_line(output, "absent", "%u more, which --json lists", absent - LISTED_MAX);
 }
 
+/* Most records about an endpoint do not concern one version, so its pack leaves them aside. */
 static void print_omitted(struct output *output, const struct pack *pack)
 {
+    const bool of_version = event_subject_kind(pack->question.subject, NULL) == SUBJECT_VERSION;
     uint64_t count = 0;
 
     for (uint32_t i = 0; i < pack->subjects_count; i++)
-        count += pack_count_omitted(&pack->subjects[i]);
+        if (!of_version || event_subject_kind(pack->subjects[i].name, NULL) != SUBJECT_ENDPOINT)
+            count += pack_count_omitted(&pack->subjects[i]);
     if (count > 0)
         out_line(output, "omitted", "at least %llu of the records about its subjects",
                  (unsigned long long)count);

@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_folder.h"
+#include "evidence/pack/pack_terms.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "formats/note/tlogproof.h"
@@ -166,6 +167,8 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
         err =
             verdict_find(&inquiry, verdict->version, text_bytes(verdict->environment), &found);
     if (err == TALLY_OK) take_uses(pack, &found);
+    if (err == TALLY_OK && pack->edition >= 5)
+        verdict->terms = pack_terms_copy(&found, pack->region);
     if (err == TALLY_OK && pack->edition >= 5) err = take_class(&inquiry, &found, verdict);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->region, verdict);
     if (err == TALLY_OK) err = take_older(&entries, pack, &found);

@@ -3,9 +3,9 @@
  * The page is a stored format. It is a function of the pack's files, of the code in this folder
  * and in pack/, and of formats that are themselves frozen: the encodings of events and
  * policies, the names of rules, the judgement of thresholds, the classes of files behind a
- * weight digest, and compare/. It must not call a report, the review or the live diff, whose
- * wording is free to change; tools/dev/layers.py enforces that, and tests/released verifies
- * stored pages. */
+ * weight digest, the view of service periods, and compare/.
+ * It must not call a report, the review or the live diff, whose wording is free to change;
+ * tools/dev/layers.py enforces that, and tests/released verifies stored pages. */
 #include "evidence/page/page.h"
 
 #include <jansson.h>
@@ -39,7 +39,7 @@ struct page_event *page_entry(const struct page *page, const struct tally_hash *
     return position == NULL ? NULL : &page->events[json_integer_value(position)];
 }
 
-const struct page_event *page_record(const struct page *page, uint64_t index)
+struct page_event *page_record(const struct page *page, uint64_t index)
 {
     const struct pack *pack = page->pack;
     /* The index is the first member of a record. */
@@ -157,6 +157,11 @@ void page_mark(struct page *page, uint64_t index)
 {
     page_put(page, "\xc2\xa0<a class=mark href=\"#r%llu\">%llu</a>", (unsigned long long)index,
              (unsigned long long)index);
+}
+
+void page_separator(struct page *page, size_t position, size_t count)
+{
+    if (position > 0) (void)fputs(position + 1 == count ? " and " : ", ", page->to);
 }
 
 void page_rules(struct page *page, const struct record_decision *decision)
@@ -360,6 +365,10 @@ static void write_page(struct page *page)
             learn_notice(page, &page->events[i]);
     prefer_unretracted(page);
     page_learn_names(page);
+    if (page->pack->edition >= 5) {
+        page_learn_deployments(page);
+        page_learn_approvals(page);
+    }
     page_opening(page);
     page_decisions(page);
     page_lineage(page);

@@ -11,6 +11,8 @@
 #include "base/text/out_values.h"
 #include "client/documents/documents.h"
 #include "evidence/pack/pack.h"
+#include "evidence/pack/pack_service.h"
+#include "evidence/pack/pack_terms.h"
 #include "formats/event/erasure_index.h"
 #include "formats/event/event.h"
 #include "formats/event/event_values.h"
@@ -39,7 +41,8 @@ enum page_group {
 
 /* The sentence template for an event type. `did` is the verb for an allowed event, and `wanted`
  * is its infinitive, for a denied one. In `what`, {name} is a field of the payload, "subject"
- * or "named"; a part in [] is omitted when its field is absent. */
+ * or "named"; a part in [] is omitted when its field is absent. {@name} is a field of
+ * page_artifacts_of(). */
 struct page_words {
     enum event_type type;
     enum page_group group;
@@ -215,6 +218,7 @@ struct page_event {
 
     /* From edition 5 on; NULL before. */
     const struct page_event *retraction; /* of a registration: its newest retraction */
+    const struct pack_terms *terms;      /* of an approval, if a status proof has them */
 };
 
 struct page {
@@ -280,6 +284,30 @@ const struct page_event *page_delegation_of(const struct page_event *entry);
 /* Return whether `subject` is another version whose weights the pack's version contains. */
 bool page_shares_weights(const struct page *page, const char *subject);
 
+/* ---- page_deployments.c, from edition 5 on ---- */
+
+/* Choose the sentences of deployments and aliases, after all records are indexed. */
+void page_learn_deployments(struct page *page);
+/* Return a subject that has this artifact, or NULL if the pack names none. */
+const char *page_version_of(const struct page *page, const struct pack_artifact *artifact);
+/* "model/m/version/1", or "the files of model/m/version/1" if that version is not proven. */
+void page_artifact(struct page *page, const struct pack_artifact *artifact);
+/* Write artifacts of a record. `field` begins with "@named", "@restored" or "@replaced", as in
+ * struct pack_change, or with "@former" for the old target of an alias. */
+void page_artifacts_of(struct page *page, const struct page_event *entry, const char *field);
+
+/* ---- page_approvals.c, from edition 5 on ---- */
+
+/* Set the terms of approvals and the sentences of votes, after all records are indexed. */
+void page_learn_approvals(struct page *page);
+/* Write who approved and on which results, as items of a <dl>. */
+void page_approval(struct page *page, const char *label, const struct page_event *approval);
+
+/* ---- page_decisions.c ---- */
+
+/* Does such a record change what may run, if it is allowed? */
+bool page_is_decision(const struct page_event *event);
+
 /* ---- page_documents.c ---- */
 
 /* Fill page->people, after all records are indexed. */
@@ -313,7 +341,7 @@ void page_signers(struct page *page, const struct page_event *event);
 bool page_is_compromised(const struct page *page, const struct record *record);
 /* Return the entry of the event with this hash or index, or NULL if the pack lacks it. */
 struct page_event *page_entry(const struct page *page, const struct tally_hash *event);
-const struct page_event *page_record(const struct page *page, uint64_t index);
+struct page_event *page_record(const struct page *page, uint64_t index);
 /* A loop that declares `each` and points it at every entry, in the order of the log. */
 #define PAGE_EACH(page, each)                                                                  \
     for (struct page_event * (each) = (page)->events; (each) < (page)->end; (each)++)
@@ -323,6 +351,8 @@ const struct page_event *page_record(const struct page *page, uint64_t index);
 void page_number(struct page *page, const char *before, uint64_t index, const char *after);
 /* Write that link as a reference after a sentence. */
 void page_mark(struct page *page, uint64_t index);
+/* Write what precedes an item of a list in a sentence: nothing, ", " or " and ". */
+void page_separator(struct page *page, size_t position, size_t count);
 /* Write the names of the rules that denied a record. */
 void page_rules(struct page *page, const struct record_decision *decision);
 /* Return the record that published this version of the policy, or NULL. */
@@ -336,6 +366,7 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 void page_opening(struct page *page);        /* page_opening.c */
 void page_recoveries(struct page *page);     /* page_opening.c */
+void page_service(struct page *page);        /* page_service.c */
 void page_changes(struct page *page);        /* page_changes.c */
 void page_documents(struct page *page);      /* page_documents.c */
 void page_results(struct page *page);        /* page_results.c */

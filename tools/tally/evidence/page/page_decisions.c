@@ -5,9 +5,9 @@
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 
-static bool decides(enum event_type type)
+bool page_is_decision(const struct page_event *event)
 {
-    switch (type) {
+    switch (event->type) {
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_RECIPE_APPROVED:
     case EVENT_RECIPE_WITHDRAWN:
@@ -22,7 +22,7 @@ static bool decides(enum event_type type)
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         return true;
     default:
-        return false;
+        return event->decides;
     }
 }
 
@@ -61,7 +61,8 @@ static void put_transition(struct page *page, const struct event_transition *tra
 
         put_events(page, texts->evidence, request->named, request->named_count);
     }
-    put_events(page, texts->approvals, transition->named, transition->named_count);
+    put_events(page, page->pack->edition >= 5 ? "Votes" : texts->approvals, transition->named,
+               transition->named_count);
 }
 
 /* Writes the record that an override, a retraction or a withdrawal is about. */
@@ -107,7 +108,7 @@ void page_decisions(struct page *page)
     page_put(page, "<section>\n<h2>%s</h2>\n<ol class=decisions>\n",
              page->edition->texts.decisions);
     PAGE_EACH (page, event) {
-        if (!decides(event->type) && !event->decides) continue;
+        if (!page_is_decision(event)) continue;
         count++;
         put_decision(page, event);
     }

@@ -119,11 +119,21 @@ static void add_version(struct picture *picture, const struct event *event)
     add_edge(picture, subject, event->subject);
 }
 
+/* From edition 5 on, a pack has deployments of versions about which it shows nothing else. */
+static bool is_only_proof(const struct page *page, const struct event *event)
+{
+    const struct tally_hash *root = service_made_live(event);
+
+    if (page->pack->edition < 5 || root == NULL) return false;
+    return json_object_get(page->roots, OUT_HEX(root->bytes)) == NULL;
+}
+
 static void add_deployment(struct picture *picture, const struct event *event)
 {
     char key[KEY_SIZE];
     const char *version;
 
+    if (is_only_proof(picture->page, event)) return;
     (void)snprintf(key, sizeof key, "%s %s", event->subject, event->deployment.deployment);
     if (event->type == EVENT_DEPLOYMENT_STARTED)
         out_put(picture->deployed, key, json_string(event->deployment.version));

@@ -62,12 +62,15 @@ void page_omissions(struct page *page)
              "breach or stop of the period that the pack covers, so the share of failures on "
              "this page can be higher than in the ledger.</p>\n");
     if (question->has_from || question->has_to)
-        page_put(page,
-                 "<p>From outside that period, it takes the records that the verdicts and the "
-                 "other records depend on, and the stops of the versions. It omits the rest, "
-                 "such as earlier deployments, closed incidents and ended breaches. If there "
-                 "are too many, it also omits older failures that no verdict counts any more, "
-                 "and the passes that cleared them.</p>\n");
+        page_put(
+            page,
+            "<p>From outside that period, it takes the records that the verdicts and the "
+            "other records depend on, and the stops of the versions. It omits the rest, "
+            "such as most earlier deployments, closed incidents and ended breaches. If there "
+            "are too many, it also omits older failures that no verdict counts any more, "
+            "and the passes that cleared them.</p>\n");
+    page_put(page, "<p>A deployment that is in the pack only to prove service periods comes "
+                   "without the records of its version.</p>\n");
     page_put(page,
              "<p>The receipts cannot prove that the writer of this pack kept these rules. An "
              "old result or report that missed a threshold is shown as it was recorded, and "

@@ -108,6 +108,31 @@ static void put_headline(struct page *page, const char *class, const char *versi
     page_put(page, ".</b></p>\n");
 }
 
+/* An approval from below feature level 7 also lists the votes that had lapsed. */
+static const char *words_before_voters(const struct page *page,
+                                       const struct pack_verdict *verdict)
+{
+    const bool counted = verdict->terms != NULL && verdict->terms->votes_counted;
+
+    if (verdict->answer->check.approvers_count == 0)
+        return counted ? " without a vote that counted" : " without a vote";
+    if (page->pack->edition < 5 || counted || verdict->answer->recipe[0] != '\0') return " by ";
+    return ", after voting by ";
+}
+
+/* A version that may run need not be in service, and one that may not run can be. */
+static void put_live(struct page *page, const struct pack_verdict *verdict)
+{
+    if (verdict->terms == NULL) return;
+    if (verdict->terms->live_count > 0) {
+        page_put(page, "It is <a href=\"#service\">recorded as live</a> at ");
+        page_amount(page->to, verdict->terms->live_count, "endpoint");
+        page_put(page, " there. ");
+    } else if (verdict->terms->index != 0) {
+        page_put(page, "It is <b>not recorded as live</b> at any endpoint there. ");
+    }
+}
+
 static void put_approval(struct page *page, const struct pack_verdict *verdict)
 {
     const struct tally_answer *answer = verdict->answer;
@@ -119,11 +144,9 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
         html_between(page->to, ", because it matches ", recipe,
                      ". That needed no vote on this version; the recipe was approved");
     }
-    if (answer->check.approvers_count == 0) page_put(page, " without a vote");
+    (void)fputs(words_before_voters(page, verdict), page->to);
     for (size_t i = 0; i < answer->check.approvers_count; i++) {
-        const bool last = i + 1 == answer->check.approvers_count;
-
-        (void)fputs(i == 0 ? " by " : last ? " and " : ", ", page->to);
+        page_separator(page, i, answer->check.approvers_count);
         page_actor(page, answer->check.approvers[i]);
     }
     (void)fputc('.', page->to);
@@ -150,9 +173,12 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
         put_identifier(page->to, reasons, verdict->reason);
     }
     page_put(page, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
-    if (page->pack->edition >= 5)
-        page_put(page, "<p>The class of its training data is %s.</p>\n",
+    if (page->pack->edition >= 5) {
+        page_put(page, "<p>");
+        put_live(page, verdict);
+        page_put(page, "The class of its training data is %s.</p>\n",
                  verdict->data_class != NULL ? verdict->data_class : "not proven");
+    }
     for (size_t i = 0; i < verdict->answer->warnings_count; i++) {
         const struct tally_warning *warning = &verdict->answer->warnings[i];
         const bool wider =
@@ -295,6 +321,18 @@ static void mark_proven_inputs(struct page *page)
     }
 }
 
+/* Is it an activation that took this artifact out of service? */
+static bool replaces(const struct page *page, const struct page_event *entry,
+                     const struct tally_hash *root)
+{
+    if (page->pack->edition < 5) return false;
+    const struct pack_change *change = &page->pack->service->changes[entry - page->events];
+
+    for (uint32_t i = 0; i < change->replaced_count; i++)
+        if (hash_equal(change->replaced[i].root, root)) return true;
+    return false;
+}
+
 /* A pack can also have deployments of other artifacts. */
 static void find_deployments(struct page *page, const struct tally_hash *root)
 {
@@ -306,7 +344,7 @@ static void find_deployments(struct page *page, const struct tally_hash *root)
             event->type != EVENT_DEPLOYMENT_RETIRED)
             continue;
         if (hash_equal(&event->deployment.manifest_root, root) ||
-            hash_equal(&event->deployment.to_root, root))
+            hash_equal(&event->deployment.to_root, root) || replaces(page, entry, root))
             entry->part = PART_DEPLOYS;
     }
 }
@@ -570,7 +608,8 @@ static void put_limit(FILE *to, bool has, uint64_t time_ms)
 static void put_head(struct page *page)
 {
     /* An edition adds its rules to those of the earlier ones. */
-    static const char *const styles[] = {edition1_css, edition2_css, edition3_css};
+    static const char *const styles[] = {edition1_css, edition2_css, edition3_css, NULL,
+                                         edition5_css};
     const struct pack_question *question = &page->pack->question;
 
     page_put(page, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
@@ -585,7 +624,7 @@ static void put_head(struct page *page)
     html_text(page->to, question->subject);
     page_put(page, "</title>\n");
     for (size_t i = 0; i < COUNT(styles) && i < page->pack->edition; i++)
-        page_put(page, "<style>\n%s</style>\n", styles[i]);
+        if (styles[i] != NULL) page_put(page, "<style>\n%s</style>\n", styles[i]);
     page_put(page, "</head>\n<body>\n");
 }
 
@@ -649,6 +688,16 @@ void page_recoveries(struct page *page)
     }
 }
 
+static void put_service_first(struct page *page)
+{
+    if (page->pack->edition < 5) return;
+    if (page->pack->verdicts_count > 0) put_totals(page);
+    page_put(page,
+             "<p class=hint>The <a href=\"#verdict\">verdicts and their warnings</a> follow "
+             "the service periods.</p>\n");
+    page_service(page);
+}
+
 void page_opening(struct page *page)
 {
     put_head(page);
@@ -661,7 +710,14 @@ void page_opening(struct page *page)
     }
     page_recoveries(page);
     page_put(page, "</header>\n");
-    page_verdict(page);
+    /* An environment can have so many verdicts that they would fill the first page. */
+    if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION) {
+        page_verdict(page);
+        page_service(page);
+    } else {
+        put_service_first(page);
+        page_verdict(page);
+    }
     page_summary(page);
     page_changes(page);
     page_results(page);

@@ -32,8 +32,9 @@ struct gate {
     const char *environment;            /* "": every one */
     bool requested;                     /* the version was requested or approved there */
     struct policy_evidence_need need;
-    const char *evaluator;   /* of a recipe: the principal whose results count */
-    struct tally_hash tests; /* the only ones that it judges; zeros: any */
+    const char *evaluator;          /* of a recipe: the principal whose results count */
+    struct tally_hash tests;        /* the only ones that it judges; zeros: any */
+    const struct pack_terms *terms; /* of the approval that applied it, or NULL */
 };
 
 struct results {
@@ -42,6 +43,7 @@ struct results {
     struct gate *first, **end;
     bool only_requested;                      /* for the result that is being written */
     uint32_t model_tier, assessed_tier, kind; /* as of the record that is being read */
+    const struct pack_terms *terms;           /* of that record, or NULL */
 };
 
 /* The records have been read, so page->level is the newest level that they show. */
@@ -111,6 +113,7 @@ static void add_gate(struct results *results, struct gate gate)
     struct gate *copy = region_alloc(results->page->region, sizeof *copy);
 
     *copy = gate;
+    copy->terms = results->terms;
     copy->requested = is_requested(results->page, gate.environment);
     *results->end = copy;
     results->end = &copy->next;
@@ -271,9 +274,11 @@ static void find_gates(struct results *results)
         const struct policy_view view = view_at(results, known);
         const uint64_t policy = known->item->record.event.decision.policy_version;
 
+        results->terms = known->terms;
         add_policy(results, page_policy(page, policy), &view, false);
         if (known->recipe != NULL) add_recipe(results, known);
     }
+    results->terms = NULL;
     if (page->pack->edition >= 4) add_policy_in_force(results);
 }
 
@@ -324,6 +329,36 @@ static void put_origin(struct page *page, const struct gate *gate)
     page_put(page, ")</span></div>");
 }
 
+/* Returns the result as the gate's approval has stored it, or NULL. */
+static const struct pack_pass *pass_of(const struct page *page, const struct gate *gate,
+                                       const struct event *event)
+{
+    if (gate->terms == NULL || !gate->terms->is_complete) return NULL;
+    return pack_terms_pass(gate->terms, page_entry(page, &event->hash)->index);
+}
+
+/* Says with what the approval compared a result. `pass` is NULL if that is unknown. */
+static void put_comparison(struct page *page, const struct pack_pass *pass,
+                           const struct threshold *threshold)
+{
+    if (pass != NULL && pass->baseline_count == 0) {
+        page_put(page, ": not judged, because the approval compared it with nothing");
+        return;
+    }
+    for (uint32_t i = 0; pass != NULL && i < pass->baseline_count; i++) {
+        const struct metrics baseline = {.count = pass->baseline_count,
+                                         .items = pass->baseline};
+        const struct metric *metric = &pass->baseline[i];
+
+        if (strcmp(metrics_name(&baseline, threshold->name), metric->name) != 0) continue;
+        if (strcmp(threshold->group, metric->group) != 0) continue;
+        page_put(page, ": the approval compared it with ");
+        page_decimal(page->to, metric->value.value, metric->value.exponent);
+        return;
+    }
+    page_put(page, ": not judged by this page");
+}
+
 /* The pack cannot prove which version was in use, so the page does not judge a relative
  * limit. */
 static void put_threshold(struct page *page, const struct gate *gate,
@@ -356,6 +391,8 @@ static void put_threshold(struct page *page, const struct gate *gate,
                                                 : "not measured");
     else if (!threshold_is_relative(threshold->kind))
         page_put(page, ": met");
+    else if (page->pack->edition >= 5)
+        put_comparison(page, pass_of(page, gate, event), threshold);
     put_origin(page, gate);
 }
 

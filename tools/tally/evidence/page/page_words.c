@@ -55,6 +55,7 @@ struct values {
     uint32_t count;
     const char *subject;
     enum event_type type;
+    const struct page_event *entry; /* of the record */
 };
 
 /* "roll_back" as "roll back"; names stay as they are. */
@@ -82,7 +83,9 @@ static void put_value(struct page *page, const struct values *values, const char
     FILE *to = page->to;
     const struct event_value *value = find_value(values, name, size);
 
-    if (size == strlen("subject") && strncmp(name, "subject", size) == 0) {
+    if (name[0] == '@') {
+        page_artifacts_of(page, values->entry, name);
+    } else if (size == strlen("subject") && strncmp(name, "subject", size) == 0) {
         (void)fputs("<b>", to);
         if (!is_first_edition(page) &&
             event_subject_kind(values->subject, NULL) == SUBJECT_PRINCIPAL)
@@ -124,6 +127,8 @@ static void read_values(struct page *page, const struct event *event, struct val
                                          VALUES_MAX, &ret_values->count) != TALLY_OK)
         ret_values->count = 0;
     const struct page_event *known = page_entry(page, &event->hash);
+
+    ret_values->entry = known;
     if (known != NULL && known->named != NULL && ret_values->count < VALUES_MAX)
         ret_values->items[ret_values->count++] =
             (struct event_value){.name = "named", .text = known->named};

@@ -16,7 +16,7 @@
 #include "program/region.h"
 #include "report/needs.h"
 
-/* The bits of work->marks. Those from CITED to OPERATION are classes of optional records. */
+/* The bits of work->marks. Those from CITED to LINK are classes of optional records. */
 enum {
     CHOSEN = 1 << 0,
     CITED = 1 << 1,           /* an evaluation that an answer has read */
@@ -27,14 +27,17 @@ enum {
     OTHER_NOTE = 1 << 6,
     OTHER_RESULT = 1 << 7, /* in a version's pack, of another version */
     OPERATION = 1 << 8,    /* an observation or the anchor of a log segment */
-    EVALUATION = 1 << 9,   /* it is known to be one, and need not be read for its type */
+    LINK = 1 << 9,         /* a deployment of any time that proves service periods */
+    ONLY_LINK = 1 << 10,   /* it was chosen for no other reason */
+    EVALUATION = 1 << 11,  /* it is known to be one, and need not be read for its type */
 
     IN_SERIES = RESULT | REPORT | OTHER_RESULT | OPERATION,
 };
 
 enum { NEWEST_MAX = 100 };
 
-/* In the order of their choice. */
+/* In the order of their choice. LINK is last, because its records get no support, which they
+ * would need if a later class referred to one. */
 static const struct optional {
     uint16_t mark;
     uint32_t newest; /* the records to keep if it is shortened */
@@ -48,6 +51,7 @@ static const struct optional {
     {OTHER_NOTE, NEWEST_MAX, "older notes"},
     {OTHER_RESULT, NEWEST_MAX, "older evaluations of other versions that did not fail"},
     {OPERATION, NEWEST_MAX, "older observations and anchors of log segments"},
+    {LINK, PACK_CLASS_MAX, "deployments that would prove its service periods"},
 };
 
 static uint64_t log_size(const struct pack_work *work)
@@ -173,6 +177,21 @@ void pack_offer(struct pack_work *work, const char *subject, struct mirror_match
     if (mark == 0) pack_choose(work, record.index);
     work->marks[record.index] |= mark;
     work->has_interval_record = true;
+}
+
+void pack_offer_link(struct pack_work *work, uint64_t index)
+{
+    if (!pack_is_chosen(work, index)) work->marks[index] |= LINK;
+}
+
+bool pack_has_link(const struct pack_work *work, uint64_t index)
+{
+    return (work->marks[index] & (CHOSEN | LINK)) != 0;
+}
+
+bool pack_is_only_link(const struct pack_work *work, uint64_t index)
+{
+    return (work->marks[index] & ONLY_LINK) != 0;
 }
 
 void pack_cite(struct pack_work *work, uint64_t index)
@@ -315,6 +334,7 @@ static void choose_class(struct pack_work *work, const struct optional *group)
     for (uint64_t i = log_size(work); left > 0 && i-- > 0;) {
         if ((work->marks[i] & (group->mark | CHOSEN)) != group->mark) continue;
         pack_choose(work, i);
+        if (group->mark == LINK) work->marks[i] |= ONLY_LINK;
         left--;
     }
 }

@@ -47,9 +47,13 @@ struct deployed {
 
 static void need_endpoint(void *context, const struct replay_item *item)
 {
-    static const enum event_type types[] = {
-        EVENT_ENDPOINT_REGISTERED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK,
-        EVENT_DEPLOYMENT_RETIRED, 0};
+    static const enum event_type types[] = {EVENT_ENDPOINT_REGISTERED,
+                                            EVENT_DEPLOYMENT_STARTED,
+                                            EVENT_DEPLOYMENT_ACTIVATED,
+                                            EVENT_DEPLOYMENT_FAILED,
+                                            EVENT_DEPLOYMENT_ROLLED_BACK,
+                                            EVENT_DEPLOYMENT_RETIRED,
+                                            0};
     struct deployed *deployed = context;
 
     if (!text_set_add(deployed->report->region, &deployed->endpoints, item->event.subject))
@@ -93,6 +97,16 @@ static void need_uses(struct report *report, struct needs *needs)
     needs_each(needs, query, need_artifact, &deployed);
 }
 
+/* Selects the deployments of the pack's environment, also those after its interval. */
+static void need_endpoints(struct report *report, struct needs *needs)
+{
+    struct deployed deployed = {.needs = needs, .report = report};
+    const struct mirror_query query = {MIRROR_INPUT_SUBJECT, .text = pack_subject_of(report),
+                                       .type = EVENT_ENDPOINT_REGISTERED, .allowed = true};
+
+    needs_each(needs, query, need_endpoint, &deployed);
+}
+
 void pack_needs(struct report *report, struct needs *needs)
 {
     static const enum event_type always[] = {EVENT_ENVIRONMENT_REGISTERED,
@@ -104,7 +118,10 @@ void pack_needs(struct report *report, struct needs *needs)
                                              0};
 
     needs_types(needs, always, needs->size);
-    if (report->subject == NULL) return; /* the scope has selected the rest */
+    if (report->subject == NULL) {
+        need_endpoints(report, needs);
+        return; /* the scope has selected the rest */
+    }
     report_bundle.needs(report, needs);
     need_changes(report, needs);
     need_uses(report, needs);

@@ -23,6 +23,15 @@ struct pack_asked {
     struct tally_hash root;
 };
 
+/* The registration and the deployment events of an endpoint, in order. A mirror passes all of
+ * them only for the endpoints that the pack lists. */
+struct pack_chain {
+    const char *environment;
+    struct pack_link *links;
+    uint32_t count;
+    MAP_OF(uint32_t) rollouts; /* manifest root -> the position of its newest rollout */
+};
+
 struct pack_work {
     struct report *report;
     struct prover *prover;
@@ -55,7 +64,9 @@ struct pack_work {
     uint32_t proofs_count;
     MAP_OF(const char *) incidents; /* opened in the interval -> the subject that it is about */
     bool has_links;
-    struct links links; /* the changes of membership, once they were read */
+    struct links links;               /* the changes of membership, once they were read */
+    struct service_periods service;   /* of the whole log */
+    MAP_OF(struct pack_chain) chains; /* by endpoint */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
     struct arena *item, *other;
@@ -89,6 +100,12 @@ void pack_choose_listed(struct pack_work *work, const uint64_t *indexes, size_t 
 /* Add a record about `subject` that concerns the pack if it is required, or else put it into
  * its class. Outside the interval, call it only after the pass. */
 void pack_offer(struct pack_work *work, const char *subject, struct mirror_match record);
+/* Put a deployment into the class of those that prove service periods, unless it is chosen. */
+void pack_offer_link(struct pack_work *work, uint64_t index);
+/* Is it chosen, or in that class? */
+bool pack_has_link(const struct pack_work *work, uint64_t index);
+/* Was it chosen only as such a proof? */
+bool pack_is_only_link(const struct pack_work *work, uint64_t index);
 /* Add a record that an answer has read. An evaluation is only put into a class. */
 void pack_cite(struct pack_work *work, uint64_t index);
 /* Add the records that describe a subject. If it is the pack's version, or any version in an
@@ -115,6 +132,20 @@ void pack_choose_live(struct pack_work *work);
 void pack_choose_answers(struct pack_work *work);
 /* Keep a status proof of each answer, if the ledger can give one. */
 void pack_prove_answers(struct pack_work *work);
+
+/* ---- pack_periods.c ---- */
+
+/* Take the allowed events for which pack_service_is_link() holds, in order. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err pack_learn_link(struct pack_work *work,
+                                               const struct replay_item *item);
+/* Does the page list the periods of this endpoint? */
+bool pack_lists_chain(const struct pack_work *work, const struct pack_chain *chain);
+/* Add the beginning, the end and the approval of each period that the pack is asked for. */
+void pack_choose_periods(struct pack_work *work);
+/* Offer the deployments that prove these periods complete, once the required records are
+ * chosen. */
+void pack_offer_proofs(struct pack_work *work);
 
 /* ---- pack_write.c ---- */
 

@@ -16,6 +16,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack_folder.h"
+#include "evidence/pack/pack_service.h"
 #include "evidence/write/pack_work.h"
 #include "formats/event/event_documents.h"
 #include "formats/event/event_extras.h"
@@ -37,6 +38,7 @@ static enum tally_err work_open(struct report *report)
     /* A period too many only adds a verdict, but a missing one would hide a version. */
     work->periods = (struct service_periods){.arena = region_arena(report->region),
                                              .keeps_ambiguous = true};
+    work->service.arena = region_arena(report->region);
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
@@ -121,6 +123,7 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     if (work->report->subject != NULL &&
         pack_in_use_learn(&work->uses, item->record.index, &item->event) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    if (pack_service_is_link(&item->event)) return pack_learn_link(work, item);
     /* A recovery may have lost records about any subject and of any interval. */
     if (item->event.type == EVENT_LEDGER_RECOVERED ||
         item->event.type == EVENT_RECOVERY_ACKNOWLEDGED)
@@ -266,6 +269,17 @@ static void choose_retraction(struct pack_work *work, const char *subject)
         pack_choose(work, registration.retracted_index);
 }
 
+/* Selects the events and the subjects that a record names. */
+static void choose_referred(struct pack_work *work, const struct event *event)
+{
+    for (uint32_t i = 0; i < event->refs_count; i++)
+        choose_event(work, &event->refs[i].event_hash);
+    /* The chain of successors would lead to every later version of a model. */
+    if (event->type != EVENT_VERSION_DEPRECATED ||
+        text_same(work->report->subject, event->subject))
+        (void)pack_work_ok(work, event_payload_texts(event, choose_named, work));
+}
+
 static void choose_supporting(struct pack_work *work, uint32_t position)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -274,12 +288,7 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
 
     if (!pack_work_read(work, work->records[position], work->item, &item)) return;
     work->about[position] = region_strdup(work->report->region, event->subject);
-    for (uint32_t i = 0; i < event->refs_count; i++)
-        choose_event(work, &event->refs[i].event_hash);
-    /* The chain of successors would lead to every later version of a model. */
-    if (event->type != EVENT_VERSION_DEPRECATED ||
-        text_same(work->report->subject, event->subject))
-        (void)pack_work_ok(work, event_payload_texts(event, choose_named, work));
+    if (!pack_is_only_link(work, item.record.index)) choose_referred(work, event);
     /* The run that produced a version, or the recipe that approved one. */
     if (event->type == EVENT_VERSION_REGISTERED ? subject_run(event, subject)
                                                 : report_recipe(event, subject))
@@ -338,11 +347,11 @@ static void choose_closure(struct pack_work *work, uint32_t first)
 /* ---- the selection ----------------------------------------------------------------------- */
 
 /* Proves how many records the pack's own subject has, and the completeness of further subjects
- * whose records are all selected. */
+ * whose records are all selected. The entry of an endpoint proves its newest deployment. */
 static enum tally_err prove_complete(struct pack_work *work)
 {
     struct report *report = work->report;
-    const char *proven[PACK_SUBJECTS_MAX] = {pack_subject_of(report)};
+    const char *proven[PACK_SUBJECTS_MAX + PACK_ENDPOINTS_MAX] = {pack_subject_of(report)};
     MAP_OF(uint64_t) subjects = {0};
     enum tally_err err = TALLY_OK;
     uint32_t count = 1;
@@ -362,6 +371,10 @@ static enum tally_err prove_complete(struct pack_work *work)
         if (err != TALLY_OK) return err;
         if (state.records == *chosen) proven[count++] = subject;
     }
+    const uint32_t limit = count + PACK_ENDPOINTS_MAX;
+
+    MAP_EACH (&work->chains, chain)
+        if (count < limit && pack_lists_chain(work, chain)) proven[count++] = map_key(chain);
     err = replay_prove_stories(report->replay, proven, count, report->arena, &work->extra,
                                &work->diag);
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
@@ -382,6 +395,7 @@ static void choose_incidents(struct pack_work *work)
 static void choose_required(struct pack_work *work)
 {
     pack_choose_answers(work);
+    pack_choose_periods(work); /* after the answers, because a successor needs no verdict */
     pack_choose_listed(work, work->changes, work->changes_count);
     /* The meaning of an override depends on the feature level. */
     pack_choose_listed(work, work->upgrades, work->upgrades_count);
@@ -396,6 +410,16 @@ static void choose_required(struct pack_work *work)
     choose_closure(work, supported);
 }
 
+/* Can the pack tell what was live in an interval that has no records? */
+static bool tells_service(const struct pack_work *work)
+{
+    if (work->from >= work->report->checkpoint->checkpoint.size) return false;
+    if (work->report->subject == NULL && work->count > 0) return true;
+    MAP_EACH (&work->chains, chain)
+        if (pack_lists_chain(work, chain)) return true;
+    return false;
+}
+
 static enum tally_err pack_state(struct report *report)
 {
     struct pack_work *work = report->work;
@@ -404,14 +428,13 @@ static enum tally_err pack_state(struct report *report)
         return TALLY_OK; /* the command reports this */
     if (report->subject != NULL)
         work->err = report_bundle_each(report, offer_record);
-    else if (work->from < work->to)
+    else
         pack_choose_live(work);
-    const bool has_live = report->subject == NULL && work->count > 0;
-
-    if (work->err == TALLY_OK && !work->has_interval_record && !has_live)
+    if (work->err == TALLY_OK && !work->has_interval_record && !tells_service(work))
         return fail(&report->refusal, TALLY_E_NOT_FOUND,
                     "the subject has no records in this interval; check --from and --to");
     choose_required(work);
+    pack_offer_proofs(work);
     pack_choose_optional(work, choose_closure);
     pack_prove_answers(work);
     if (work->err == TALLY_OK) work->err = prove_complete(work);
