@@ -3,7 +3,7 @@
 import { askRoute, askRouteFile } from '../api.js';
 import { save } from '../ui/dom.js';
 import { filterControls, filterOf, filtered } from '../ui/filters.js';
-import { modelEntry, unregisteredEntry } from './inventory-entry.js';
+import { modelEntry, unregisteredEntry } from './inventory-details.js';
 import { cursorList, failure, grouped, mirrored, patiently, sourceNote } from '../ui/mirrored.js';
 import { subjectLink } from '../ui/names.js';
 import { pagedList } from '../ui/paging.js';
