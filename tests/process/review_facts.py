@@ -121,6 +121,10 @@ def training() -> None:
     train("alice", "r3", "lr: 1\nlr: 2\n", third, "")
     register("3", third, "--run=r3")
     has(compare("1", "3")[1], "unique keys, so no keys are compared", "seed: 1 -> (not recorded)")
+    japanese = folder("ja", 99)
+    train("alice", "ja", json.dumps({"prompt": "必ず返金する\u200b", "long": "あ" * 400}), japanese, "")
+    register("ja", japanese, "--run=ja")
+    has(compare("1", "ja")[1], '-> "必ず返金する\\u200B"', "あ" * 299 + " (shortened")
 
 
 def inputs() -> None:

@@ -152,6 +152,17 @@ def random_version(rng):
     return files, options.replace("--withhold=more.txt", ""), *training
 
 
+def write_letters_pack(out):
+    """Editions differ in how they write settings and names of metrics that are not ASCII."""
+    pathlib.Path("groups.csv").write_text("metric,group,value\nGüte,,0.9\nGüte,女性,0.8\n", encoding="utf-8")
+    for number, text in (900, "返金しない"), (901, "必ず返金する\u200b"):
+        register(number, weights(number - 800), "", "", json.dumps({"größe": text}))
+        tally(f"evaluate --key=carol --version=m/{number} --category=quality --suite=groups --tests=new",
+              "--report=groups.csv" if number % 2 else "--metrics=acc=0.9")
+        approve(f"m/{number}")
+    tally(f"report pack --out={out / 'letters'} --version=m/901")
+
+
 def write_packs(out, count):
     def pack(name, *options):
         tally(f"report pack --out={out / name}", *options)
@@ -164,6 +175,7 @@ def write_packs(out, count):
         pack(f"m-{number}", f"--version=m/{number}")
     register_recipe()
     pack("recipe", "--version=m/recipe")
+    write_letters_pack(out)
     pack("anonymous", "--version=m/1", "--without=personal")
     pack("bare", "--version=m/13", "--without=documents")
     event = named("m/0")["event"]
@@ -197,7 +209,7 @@ def main():
             finally:
                 tally(f"sandbox stop --dir={home}/s")
         return
-    archives = sorted(HERE.glob("*/packs.tar.xz"))
+    archives = sorted(HERE.glob("*/packs*.tar.xz"))
     check(archives, "no release left packs")
     for archive in archives:
         with tempfile.TemporaryDirectory(prefix="tally-released-") as folder:

@@ -62,7 +62,7 @@ set(patterns
   lib/base/{alloc,arena,assert,buffer,bytes,err,map,work}.c
   lib/base/os/{clock,disk,file,scratch,window}.c
   lib/base/text/{base64,decimal,duration,encoding,inert,json_scan,lines,moment,out_values}.c
-  lib/base/text/{redact,text}.c
+  lib/base/text/{redact,text,visible}.c
   lib/program/{allocated,region}.c
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c

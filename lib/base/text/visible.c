@@ -53,6 +53,26 @@ static bool is_spelling(uint32_t before, uint32_t c, struct bytes rest)
     return c == 0x3000 && next > 0x3000 && next <= 0x9fff; /* before kana or an ideograph */
 }
 
+bool visible_is_hidden(uint32_t before, uint32_t character, struct bytes rest)
+{
+    return is_hidden(character) && !is_spelling(before, character, rest);
+}
+
+/* Kana, ideographs, Hangul, full-width forms and emoji. */
+static bool is_wide(uint32_t c)
+{
+    return (c >= 0x2e80 && c <= 0xa4cf) || (c >= 0xac00 && c <= 0xd7a3) ||
+           (c >= 0xff01 && c <= 0xff60) || (c >= 0x1f300 && c <= 0x3ffff);
+}
+
+size_t visible_columns(struct bytes text)
+{
+    size_t columns = 0;
+
+    while (text.size > 0) columns += is_wide(inert_take(&text)) ? 2 : 1;
+    return columns;
+}
+
 /* Would a "<" before this text look like a marker? */
 static bool continues_marker(struct bytes rest)
 {
@@ -75,8 +95,8 @@ static size_t take_one(struct visible *line, char shown[MARKER_SIZE])
                        : c == 0x1b                     ? "ESC"
                        : before.size <= line->trailing ? "SPACE"
                                                        : NULL;
-    const bool marked = is_hidden(c) ? !is_spelling(line->before, c, line->rest)
-                                     : c == '<' && continues_marker(line->rest);
+    const bool marked = c == '<' ? continues_marker(line->rest)
+                                 : visible_is_hidden(line->before, c, line->rest);
 
     line->before = marked ? 0 : c;
     if (name != NULL) return (size_t)snprintf(shown, MARKER_SIZE, "<%s>", name);

@@ -18,6 +18,12 @@ struct visible {
     uint32_t before; /* the last character, or 0 if it was a marker */
 };
 
+/* Does `character` need a marker between `before`, as above, and the text `rest`? Packs depend
+ * on the result from edition 5 on, so it must not change. */
+bool visible_is_hidden(uint32_t before, uint32_t character, struct bytes rest);
+/* Estimates the columns that UTF-8 text fills in a terminal, whatever the locale is. */
+size_t visible_columns(struct bytes text);
+
 struct visible visible_begin(struct bytes line);
 /* Cuts what fits into `columns` (at least 16) from line->rest, before a space if possible, and
  * writes it to `row`, which has VISIBLE_ROW_SIZE(columns) bytes. */

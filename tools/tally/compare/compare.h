@@ -89,10 +89,16 @@ struct json_t *compare_metadata(const struct json_t *from, const struct json_t *
                                 struct line_method lines);
 
 enum { COMPARE_SETTINGS_SIZE_MAX = 256 * 1024 }; /* bytes */
+/* Which characters of a key or a value are escaped as in JSON. */
+enum compare_escapes {
+    COMPARE_ESCAPE_NON_ASCII, /* for packs up to edition 4 */
+    COMPARE_ESCAPE_HIDDEN,    /* see letters.h */
+};
 /* Compares two files of settings in YAML or JSON, each of at most that size. *ret_keys is
- * [{key, from?, to?}] in printable ASCII, or NULL unless both are mappings with unique keys.
+ * [{key, from?, to?}], or NULL unless both are mappings with unique keys.
  * Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err compare_settings(struct bytes from, struct bytes to,
+                                                enum compare_escapes escapes,
                                                 struct json_t **ret_keys);
 
 /* ---- artifacts.c ------------------------------------------------------------------------- */

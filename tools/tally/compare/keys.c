@@ -7,10 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "artifact/object.h"
 #include "base/text/out_values.h"
 #include "compare/compare.h"
+#include "compare/letters.h"
 #include "config/config.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
@@ -355,8 +357,9 @@ struct json_t *compare_metadata(const struct json_t *from, const struct json_t *
 
 /* ---- settings ---------------------------------------------------------------------------- */
 
-/* Returns a text in printable ASCII, quoted as in JSON if it needs that; NULL for a NUL. */
-static json_t *spelled(const struct config_yaml_node *node, bool quoted, const char *special)
+/* Returns a text, quoted as in JSON unless it is plain printable ASCII; NULL for a NUL. */
+static json_t *spelled(const struct config_yaml_node *node, bool quoted, const char *special,
+                       enum compare_escapes escapes)
 {
     if (strlen(node->text) != node->size) return NULL;
     for (const char *at = node->text; *at != '\0'; at++)
@@ -364,7 +367,9 @@ static json_t *spelled(const struct config_yaml_node *node, bool quoted, const c
     json_t *plain = json_string(node->size == 0 && !quoted ? "null" : node->text);
 
     if (!quoted) return plain;
-    char *text = json_dumps(plain, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
+    char *text = escapes == COMPARE_ESCAPE_HIDDEN
+                     ? letters_quote(node->text)
+                     : json_dumps(plain, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
     json_t *result = json_string(text);
 
     json_decref(plain);
@@ -376,7 +381,7 @@ static json_t *spelled(const struct config_yaml_node *node, bool quoted, const c
  * limits the depth. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
 static bool flatten(struct config *config, const struct config_yaml_node *node,
-                    const char *path, json_t *to)
+                    const char *path, enum compare_escapes escapes, json_t *to)
 {
     const bool is_map = node->kind == CONFIG_YAML_MAP;
     json_t *seen = json_object();
@@ -385,7 +390,7 @@ static bool flatten(struct config *config, const struct config_yaml_node *node,
     if (valid && (node->kind == CONFIG_YAML_SCALAR || (node->count == 0 && path[0] != '\0')))
         valid = json_object_set_new(to, path,
                                     node->kind == CONFIG_YAML_SCALAR
-                                        ? spelled(node, node->quoted, "")
+                                        ? spelled(node, node->quoted, "", escapes)
                                         : json_string(is_map ? "{}" : "[]")) == 0;
     for (uint32_t i = 0; valid && node->kind != CONFIG_YAML_SCALAR && i < node->count; i++) {
         struct config_yaml_node key, value;
@@ -393,8 +398,9 @@ static bool flatten(struct config *config, const struct config_yaml_node *node,
 
         if (is_map) {
             config_yaml_pair(config, node, i, &key, &value);
-            json_t *name =
-                key.kind == CONFIG_YAML_SCALAR ? spelled(&key, key.size == 0, ".[\"") : NULL;
+            json_t *name = key.kind == CONFIG_YAML_SCALAR
+                               ? spelled(&key, key.size == 0, ".[\"", escapes)
+                               : NULL;
 
             if (name != NULL && json_object_get(seen, key.text) == NULL)
                 below = json_sprintf("%s%s%s", path, path[0] == '\0' ? "" : ".",
@@ -404,25 +410,84 @@ static bool flatten(struct config *config, const struct config_yaml_node *node,
             value = config_yaml_item(config, node, i);
             below = json_sprintf("%s[%u]", path, i);
         }
-        valid = flatten(config, &value, json_string_value(below), to);
+        valid = flatten(config, &value, json_string_value(below), escapes, to);
         json_decref(below);
     }
     json_decref(seen);
     return valid;
 }
 
+static bool is_json(struct bytes text)
+{
+    struct json_scan scan = object_scan(text);
+
+    for (;;) {
+        struct json_item item;
+        const enum json_kind kind = json_scan_next(&scan, &item);
+
+        if (kind == JSON_KIND_BAD || kind == JSON_KIND_DONE) return kind == JSON_KIND_DONE;
+    }
+}
+
+/* Does an escape begin at `at` whose first digit is D, and whose second is among `digits`? */
+static bool is_surrogate(struct bytes json, size_t at, const char *digits)
+{
+    if (json.size < at + strlen("\\uD800")) return false;
+    const char *escape = (const char *)json.data + at;
+
+    return strncasecmp(escape, "\\ud", 3) == 0 && strchr(digits, escape[3]) != NULL;
+}
+
+/* Copies JSON with each escaped surrogate pair as UTF-8, and returns the size of the copy. */
+static size_t join_surrogates(struct bytes json, uint8_t *to)
+{
+    enum { PAIR_SIZE = 12 };
+    size_t size = 0;
+
+    for (size_t at = 0; at < json.size;) {
+        const struct bytes rest = bytes_of(json.data + at, json.size - at);
+
+        if (is_surrogate(rest, 0, "89abAB") && is_surrogate(rest, PAIR_SIZE / 2, "cdefCDEF")) {
+            size += json_string_decode(bytes_of(rest.data, PAIR_SIZE), to + size);
+            at += PAIR_SIZE;
+            continue;
+        }
+        if (rest.data[0] == '\\' && rest.size > 1) to[size++] = json.data[at++];
+        to[size++] = json.data[at++];
+    }
+    return size;
+}
+
+/* Python's JSON has a surrogate pair for each letter above U+FFFF, which YAML forbids. */
+static enum tally_err open_settings(struct bytes text, enum compare_escapes escapes,
+                                    struct config **ret_config)
+{
+    *ret_config = NULL;
+    if (escapes == COMPARE_ESCAPE_NON_ASCII || !is_json(text))
+        return config_open_text("", text, ret_config, NULL);
+    uint8_t *copy = malloc(text.size + 1);
+
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    const struct bytes joined = bytes_of(copy, join_surrogates(text, copy));
+    const enum tally_err err = config_open_text("", joined, ret_config, NULL);
+
+    free(copy);
+    return err;
+}
+
 /* *ret_values is NULL unless the text is a mapping that the parser accepts. */
-static enum tally_err parse_settings(struct bytes text, json_t **ret_values)
+static enum tally_err parse_settings(struct bytes text, enum compare_escapes escapes,
+                                     json_t **ret_values)
 {
     struct config *config = NULL;
-    enum tally_err err = config_open_text("", text, &config, NULL);
+    enum tally_err err = open_settings(text, escapes, &config);
 
     *ret_values = NULL;
     if (err == TALLY_OK && config_result(config) == TALLY_OK) {
         const struct config_yaml_node root = config_yaml_root(config);
         json_t *values = json_object();
 
-        if (root.kind == CONFIG_YAML_MAP && flatten(config, &root, "", values))
+        if (root.kind == CONFIG_YAML_MAP && flatten(config, &root, "", escapes, values))
             *ret_values = json_incref(values);
         json_decref(values);
     }
@@ -430,13 +495,14 @@ static enum tally_err parse_settings(struct bytes text, json_t **ret_values)
     return err;
 }
 
-enum tally_err compare_settings(struct bytes from, struct bytes to, struct json_t **ret_keys)
+enum tally_err compare_settings(struct bytes from, struct bytes to,
+                                enum compare_escapes escapes, struct json_t **ret_keys)
 {
     json_t *old = NULL, *new = NULL, *unused = NULL;
     const char *key = NULL;
-    enum tally_err err = parse_settings(from, &old);
+    enum tally_err err = parse_settings(from, escapes, &old);
 
-    if (err == TALLY_OK) err = parse_settings(to, &new);
+    if (err == TALLY_OK) err = parse_settings(to, escapes, &new);
     json_t *all = old == NULL ? NULL : json_copy(new);
 
     *ret_keys = all == NULL ? NULL : json_array();

@@ -304,7 +304,7 @@ static enum tally_err add_keys(struct bytes from, struct bytes to, json_t *part)
         out_set_text(part, "reason", "a file is too large to compare by key");
         return TALLY_OK;
     }
-    const enum tally_err err = compare_settings(from, to, &keys);
+    const enum tally_err err = compare_settings(from, to, COMPARE_ESCAPE_HIDDEN, &keys);
     const size_t count = json_array_size(keys);
 
     if (count == 0)

@@ -14,6 +14,7 @@
 
 #include "artifact/texts.h"
 #include "base/count.h"
+#include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
@@ -792,6 +793,20 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
                  out_text_in(inputs, "reason"));
 }
 
+/* Returns the size in bytes of the first VALUE_MAX characters. */
+static int shown_size(const char *text)
+{
+    struct bytes rest = text_bytes(text);
+
+    for (size_t i = 0; i < VALUE_MAX && rest.size > 0; i++) (void)inert_take(&rest);
+    return (int)(strlen(text) - rest.size);
+}
+
+static bool is_shortened(const char *text)
+{
+    return text[shown_size(text)] != '\0';
+}
+
 static void print_settings(struct output *output, const json_t *part)
 {
     out_line(output, "", "the hyper-parameters differ%s%s",
@@ -799,11 +814,10 @@ static void print_settings(struct output *output, const json_t *part)
     JSON_EACH (json_object_get(part, "keys"), key) {
         const char *name = out_text_in(key, "key"), *from = value_in(key, "from", "(absent)"),
                    *to = value_in(key, "to", "(absent)");
-        const bool cut =
-            strlen(name) > VALUE_MAX || strlen(from) > VALUE_MAX || strlen(to) > VALUE_MAX;
+        const bool cut = is_shortened(name) || is_shortened(from) || is_shortened(to);
 
-        out_line(output, "", "  %.*s: %.*s -> %.*s%s", VALUE_MAX, name, VALUE_MAX, from,
-                 VALUE_MAX, to, cut ? " (shortened; see --json)" : "");
+        out_line(output, "", "  %.*s: %.*s -> %.*s%s", shown_size(name), name, shown_size(from),
+                 from, shown_size(to), to, cut ? " (shortened; see --json)" : "");
     }
     if (out_number_in(part, "keys_omitted") > 0)
         out_line(output, "", "  %lld more keys differ", out_number_in(part, "keys_omitted"));

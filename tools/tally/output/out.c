@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
+#include "base/text/visible.h"
 #include "crypto/pubkey.h"
 #include "crypto/x509/issuer.h"
 #include "formats/event/event.h"
@@ -82,20 +83,31 @@ void out_line(struct output *output, const char *label, const char *format, ...)
     (void)fprintf(output->out, "%s\n", text);
 }
 
+static size_t columns_of(const json_t *cell)
+{
+    return visible_columns(bytes_of(json_string_value(cell), json_string_length(cell)));
+}
+
+static void put_cell(struct text *text, const json_t *cell, size_t width)
+{
+    const size_t padding = width - (size_t)min_u64(width, columns_of(cell));
+
+    text_put(text, "%s%*s", json_string_value(cell), (int)padding, "");
+}
+
 void out_table(struct output *output, const char *label, struct json_t *rows)
 {
     size_t widths[LINE_SIZE / 2] = {0}; /* a line has no room for more columns */
 
     JSON_EACH (rows, row)
         for (size_t i = 0; i + 1 < min_u64(json_array_size(row), COUNT(widths)); i++)
-            widths[i] =
-                (size_t)max_u64(widths[i], json_string_length(json_array_get(row, i)) + 2);
+            widths[i] = (size_t)max_u64(widths[i], columns_of(json_array_get(row, i)) + 2);
     JSON_EACH (rows, row) {
         char line[LINE_SIZE] = "";
         struct text text = text_begin(line, sizeof line);
 
         for (size_t i = 0; i < min_u64(json_array_size(row), COUNT(widths)); i++)
-            text_put(&text, "%-*s", (int)widths[i], json_string_value(json_array_get(row, i)));
+            put_cell(&text, json_array_get(row, i), widths[i]);
         out_line(output, row_at == 0 || label == NULL ? label : "", "%s",
                  json_is_string(row) ? json_string_value(row) : line);
     }

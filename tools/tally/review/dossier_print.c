@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "base/text/text.h"
+#include "compare/letters.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "review/subject_state.h"
@@ -253,7 +254,7 @@ static void put_metrics(struct text *text, const struct dossier_result *result)
     for (size_t i = 0; i < result->metrics_count; i++) {
         const struct dossier_metric *metric = &result->metrics[i];
 
-        text_put(text, "; %s %s", metric->name, DOSSIER_DECIMAL(metric->value));
+        text_put(text, "; %s %s", LETTERS(metric->name), DOSSIER_DECIMAL(metric->value));
     }
 }
 
@@ -276,7 +277,7 @@ static void print_result(struct output *output, const char *label,
     if (result->samples > 0)
         out_line(output, "", "samples: %llu", (unsigned long long)result->samples);
     if (result->measured_model != NULL)
-        out_line(output, "", "measured model: %s", result->measured_model);
+        out_line(output, "", "measured model: %s", LETTERS(result->measured_model));
     if (result->note != NULL) out_line(output, "", "%s", result->note);
     dossier_print_documents(output, CONTINUED, &result->documents);
 }

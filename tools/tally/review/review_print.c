@@ -8,6 +8,7 @@
 
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "compare/letters.h"
 #include "crypto/hash.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"
@@ -225,10 +226,11 @@ static const char *outcome_text(const struct tally_metric *metric)
 
 static json_t *name_cell(const struct tally_metric *metric)
 {
-    if (strcmp(metric->threshold, "max_gap") == 0)
-        return json_sprintf("%s (gap)", metric->name);
-    if (metric->group[0] != '\0') return json_sprintf("%s (%s)", metric->name, metric->group);
-    return json_string(metric->name);
+    const char *name = LETTERS(metric->name), *group = LETTERS(metric->group);
+
+    if (strcmp(metric->threshold, "max_gap") == 0) return json_sprintf("%s (gap)", name);
+    if (group[0] != '\0') return json_sprintf("%s (%s)", name, group);
+    return json_string(name);
 }
 
 /* Returns a text such as "at least 0.9: met". */

@@ -269,6 +269,8 @@ void page_count(FILE *to, uint64_t number);                    /* "35,278" */
 void page_amount(FILE *to, uint64_t number, const char *unit); /* "35,278 bytes" */
 /* Write value * 10^exponent exactly, as a power of ten only if it is very large or small. */
 void page_decimal(FILE *to, int64_t value, int64_t exponent);
+/* Write "auc for sex=female". The group may be empty. Both are decoded from edition 5 on. */
+void page_metric_name(struct page *page, const char *name, const char *group);
 /* Write a field of the payload or the envelope with its label; `value` is its event JSON. */
 void page_field(struct page *page, enum event_type type, const char *name,
                 const struct json_t *value);

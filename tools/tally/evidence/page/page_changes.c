@@ -363,6 +363,8 @@ static void put_settings(struct page *page, const struct training *old,
                *new_state = read_settings(page, new, &after);
     const char *reason =
         "a file is not plain JSON or YAML with unique keys, so no keys are compared";
+    const enum compare_escapes escapes =
+        page->pack->edition >= 5 ? COMPARE_ESCAPE_HIDDEN : COMPARE_ESCAPE_NON_ASCII;
     json_t *keys = NULL;
 
     if (old_state != NULL || new_state != NULL)
@@ -373,7 +375,8 @@ static void put_settings(struct page *page, const struct training *old,
     else if (max_u64(before.size, after.size) > COMPARE_SETTINGS_SIZE_MAX)
         reason = "a file is too large to compare by key";
     else if (compare_settings(bytes_of(before.data, (size_t)before.size),
-                              bytes_of(after.data, (size_t)after.size), &keys) != TALLY_OK)
+                              bytes_of(after.data, (size_t)after.size), escapes,
+                              &keys) != TALLY_OK)
         page->err = TALLY_E_NO_MEMORY;
     const size_t count = json_array_size(keys);
 

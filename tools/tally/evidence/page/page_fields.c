@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "compare/letters.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_fields.h"
@@ -185,15 +186,20 @@ static void put_decimal(FILE *to, const json_t *decimal)
     page_decimal(to, out_number_in(decimal, "value"), out_number_in(decimal, "exponent"));
 }
 
-/* "auc for sex=female: 0.93" */
-static void put_metric(FILE *to, const json_t *metric)
+void page_metric_name(struct page *page, const char *name, const char *group)
 {
-    const char *group = out_text_or_null(metric, "group");
+    const bool decodes = page->pack->edition >= 5;
 
-    html_word(to, out_text_or_null(metric, "name"));
-    if (group != NULL) html_between(to, " for ", group, "");
-    (void)fputs(" = ", to);
-    put_decimal(to, json_object_get(metric, "value"));
+    html_word(page->to, decodes ? LETTERS(name) : name);
+    if (group[0] != '\0') html_between(page->to, " for ", decodes ? LETTERS(group) : group, "");
+}
+
+/* "auc for sex=female: 0.93" */
+static void put_metric(struct page *page, const json_t *metric)
+{
+    page_metric_name(page, out_text_in(metric, "name"), out_text_in(metric, "group"));
+    (void)fputs(" = ", page->to);
+    put_decimal(page->to, json_object_get(metric, "value"));
 }
 
 static void put_value(struct page *page, const struct event_message *message,
@@ -209,7 +215,7 @@ static void put_part(struct page *page, const struct event_field *row, const jso
         return;
     }
     if (row->part == &event_part_metric) {
-        put_metric(page->to, object);
+        put_metric(page, object);
         return;
     }
     (void)fputc('(', page->to);

@@ -396,11 +396,11 @@ static void put_threshold(struct page *page, const struct gate *gate,
     put_origin(page, gate);
 }
 
-static void begin_row(FILE *to, const char *name, const char *group)
+static void begin_row(struct page *page, const char *name, const char *group)
 {
-    html_between(to, "<tr><td>", name, "");
-    if (group[0] != '\0') html_between(to, " for ", group, "");
-    (void)fputs("</td><td>", to);
+    page_put(page, "<tr><td>");
+    page_metric_name(page, name, group);
+    page_put(page, "</td><td>");
 }
 
 static void put_metric(struct results *results, const struct event *event,
@@ -409,7 +409,7 @@ static void put_metric(struct results *results, const struct event *event,
     struct page *page = results->page;
     bool limited = false;
 
-    begin_row(page->to, metric->name, metric->group);
+    begin_row(page, metric->name, metric->group);
     page_decimal(page->to, metric->value.value, metric->value.exponent);
     page_put(page, "</td><td>");
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
@@ -437,7 +437,7 @@ static void put_lacking(struct results *results, const struct event *event,
         for (uint32_t k = 0; k < event->metrics.count; k++)
             found |= limits(page, event, threshold, &event->metrics.items[k]);
         if (found) continue;
-        begin_row(page->to, threshold->name, threshold->group);
+        begin_row(page, threshold->name, threshold->group);
         if (threshold->kind == THRESHOLD_MIN_SAMPLES && event->metrics.samples != 0)
             page_decimal(page->to, (int64_t)event->metrics.samples, 0);
         else
@@ -503,8 +503,11 @@ static void put_result(struct results *results, const struct page_event *entry)
     page_mark(page, entry->index);
     if (event->metrics.samples != 0)
         page_put(page, " Samples: %llu.", (unsigned long long)event->metrics.samples);
-    if (text_or_null(event->measured_model) != NULL)
-        html_between(page->to, " Measured model: ", event->measured_model, ".");
+    if (text_or_null(event->measured_model) != NULL) {
+        page_put(page, " Measured model: ");
+        page_metric_name(page, event->measured_model, "");
+        page_put(page, ".");
+    }
     if (entry->retracted) page_put(page, " <b class=denied>This result was retracted.</b>");
     if (strcmp(event->subject, page->pack->question.subject) != 0)
         page_put(page, " It was recorded for another version.");
