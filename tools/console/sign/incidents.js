@@ -5,10 +5,22 @@ import { incidentBox } from './incident-box.js';
 import { subjectName } from '../ui/names.js';
 import { ANY_FILE } from './offer.js';
 import { reportField } from './report.js';
+import { h } from '../ui/ui.js';
+
+/** The field for the time of an incident. Its value is in UTC, whatever the browser's time zone is. */
+function occurredBox() {
+  const input = h.input({ id: 'occurred', type: 'datetime-local', min: '2000-01-01T00:00' });
+  input.addEventListener('input', () => {
+    const now = new Date().toISOString().slice(0, 16).replace('T', ' ');
+    const isFuture = input.valueAsNumber > Date.now();
+    input.setCustomValidity(isFuture ? `This time is in the future. Give it in UTC, in which it is now ${now}.` : '');
+  });
+  return input;
+}
 
 /** @param {string} about */
 function open(about) {
-  const [id, comment] = [incidentBox(true), commentBox('reason')];
+  const [id, time, comment] = [incidentBox(true), occurredBox(), commentBox('reason')];
   const command = commandOf('incident open', `--incident=ID --severity=SEVERITY --kind=KIND --about=${about}`);
   return decide(`Open an incident about ${subjectName(about)}`, command, async (steps) => {
     const [severity, kind] = [enumSelection('severity', 'Severity'), enumSelection('kind', 'IncidentKind')];
@@ -17,12 +29,17 @@ function open(about) {
       labelled('New incident id, such as inc-2026-0042', id),
       labelled('Severity', severity),
       labelled('Kind', kind),
+      labelled('When did it occur, in UTC? (optional)', time),
+      about.startsWith('endpoint/') &&
+        h.p({ class: 'note' }, 'Without a time, the incident affects what this endpoint serves now.'),
       labelled('What happened? (optional)', comment),
     );
+    const occurred = time.value ? `${time.value}Z` : undefined;
+    const payload = { severity: severity.value, kind: kind.value, about, occurred_ms: occurred && Date.parse(occurred) };
     const intent = {
       command: 'incident-open',
-      options: { severity: optionWord(severity.value), kind: optionWord(kind.value), about },
-      fields: { subject: `incident/${id.value}`, incident_opened: { severity: severity.value, kind: kind.value, about } },
+      options: { severity: optionWord(severity.value), kind: optionWord(kind.value), about, occurred },
+      fields: { subject: `incident/${id.value}`, incident_opened: payload },
       meaning: 'MEANING_AUTHOR',
     };
     return { intent, comment: comment.value };

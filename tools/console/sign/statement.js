@@ -36,8 +36,9 @@ const ACTS = {
     `record that consent is withdrawn for ${scope === 'CONSENT_SCOPE_ALL' ? 'all' : 'part'} of the data set ${name}` +
     `${count ? ` (${counted(count, 'data record')})` : ''}, with effect from ${timeText(from)}`,
   incident_closed: (name, { resolution = '' }) => `close the incident ${name} with the resolution "${word(resolution)}"`,
-  incident_opened: (name, { severity = '', kind = '', about }) =>
-    `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with the severity "${word(severity)}"`,
+  incident_opened: (name, { severity = '', kind = '', about, occurred_ms: occurred }) =>
+    `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with the severity "${word(severity)}"` +
+    (occurred ? `, which occurred at ${timeText(occurred)}` : ''),
   key_enrolled: (name) => `enrol a new key for ${name}`,
   principal_suspended: (name, payload) => `suspend ${name} ${grounds(payload)}`,
   recipe_approved: (name) => `approve the recipe ${name}`,
