@@ -58,7 +58,7 @@ def download(browser, selector):
 def enrol(browser):
     browser.load(tally(f"key invite --principal=officer {URL}").out.strip())
     browser.click("#use-local")
-    browser.shows("Using the trust file")
+    browser.wait("document.getElementById('marks')")
     browser.click("#create")
     browser.shows("Your passkey is created")
     path = download(browser, ".enrol-steps button")

@@ -122,7 +122,7 @@ def read_ledger(browser, url):
     browser.complaints.clear()
     browser.requests.clear()
     browser.ask("document.getElementById('use-local').click()")
-    browser.wait("document.body.innerText.includes('Using the trust file')")
+    browser.wait("document.getElementById('marks')")
     browser.ask("location.hash = '#/ledger'")
     browser.wait("document.querySelector('main .mark.proven')")
     check(not browser.complaints, f"the browser complains: {browser.complaints}")

@@ -6,6 +6,7 @@ import { h } from './ui/dom.js';
 import { comparePage } from './pages/compare.js';
 import { enrolPage } from './pages/enrol.js';
 import { me } from './sign/identity.js';
+import { incidentListPage } from './pages/incident-list.js';
 import { inventoryPage } from './pages/inventory.js';
 import { ledgerPage, recordPage } from './pages/ledger.js';
 import { livePage } from './pages/live.js';
@@ -27,6 +28,7 @@ const pages = {
   review: reviewPage,
   live: livePage,
   inventory: inventoryPage,
+  incidents: incidentListPage,
   models: (name = '') => inventoryPage(`name=${name}`), // the address in earlier releases
   model: modelPage,
   compare: comparePage,
@@ -50,8 +52,11 @@ const PARENTS = new Map([
   ['event', 'ledger'],
   ['subject', 'ledger'],
 ]);
-const above = (name, [first = '']) =>
-  name === 'subject' && /^(model|base|dataset|code)/.test(first) ? 'inventory' : (PARENTS.get(name) ?? name);
+function above(name, [first = '']) {
+  if (name === 'subject' && /^(model|base|dataset|code)/.test(first)) return 'inventory';
+  if (name === 'subject' && first.startsWith('incident')) return 'incidents';
+  return PARENTS.get(name) ?? name;
+}
 
 const at = (id) => document.getElementById(id);
 

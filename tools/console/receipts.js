@@ -174,23 +174,34 @@ export const checkGrown = () => checkSeen({ types, check, local: localStorage.ge
 
 // ---- marks ----
 
-const counts = { proven: 0, bad: 0, listeners: new Set() };
+let outcomes = new Map(); // of the present page's records: 'proven', 'unproven' or 'bad'
+let marksChanged = () => {};
 
 export function watchMarks(listener) {
-  counts.listeners.add(listener);
+  marksChanged = listener;
 }
-
-let provenHere = new Set(); // the indexes that the marks of the present page have verified
 
 export function forgetMarks() {
-  provenHere = new Set();
-  counts.proven = counts.bad = 0;
-  for (const listener of counts.listeners) listener(counts);
+  outcomes = new Map();
+  marksChanged();
 }
 
-function count(kind) {
-  counts[kind]++;
-  for (const listener of counts.listeners) listener(counts);
+// The number of the present page's records with each outcome.
+export function markCounts() {
+  const counts = { proven: 0, unproven: 0, bad: 0 };
+  for (const outcome of outcomes.values()) counts[outcome]++;
+  return counts;
+}
+
+// Returns a function that counts the outcome of a record for the present page. A failure is final, and counts even if
+// the reader has gone to another page.
+export function markCounter() {
+  const own = outcomes;
+  return (record, outcome) => {
+    const page = outcome === 'bad' ? outcomes : own;
+    if (page.get(String(record)) !== 'bad') page.set(String(record), outcome);
+    marksChanged();
+  };
 }
 
 // Does a node's JSON say what the record says? Numbers above 2^53 lose digits in JSON.
@@ -265,7 +276,7 @@ export function whenSeen(element, run) {
 }
 
 // A link to the proof of a record, {index} or {event: HASH}. `said`: what the page shows of it, as difference() takes
-// it. The line above the page (ui/trust.js) states the outcome once, so the link states only one that differs from it.
+// it. The badge above the page (ui/trust.js) states the outcome once, so the link states only one that differs from it.
 export function mark(key, said = {}) {
   const link = h.a({ class: 'mark', href: key.event ? `#/event/${key.event}` : `#/record/${key.index}` });
   const set = (kind, text, title) => {
@@ -277,23 +288,23 @@ export function mark(key, said = {}) {
     set('said', 'record', 'Choose a trust file to verify this record.');
     return link;
   }
-  const proven = provenHere;
+  const count = markCounter();
   set('checking', 'verifying', 'Your browser is verifying the receipt.');
   return whenSeen(link, async () => {
     try {
       const result = await receiptOf(key);
       const wrong = difference(result, said);
       if (wrong !== null) throw new Refused('MISMATCH', wrong);
+      count(result.index, result.checkpoint.unwitnessed ? 'unproven' : 'proven');
       if (result.checkpoint.unwitnessed) return set('said', 'not yet witnessed', UNWITNESSED);
       set('proven', 'proof', `Your browser verified the signatures on record ${result.index} and on its checkpoint.`);
-      if (proven === provenHere && !proven.has(result.index)) count('proven');
-      proven.add(result.index);
     } catch (error) {
       if (error instanceof Refused && error.kind !== 'STALE') {
         set('bad', 'verification failed', error.message);
-        count('bad');
+        count(key.event ?? key.index, 'bad');
       } else {
         set('said', 'unverified', error.message);
+        count(key.event ?? key.index, 'unproven');
       }
     }
   });

@@ -64,6 +64,15 @@ def become(person, principal):
     person.browser.ask(f"localStorage.setItem('tally.me', '{principal}')")
 
 
+def set_time(person, value):
+    """Fill in when the incident occurred, and return whether the form accepts that."""
+    return person.browser.ask(f"""[document.getElementById('occurred')].every((input) => {{
+        input.value = '{value}';
+        input.dispatchEvent(new Event('input'));
+        return input.checkValidity();
+    }})""")
+
+
 def sign(person, button, *texts, second=False, **form):
     """Press a button of the open page, fill in its form, read the statement and sign."""
     person.click(button)
@@ -73,6 +82,9 @@ def sign(person, button, *texts, second=False, **form):
             person.browser.choose(name, value + ".txt")
         elif name in {"reason", "incident"}:
             person.type("#" + name, value)
+        elif name == "occurred":
+            check(not set_time(person, "2999-01-01T00:00"), "a time in the future is accepted")
+            check(set_time(person, value), "a time in the past is refused")
         else:
             person.select("#" + name, value)
     person.click("#continue")
@@ -101,7 +113,11 @@ def look(person, name):
 def open_and_contain(person):
     person.visit("subject/dataset%2Floans", "[data-action=open-incident]")
     form = {"incident": "INC-2026-0042", "severity": "high", "kind": "privacy", "reason": DESCRIPTION}
-    sign(person, "[data-action=open-incident]", "open the incident inc-2026-0042", **form)
+    person.browser.call("Emulation.setTimezoneOverride", timezoneId="Asia/Tokyo")
+    texts = "open the incident inc-2026-0042", "occurred at 2024-03-01 12:30:00 UTC"
+    sign(person, "[data-action=open-incident]", *texts, occurred="2024-03-01T12:30", **form)
+    person.visit("incidents", "#incident-list .mark.proven")
+    person.browser.shows("inc-2026-0042", "2024-03-01 12:30", within="#incident-list")
     person.visit(PAGE, "[data-version='model/scorer/version/0']")
     person.browser.shows(DESCRIPTION, within="#description")
     order = person.browser.ask("[...document.querySelectorAll('[data-version]')].map((row) => row.dataset.version)")
@@ -272,7 +288,7 @@ def main():
                 record(f"role grant --key=alice --with=bob --principal={name} --role={role}")
         person.load(URL, "#trust-box *")
         browser.choose("trust", os.environ["TALLY_TRUST"])
-        browser.shows("Using the trust file", within="#trust-box")
+        browser.wait("document.getElementById('marks')")
         open_and_contain(person)
         an_unnamed_report_is_refused(person)
         release(person, SERVING, "weights", "release scorer 2")

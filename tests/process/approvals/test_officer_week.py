@@ -167,7 +167,7 @@ def main():
         record("register --key=alice --model=scorer --version=1 --base=base/tiny-llama --trained-on=loans adapter")
         person.load(URL, "#trust-box *")
         browser.choose("trust", os.environ["TALLY_TRUST"])
-        browser.shows("Using the trust file", within="#trust-box")
+        browser.wait("document.getElementById('marks')")
         assess_approve_and_promote(person)
         handle_an_incident(person)
         renew(person)

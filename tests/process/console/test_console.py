@@ -404,6 +404,7 @@ def later_visit(reader: Reader, cluster: Cluster) -> None:
     cluster.wait()
     browser = reader.browser
     reader.reload()
+    browser.click("#marks")
     browser.wait("document.body?.innerText.includes('No record that existed at the start of a visit')")
     browser.ask("const seen = JSON.parse(localStorage['tally.seen']); seen.root = [...seen.root].reverse().join(''); "
                 "localStorage['tally.seen'] = JSON.stringify(seen)")

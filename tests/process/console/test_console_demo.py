@@ -206,7 +206,7 @@ def verified_once(browser):
 
 
 def one_name(browser):
-    for page, selector in (("model/credit-scorer", "h1"), ("inventory", "[data-model=credit-scorer] h2"),
+    for page, selector in (("model/credit-scorer", "h1"), ("inventory", "[data-model=credit-scorer] th"),
                            ("model/credit-scorer/version/2", "h1"), ("review/credit-scorer/5/production", "h1")):
         browser.ask(f"location.hash = '#/{page}'")
         browser.wait(f"document.body.dataset.page === '#/{page}'")

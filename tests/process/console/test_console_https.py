@@ -175,7 +175,7 @@ def page(site: Site, cluster: Cluster) -> None:
         browser.wait("document.getElementById('use-local')")
         check(browser.ask("location.href") == site.url, "the link stays in the address")
         browser.ask("document.getElementById('use-local').click()")
-        browser.wait("document.body?.innerText.includes('Using the trust file')")
+        browser.wait("document.getElementById('marks')")
         check(not browser.complaints, "the browser complains: %s" % browser.complaints)
 
 

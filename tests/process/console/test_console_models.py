@@ -150,13 +150,22 @@ def inventory(pages):
         return browser.ask("[...document.querySelectorAll('.entry')].map((one) => one.dataset.model)")
 
     facts = HTML.format("title"), HTML.format("use"), "in production since", NAME, "(mit)", "(cc-by-4.0)", "Quality"
-    check(listed("inventory", *facts, "unverified") == ["scorer", "scorer-b"], "a model is missing")
+    totals = ["2", "1", "0", "1", "2"]
+    check(listed("inventory", "Version 2 at north", "unverified") == ["scorer", "scorer-b"], "a model is missing")
+    check(pages.texts(".totals b") == totals, f"the totals are {pages.texts('.totals b')}")
+    check(not pages.texts(".model-details:not([hidden])"), "details are unfolded from the start")
+    browser.click("[data-model=scorer] .unfold")
+    pages.settle(*facts)
     check("1 open incident" in pages.texts("[data-model=scorer-b].flagged-warning .badge"), "an incident has no flag")
     states = pages.texts(".entry .state > .badge")
     check(states == ["Approved", "Approved \u00b7 rolled back", "Approved"], f"states: {states}")
     with browser.spoilt("/v1/inventory", lambda body: body.replace(b'"may_run":true', b'"may_run":false')):
         pages.open("inventory/show=serving")
         check(pages.texts(".entry tr.danger .badge") == ["Must not run"], "a no that serves does not stand out")
+        check(pages.texts(".model-row .badge.solid") == ["Must not run"], "only the details show a no")
+    with pages.failing("attention=true", "E_QUORUM", "no node answers"):
+        pages.open("inventory/show=idle")
+        check(pages.texts(".totals b") == [*totals[:-1], "Unknown"], "a failed count looks like a number")
     pages.open("inventory/on=2020-01-01", "at the end of 2020-01-01", "had no model")
     check(listed("models/r-b") == listed("inventory/show=incidents") == ["scorer-b"], "the filter keeps another model")
     check(listed("inventory/owner=tester", "No model matches") == [], "the owner is ignored")
@@ -171,9 +180,10 @@ def inventory(pages):
     check({row["model"] for row in rows} == {"model/scorer"}, f"the CSV file ignores the filter: {rows}")
     with pages.fetching("v1/inventory", "real(url.replace(/limit=\\d+/, 'limit=1'))"):
         check(listed("inventory", "Showing the first 1 of 2") == ["scorer"], "the first page")
+        check(pages.texts(".totals b") == totals, "the totals cover only one page")
         whole = json.loads(pages.download("json"))
         check((len(whole["items"]), whole["next"]) == (2, None), "the JSON file has only one page")
-        browser.click("#inventory .paged button:not(table + button)")
+        browser.click("#inventory .paged > .row button")
         browser.wait("document.activeElement.textContent === 'scorer-b'")
     with pages.failing("v1/inventory", "E_BUSY", "the server has done 25 of 100 records; try again shortly"):
         browser.ask("location.hash = '#/inventory/tier=high'")
@@ -181,6 +191,45 @@ def inventory(pages):
         browser.click(".meanwhile summary")
         browser.shows("scorer-b", within=".meanwhile")
     pages.settle("1 model matches")
+
+
+def incident_list(pages):
+    expected = {
+        "": ["other", "slow"],
+        "/show=open": ["other"],
+        "/show=closed": ["slow"],
+        "/name=NORTH": ["slow"],
+        "/kind=harm": ["other"],
+        "/severity=high": [],
+    }
+    for address, names in expected.items():
+        pages.open("incidents" + address)
+        check(pages.texts("#incident-list tbody th a") == names, f"#/incidents{address} does not list {names}")
+    pages.open("incidents/show=nothing", "unknown filter")
+    with pages.failing("api/log", "E_QUORUM", "no node answers"):
+        pages.open("incidents/show=open", "could not be loaded")
+
+
+def badge(pages):
+    """The badge counts what this browser verified for the page, and folds no failure away."""
+    browser = pages.browser
+
+    def says(page, tone, label):
+        pages.open(page)
+        browser.shows(label, within=f"#trust-box details:not([open]) .badge.{tone}")
+
+    says("incidents", "success", "3 records verified")
+    says("inventory", "neutral", "As the server reports it")
+    says("record/1", "success", "1 record verified")
+    browser.ask("import('./receipts.js').then(({ useTrust }) => useTrust('local'))")  # it forgets the receipts
+    with pages.failing("api/receipt", "E_QUORUM", "no node answers"):
+        says("incidents", "warning", "3 of 3 records unverified")
+    with browser.spoilt("/api/log", lambda body: body.replace(b"SEVERITY_LOW", b"SEVERITY_HIGH")):
+        browser.ask("location.hash = '#/incidents/show=closed'")
+        browser.shows("1 of 2 records failed verification", "Do not decide anything", within="#trust-box")
+    says("incidents", "danger", "Verification failed")
+    browser.click("#failure button")
+    says("incidents", "success", "3 records verified")
 
 
 def used_by(pages):
@@ -281,7 +330,7 @@ def purpose_after_compromise(pages, ledger):
     key = ledger.keys / "officer.pub"
     ledger.record("admin admin2", "key revoke", principal="officer", public_key=key, compromised_since=str(index))
     ledger.publish()
-    pages.open("inventory", HTML.format("use"))
+    pages.open("inventory/show=serving", HTML.format("use"))
     pages.open("model/scorer", HTML.format("use"), f"The purpose in record {index} is ignored")
     check("Forged use" not in pages.texts("main")[0], "the page shows a purpose from a compromised key")
 
@@ -465,7 +514,9 @@ def main():
                 browser.call("Page.navigate", url=url + "#/model/scorer")
                 browser.click("#use-local")
                 browser.wait("document.querySelector('main .mark.proven')")
-                for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
+                for part in inventory, incident_list, badge:
+                    part(Pages(browser))
+                for part in used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
                 incidents(ledger, url)
                 indirect_incidents(Pages(browser))

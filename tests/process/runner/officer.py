@@ -72,7 +72,7 @@ class BrowsingOfficer(Officer):
         self.browser.ask("""[...document.querySelectorAll('#trust-box button')]
             .find((one) => one.textContent === 'stop using it')?.click()""")
         self.browser.choose("trust", "ledger.trust")
-        self.browser.shows("Using the trust file", within="#trust-box")
+        self.browser.wait("document.getElementById('marks')")
 
     def approve(self, version: str, reason: str) -> None:
         """Follow "Vote on a request" in guides/console.md."""

@@ -135,12 +135,15 @@ def recovery(histories, trust, browser):
 def notice(browser):
     browser.look(1200, 700)
     browser.load(URL + "?again")
-    browser.shows("This ledger was recovered.", "were lost", "your first visit after the recovery")
+    browser.shows("This ledger was recovered.", "were lost")
+    browser.click("#marks")
+    browser.shows("your first visit after the recovery")
     check(not browser.ask("document.getElementById('failure').textContent"), "a recovery raises the alarm")
     if len(sys.argv) > 1:
         browser.picture(sys.argv[1])
     browser.click("#recovery button")
     browser.load(URL)
+    browser.click("#marks")
     browser.shows("No record that existed at the start of a visit")
     check(not browser.ask("document.getElementById('recovery').textContent"), "the notice cannot be dismissed")
 

@@ -53,30 +53,37 @@ function deadlineOf({ what: kind, subject, environment, due_ms: due }) {
   return { due, what, effect, subject, environment, address };
 }
 
-const SEVERITIES = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH', 'SEVERITY_MEDIUM', 'SEVERITY_LOW'];
+export const SEVERITIES = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH', 'SEVERITY_MEDIUM', 'SEVERITY_LOW'];
 
 /**
- * Returns the open incidents, most severe first: the record that opened each, and its newest severity and status.
- * @param {Json[]} rows The allowed records about incidents, newest first.
+ * @typedef {object} Incident
+ * @property {Json} row The record that opened it.
+ * @property {string} severity The newest one.
+ * @property {string} [status] The newest one.
+ * @property {Json} [update] The record of its newest update.
+ * @property {Json} [closed] The record that closed it.
  */
-export function openIncidents(rows) {
-  /** @type {Map<string, {row: Json, severity: string, status?: string, update?: Json}>} */
-  const open = new Map();
+
+/** Returns the incidents, oldest first. @param {Json[]} rows The allowed records about incidents, newest first. */
+export function allIncidents(rows) {
+  /** @type {Map<string, Incident>} */
+  const all = new Map();
   for (const row of [...rows].reverse()) {
     const { severity, status: state } = row.payload;
-    const known = open.get(row.subject);
-    if (row.type === 'incident.opened') open.set(row.subject, { row, severity });
-    if (row.type === 'incident.closed') open.delete(row.subject);
+    const known = all.get(row.subject);
+    if (row.type === 'incident.opened') all.set(row.subject, { row, severity });
+    if (row.type === 'incident.closed' && known) known.closed = row;
     if (row.type === 'incident.updated' && known)
-      open.set(row.subject, {
-        ...known,
-        severity: severity ?? known.severity,
-        status: state ?? known.status,
-        update: row,
-      });
+      Object.assign(known, { severity: severity ?? known.severity, status: state ?? known.status, update: row });
   }
-  return [...open.values()].sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+  return [...all.values()];
 }
+
+/** Returns the open incidents, most severe first. @param {Json[]} rows As for allIncidents(). */
+export const openIncidents = (rows) =>
+  allIncidents(rows)
+    .filter(({ closed }) => !closed)
+    .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 
 /** @param {string} subject */
 const allowedRecords = async (subject) => (await every({ subject })).filter((row) => row.allowed);

@@ -175,7 +175,7 @@ export async function incidentPage(subject, rows, serving, completeness) {
     rowMark(closed ?? rated),
   ];
   return [
-    pageHeader(id, { subtitle: 'Incident', badges, actions: !closed && incidentButtons(subject, severity) }),
+    pageHeader(id, { breadcrumbs: [['Incidents', '#/incidents']], badges, actions: !closed && incidentButtons(subject, severity) }),
     later(waitingCard(incident)),
     descriptionCard(incident),
     versionsCard(incident, serving),

@@ -1,11 +1,11 @@
-// One model of the inventory: what it is, what needs attention, and a row for each use of a version.
+// The details of one model of the inventory: what it is, its open incidents, and a row for each use of a version.
 import { longTable } from '../ui/dom.js';
 import { inert } from '../ui/inert.js';
-import { personLink, prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
+import { personLink, prose, rootLink, subjectLink } from '../ui/names.js';
 import { versionLink } from './sentences.js';
 import { servedPlace } from './serving.js';
-import { stateBadge } from '../ui/state.js';
-import { badge, capitalised, card, dataRow, h, riskBadge } from '../ui/ui.js';
+import { versionState } from '../ui/state.js';
+import { badge, capitalised, card, dataRow, h } from '../ui/ui.js';
 import { counted } from '../ui/words.js';
 
 /** @typedef {any} Json A part of a response of GET /v1/inventory. */
@@ -40,13 +40,13 @@ const folded = (lines) =>
       ];
 
 /** The days for which a yes still holds, if they are few; otherwise 0. @param {Json} use @param {number} now */
-function daysLeft({ may_run: yes, valid_until: end }, now) {
+export function daysLeft({ may_run: yes, valid_until: end }, now) {
   const days = yes && end ? Math.max(1, Math.ceil((Date.parse(end) - now) / DAY_MS)) : 0;
   return days <= SOON_DAYS ? days : 0;
 }
 
 /** @param {string} text @param {number} days */
-const endBadge = (text, days) => badge('warning', `${text} within ${counted(days, 'day')}`, { icon: 'clock' });
+export const endBadge = (text, days) => badge('warning', `${text} within ${counted(days, 'day')}`, { icon: 'clock' });
 
 /** @param {Json} use */
 const versionCell = (use) => [
@@ -56,16 +56,22 @@ const versionCell = (use) => [
     : note(use.environment ? `For ${use.environment}, but not serving there` : 'Newest version'),
 ];
 
-const DIFFERS = 'Endpoint serves an undeployed artifact';
+export const DIFFERS = 'Endpoint serves an undeployed artifact';
+
+/** @param {Json} use It serves or is approved. */
+export function useState(use) {
+  const warnings = [...use.warnings, ...use.incidents.map(() => ({ type: 'incident' }))];
+  return versionState({ may_run: use.may_run, reason: use.reason, warnings }, use);
+}
 
 /** @param {Json} use @param {number} now */
 function stateCell(use, now) {
   if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving. Its page shows any findings.');
   const days = daysLeft(use, now);
-  const warnings = [...use.warnings, ...use.incidents.map(() => ({ type: 'incident' }))];
+  const { tone, label, variant } = useState(use);
   return h.div(
     { class: 'state' },
-    stateBadge({ may_run: use.may_run, reason: use.reason, warnings }, use),
+    badge(tone, label, { variant }),
     days > 0 && endBadge('Ends', days),
     use.may_run && use.valid_until !== use.approval_expires && use.valid_until && note('until ', day(use.valid_until)),
     use.differs && badge('danger', use.how === 'observed' ? 'Not what was deployed' : DIFFERS),
@@ -148,7 +154,7 @@ function usesTable(uses, omitted, now) {
     return dataRow(HEADINGS, cells, mustStop(use) && 'danger');
   };
   const [table, more] = longTable(HEADINGS, uses, row, USES_SHOWN);
-  table.className = 'stacked';
+  table.className = 'uses stacked';
   return [table, more, omitted > 0 && h.p(`${counted(omitted, 'more row is', 'more rows are')} only in the CSV file.`)];
 }
 
@@ -168,48 +174,22 @@ const incidentLine = ({ incident, about, severity, opened }) =>
   );
 
 /** @param {Json} item @param {number} now The time of the inventory, in milliseconds since 1970. */
-export function modelEntry(item, now) {
-  const id = item.model.replace('model/', '');
-  const described = inert(item.name ?? '');
-  /** @type {Json[]} */
-  const uses = item.uses;
-  const days = uses.map((use) => daysLeft(use, now)).filter(Boolean);
-  const differs = uses.some((use) => use.differs);
-  const tier = ['high', 'medium', 'low'].find((word) => [item, ...uses].some((one) => one.tier === word));
-  const tone = item.refused_count > 0 || differs ? 'danger' : item.attention ? 'warning' : '';
+export function modelDetails(item, now) {
+  const name = inert(item.name ?? '');
   const counts = [
     counted(item.versions_count, 'version'),
     item.older_approvals > 0 && `${counted(item.older_approvals, 'older approval')} that may not run`,
   ];
-  return h.section(
-    { class: `card entry ${tone && `flagged-${tone}`}`, 'data-model': id },
-    h.header(
-      h.div(
-        { class: 'row' },
-        h.h2(h.a({ href: subjectAddress(item.model) }, id)),
-        described && described !== id && h.span({ class: 'note' }, h.bdi(described)),
-        tier && riskBadge(tier),
-        uses.some((use) => use.data_class === 'personal') && badge('neutral', 'Personal data'),
-        item.archived && badge('neutral', 'Archived'),
-      ),
-      h.div(
-        { class: 'row concerns' },
-        item.refused_count > 0 && badge('danger', 'Serving, but must not run', { variant: 'solid' }),
-        differs && badge('danger', DIFFERS),
-        days.length > 0 && endBadge('Permission to run ends', Math.min(...days)),
-        uses.some((use) => use.monitoring_overdue) && badge('warning', 'Monitoring overdue'),
-        item.owner_missing && badge('warning', 'Owner missing'),
-        item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
-      ),
-    ),
+  return [
     h.div(
-      { class: 'about' },
-      purposeView(item.purpose),
-      h.div(h.span({ class: 'quiet' }, 'Owner '), personLink(item.owner), note(counts.filter(Boolean).join('; '))),
+      { class: 'row' },
+      name && `model/${name}` !== item.model && h.b(h.bdi(name)),
+      h.span({ class: 'quiet' }, counts.filter(Boolean).join('; ')),
     ),
+    purposeView(item.purpose),
     item.incidents.length > 0 && h.ul({ class: 'places incidents' }, item.incidents.map(incidentLine)),
-    uses.length > 0 && usesTable(uses, item.uses_omitted, now),
-  );
+    item.uses.length > 0 && usesTable(item.uses, item.uses_omitted, now),
+  ];
 }
 
 /** The artifacts that serve although they are no version of a model. @param {Json} page */

@@ -2,15 +2,17 @@
 // #/inventory/tier=high/on=2026-03-31
 import { askRoute, askRouteFile } from '../api.js';
 import { save } from '../ui/dom.js';
-import { filterControls, filterOf, filtered } from '../ui/filters.js';
-import { modelEntry, unregisteredEntry } from './inventory-details.js';
+import { filterAddress, filterControls, filterOf, filtered } from '../ui/filters.js';
+import { unregisteredEntry } from './inventory-details.js';
+import { modelTable } from './inventory-table.js';
 import { cursorList, failure, grouped, mirrored, patiently, sourceNote } from '../ui/mirrored.js';
 import { subjectLink } from '../ui/names.js';
 import { pagedList } from '../ui/paging.js';
 import { rowMark } from '../ui/records.js';
 import { environmentNames, recordPage } from './registry.js';
 import { readRollbacks } from './serving.js';
-import { button, callout, capitalised, h, pageHeader } from '../ui/ui.js';
+import { totalsBar } from '../ui/totals.js';
+import { button, callout, capitalised, card, h, pageHeader } from '../ui/ui.js';
 
 /** @typedef {import('../ui/filters.js').Filter} Filter */
 /** @typedef {any} Json A response of GET /v1/inventory. */
@@ -27,6 +29,18 @@ const VIEWS = new Map([
   ['serving', ['Serving', { serving: 'yes' }]],
   ['idle', ['Not serving', { serving: 'no' }]],
 ]);
+
+/**
+ * The choices of "Show" that have a total. `has` tells from an item whether that choice selects it.
+ * @type {{show: string, tone?: import('../ui/ui.js').Tone, has: (item: Json) => boolean}[]}
+ */
+const TOTALS = [
+  { show: '', has: () => true },
+  { show: 'serving', has: (item) => item.serving_count > 0 },
+  { show: 'refused', tone: 'danger', has: (item) => item.refused_count > 0 },
+  { show: 'incidents', tone: 'warning', has: (item) => item.incidents.length > 0 },
+  { show: 'attention', tone: 'warning', has: (item) => item.attention },
+];
 
 const today = () => new Date().toISOString().slice(0, 10);
 
@@ -79,6 +93,39 @@ async function download(filter, format, status) {
   }
 }
 
+/**
+ * The totals count the models of all pages that match the filter, whatever "Show" selects. If the first page lacks some
+ * of them, the server counts. It gets one query at a time, because each can check every approval.
+ * @param {Json} first @param {Filter} filter
+ */
+function totalsView(first, filter) {
+  /** @type {Promise<unknown>} */
+  let previous = Promise.resolve();
+  /** @param {string} show */
+  async function askTotal(show) {
+    if (!bar.isConnected) throw new Error('the filter has changed');
+    return (await askRoute('inventory', { ...parametersOf({ ...filter, show }), limit: 1 })).total;
+  }
+  /** @param {(typeof TOTALS)[number]} total @returns {number | Promise<number>} */
+  function countOf({ show, has }) {
+    if (show === filter.show) return first.total;
+    if (!filter.show && !first.next) return first.items.filter(has).length;
+    const count = previous.then(() => askTotal(show));
+    previous = count.catch(() => {}); // the bar shows the failure
+    return count;
+  }
+  const bar = totalsBar(
+    TOTALS.map((total) => ({
+      text: VIEWS.get(total.show)?.[0] ?? 'Models',
+      tone: total.tone,
+      count: countOf(total),
+      href: filterAddress('#/inventory', { ...filter, show: total.show }),
+      current: total.show === filter.show,
+    })),
+  );
+  return bar;
+}
+
 /** @param {Json} first @param {Filter} filter */
 function listView(first, filter) {
   const { on, ...others } = filter;
@@ -86,19 +133,17 @@ function listView(first, filter) {
   const models = count === 1 ? '1 model' : `${grouped(count)} models`;
   const matching = `${models} ${count === 1 ? 'matches' : 'match'}`;
   const none = narrowed ? 'No model matches the filter.' : `The ledger ${on ? 'had' : 'has'} no model.`;
-  const view = (/** @type {Json} */ item) => modelEntry(item, Date.parse(first.time));
+  const { table, toggle, entry } = modelTable(first);
+  const list = cursorList(first, (cursor) => readPage(filter, cursor), { list: table, view: entry, more: 'Show more models' });
   return [
     parametersOf(filter).on &&
       callout('info', `This is the inventory at the end of ${on} (UTC)`, h.p('Its links lead to pages of today.')),
     first.recoveries > 0 &&
       callout('warning', 'This ledger was recovered', h.p('The inventory lacks any records that were lost then.')),
-    h.div(
-      { class: 'totals' },
-      h.p({ class: 'total' }, count === 0 ? none : narrowed ? matching : models),
-      sourceNote(first),
-    ),
+    totalsView(first, filter),
     unregisteredEntry(first),
-    cursorList(first, (cursor) => readPage(filter, cursor), { list: h.div(), view, more: 'Show more models' }),
+    count === 0 ? card({}, h.p(none)) : card({ title: narrowed ? matching : models, id: 'models', aside: toggle }, list),
+    sourceNote(first),
   ];
 }
 
@@ -128,7 +173,7 @@ export function inventoryPage(...parts) {
   // The control drops an invalid date, and the page would pass off the present as that day.
   if (date.value !== given('on')) throw new Error(`'${given('on')}' in the address is not a date such as 2026-03-31`);
   const form = h.form(
-    { class: 'filters card', role: 'search', 'aria-label': 'Filter the inventory' },
+    { class: 'filters', role: 'search', 'aria-label': 'Filter the inventory' },
     h.label('Model id', input('name', { type: 'search' })),
     h.label('Show', select('show', 'All models', views)),
     h.label('Owner', personSelect('owner')),

@@ -5,7 +5,7 @@ import { UNWITNESSED } from '../verify/chain.js';
 import { h, later, save } from '../ui/dom.js';
 import { findInput, personLink, prose, subjectLink } from '../ui/names.js';
 import { showProof } from '../ui/proof.js';
-import { mark, receiptOf, trustNow } from '../receipts.js';
+import { mark, markCounter, receiptOf, trustNow } from '../receipts.js';
 import { recordList } from '../ui/records.js';
 import { reportFailure } from '../ui/trust.js';
 import { badge, button, callout, capitalised, card, dataTable, fields, pageHeader, tabs } from '../ui/ui.js';
@@ -162,7 +162,7 @@ function verified(result) {
   ];
 }
 
-async function recordContent(row) {
+async function recordContent(row, count) {
   if (!trustNow())
     return [
       callout(
@@ -179,7 +179,9 @@ async function recordContent(row) {
       ),
     ];
   try {
-    return verified(await receiptOf({ index: row.index }));
+    const result = await receiptOf({ index: row.index });
+    count(row.index, result.checkpoint.unwitnessed ? 'unproven' : 'proven');
+    return verified(result);
   } catch (error) {
     if (!(error instanceof Refused) || error.kind === 'STALE')
       return callout('warning', 'Not verified.', h.p(error.message));
@@ -190,6 +192,7 @@ async function recordContent(row) {
 
 // One record, {index} or {event: HASH}: what its receipt proves, or else what a node says.
 export async function recordPage(key) {
+  const count = markCounter();
   const [row, size] = await Promise.all([askJson('record', key).then(rowOf), ledgerSize()]);
   const neighbour = (text, index) =>
     index >= 0 && index < size && h.a({ class: 'button', href: `#/record/${index}` }, text);
@@ -198,6 +201,6 @@ export async function recordPage(key) {
       breadcrumbs: [['Ledger', '#/ledger']],
       actions: [neighbour('Previous', row.index - 1), neighbour('Next', row.index + 1)],
     }),
-    await recordContent(row),
+    await recordContent(row, count),
   ];
 }

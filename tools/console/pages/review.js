@@ -24,7 +24,7 @@ import { renewalCard } from './review-renewal.js';
 import { timeline } from './review-timeline.js';
 import { warningList } from '../ui/state.js';
 import { recoveryWarnings } from './subject.js';
-import { reportFailure } from '../ui/trust.js';
+import { failPage, reportFailure } from '../ui/trust.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
 import { artifactOf } from './version-facts.js';
 import { ago, counted, moment, word } from '../ui/words.js';
@@ -289,8 +289,10 @@ async function verify({ review, faults, misreported }, comparison, page, status)
       return tell('said', 'unverified', 'Choose a trust file to verify this page.');
     }
     const { records, time, outdated, unwitnessed, recoveries } = await verifyReview(review, verifyComparison(comparison));
-    if (misreported.length > 0)
+    if (misreported.length > 0) {
+      failPage();
       return tell('bad', 'verification failed', 'The reported metrics differ from the records.');
+    }
     if (outdated) return tell('said', 'outdated', 'The version has new records. Reload the page.');
     if (review.abridged)
       return tell('said', 'abridged', `The ${records} records that this page uses are verified. `, abridgedNote(review.version));

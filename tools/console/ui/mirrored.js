@@ -72,14 +72,16 @@ export function cursorList(first, load, { list, body = list, view, more }) {
   const [next, status] = [button(more, step), h.div({ role: 'status' })];
   let cursor = '';
   let loading = false;
+  let shown = 0;
 
   /** @param {List} page */
   function add(page) {
     const rows = page.items.map((item) => view(item));
     body.append(...rows);
+    shown += rows.length;
     cursor = page.next ?? '';
     next.hidden = !cursor;
-    const text = `Showing the first ${grouped(body.children.length)} of ${grouped(first.total)}.`;
+    const text = `Showing the first ${grouped(shown)} of ${grouped(first.total)}.`;
     status.replaceChildren(cursor ? h.p({ class: 'quiet' }, text) : '');
     return rows;
   }

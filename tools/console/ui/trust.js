@@ -1,34 +1,46 @@
-// The box above every page: the choice of a trust file, the progress of verification, and its failures.
+// The box above every page: a badge that explains itself on demand, the choice of a trust file, and failures.
 //
 // A failure is kept in the browser's storage and shown on every page until the reader dismisses it, so that a server
-// cannot make it disappear by answering correctly afterwards.
+// cannot make it disappear by answering correctly afterwards. No failure or warning is inside the part that folds.
 import { Refused } from '../verify/bytes.js';
 import {
   LOCAL,
   checkGrown,
   hasExpired,
   localTrust,
+  markCounts,
   trustNow,
   useTrust,
   watchMarks,
   watchRecoveries,
 } from '../receipts.js';
 import { dismissRecoveries, seenOf } from '../seen.js';
-import { button, callout, h } from './ui.js';
-import { ago, counted, moment } from './words.js';
+import { trustState } from './trust-badge.js';
+import { badge, button, callout, h } from './ui.js';
+import { ago, moment } from './words.js';
 
 // Consoles under different paths of one host share the browser's storage.
 const FAILURE = `tally.failure${location.pathname.replace(/\/[^/]*$/, '')}`;
 const ORIGIN_SUFFIX_SIZE = 24; // the characters of a checkpoint's origin that identify the ledger by a hash
-const REPORTED = 'States, warnings and lists are as the server reports them.';
 const HISTORY_CHANGED = 'The history of this ledger was changed.';
 
 const failureBox = h.div({ id: 'failure', role: 'alert' });
 const recoveryBox = h.div({ id: 'recovery', role: 'status' });
 const marks = h.span({ id: 'marks' });
 
+/** @type {import('./trust-badge.js').Checks['checkpoint']} */
+let checkpoint = 'checking';
+/** The address of the page with the newest failure, which a dismissal does not make correct. @type {string | null} */
+let failedPage = null;
+
 /** @returns {{title: string, text: string, page: string, time: number} | null} */
 const keptFailure = () => JSON.parse(localStorage.getItem(FAILURE) ?? 'null');
+
+function showBadge() {
+  const failed = keptFailure() !== null || failedPage === location.hash;
+  const { tone, label } = trustState({ ...markCounts(), failed, expired: hasExpired(), checkpoint });
+  marks.replaceChildren(badge(tone, label));
+}
 
 function dismiss() {
   localStorage.removeItem(FAILURE);
@@ -37,6 +49,7 @@ function dismiss() {
 
 function showFailure() {
   const failure = keptFailure();
+  showBadge();
   if (!failure) return failureBox.replaceChildren();
   failureBox.replaceChildren(
     callout(
@@ -58,6 +71,12 @@ function showFailure() {
   );
 }
 
+/** Turns the badge of this page red, for a failure that the page itself explains. */
+export function failPage() {
+  failedPage = location.hash;
+  showBadge();
+}
+
 /**
  * Reports a failed verification. The first one is kept, unless a later one shows that the history was changed.
  * @param {string} text One or more sentences.
@@ -65,19 +84,15 @@ function showFailure() {
  */
 export function reportFailure(text, title = 'Verification failed in this browser.') {
   const kept = keptFailure();
+  failPage();
   if (kept && (title !== HISTORY_CHANGED || kept.title === title)) return;
   localStorage.setItem(FAILURE, JSON.stringify({ title, text, page: location.hash.slice(2), time: Date.now() }));
   showFailure();
 }
 
-watchMarks((/** @type {{proven: number, bad: number}} */ { proven, bad }) => {
-  marks.className = bad > 0 ? 'no' : 'yes';
-  if (bad > 0) {
-    marks.textContent = `${bad} of ${counted(proven + bad, 'record')} failed verification.`;
-    reportFailure('A record had an invalid receipt, or differed from what the page showed.');
-  } else {
-    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified; any other is marked. ${REPORTED}`;
-  }
+watchMarks(() => {
+  if (markCounts().bad > 0) reportFailure('A record had an invalid receipt, or differed from what the page showed.');
+  else showBadge();
 });
 
 /** @param {import('../seen.js').Notice} notice */
@@ -110,43 +125,56 @@ function showRecoveries() {
   );
 }
 
-/** @param {HTMLElement} place */
-async function showGrowth(place) {
+/** @param {HTMLElement} place Receives a good result. @param {HTMLElement} problem Receives the lack of a result. */
+async function showGrowth(place, problem) {
   try {
     const seen = await checkGrown();
     const start = seen?.interrupted ? 'your first visit after the recovery' : 'your first visit';
     const intact = 'No record that existed at the start of a visit has been changed or removed';
     if (seen) place.replaceChildren(`${intact} since ${start}, `, ago(seen.since), '.');
+    checkpoint = 'verified';
+    problem.replaceChildren();
     showRecoveries();
   } catch (caught) {
     const error = /** @type {Error & {kind?: string}} */ (caught);
-    if (caught instanceof Refused && error.kind !== 'STALE')
+    checkpoint = caught instanceof Refused && error.kind !== 'STALE' ? 'refused' : 'unverified';
+    place.replaceChildren();
+    if (checkpoint === 'refused')
       reportFailure(
         `The newest checkpoint was refused: ${error.message}.`,
         error.kind === 'SPLIT_VIEW' ? HISTORY_CHANGED : undefined,
       );
-    else
-      place.replaceChildren(h.span({ class: 'no' }, `The newest checkpoint could not be verified: ${error.message}`));
+    else problem.replaceChildren(`The newest checkpoint could not be verified: ${error.message}`);
   }
+  showBadge();
 }
+
+/** @param {HTMLElement} label The badge. @param {...unknown} explanation */
+const explained = (label, ...explanation) =>
+  h.details(h.summary(label, h.span({ class: 'hint' }, 'What does this mean?')), h.div({ class: 'card' }, explanation));
 
 /** @param {(text: string | null) => Promise<void>} take */
 function inUse(take) {
-  const growth = h.span();
+  const [growth, problem] = [h.p(), h.div({ class: 'no', role: 'status' })];
   // One check at a time, because each stores its result for the next.
-  let shown = showGrowth(growth);
-  watchRecoveries(() => (shown = shown.then(() => showGrowth(growth))));
-  return h.p(
+  let shown = showGrowth(growth, problem);
+  watchRecoveries(() => (shown = shown.then(() => showGrowth(growth, problem))));
+  const details = explained(
     marks,
-    ' Using the trust file of ',
-    h.b(trustNow().origin.slice(0, -ORIGIN_SUFFIX_SIZE)),
-    trustNow().needsProofs && ', which requires status proofs',
-    hasExpired() && h.b({ class: 'no' }, trustNow().needsProofs ? ' and has expired' : ', which has expired'),
-    ' (',
-    button('stop using it', () => take(null), 'link'),
-    '). ',
+    h.p(
+      'Your browser checks the signatures and the receipt of each record that comes into view. ',
+      'The badge counts these records. One that passes gets the link "proof", and any other is marked.',
+    ),
+    h.p(h.b('States, warnings and lists are as the server reports them.'), ' The badge does not cover them.'),
     growth,
+    h.p(
+      'Using the trust file of ',
+      h.b(trustNow().origin.slice(0, -ORIGIN_SUFFIX_SIZE)),
+      trustNow().needsProofs && ', which requires status proofs',
+      [' (', button('stop using it', () => take(null), 'link'), ').'],
+    ),
   );
+  return h.div({ class: 'trust-line' }, details, problem);
 }
 
 /** @param {(text: string | null) => Promise<void>} take */
@@ -154,23 +182,17 @@ async function offer(take) {
   const local = await localTrust().catch(() => null);
   const file = h.input({ type: 'file', id: 'trust' });
   file.addEventListener('change', () => file.files?.[0]?.text().then(take));
-  return callout(
-    'info',
-    null,
-    h.div(
-      { class: 'row' },
-      h.p(
-        h.b('Not verified yet.'),
-        " The page shows what the server reports. With the ledger's trust file, your browser checks each record itself.",
-      ),
-      local &&
-        h.button(
-          { type: 'button', id: 'use-local', class: 'primary', onclick: () => take(LOCAL) },
-          "Use this console's trust file",
-        ),
-      h.label({ class: 'button' }, 'Choose a file', file),
-    ),
+  const details = explained(
+    badge('warning', 'Not verified yet'),
+    h.p("The page shows what the server reports. With the ledger's trust file, your browser checks each record itself."),
+    h.p("A file that you got directly from the ledger's operator does not depend on this server."),
   );
+  const choices = h.div(
+    { class: 'row' },
+    local && h.button({ type: 'button', id: 'use-local', onclick: () => take(LOCAL) }, "Use this console's trust file"),
+    h.label({ class: 'button' }, 'Choose a trust file', file),
+  );
+  return h.div({ class: 'trust-line' }, details, choices);
 }
 
 /**
@@ -191,6 +213,7 @@ export async function showTrust(box, changed) {
     await showTrust(box, changed);
     changed();
   }
+  checkpoint = 'checking';
   showFailure();
   showRecoveries();
   box.replaceChildren(failureBox, recoveryBox, trustNow() ? inUse(take) : await offer(take), told);
