@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/text/text.h"
+#include "compare/letters.h"
 #include "crypto/hash.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"
@@ -181,7 +182,8 @@ static void compare_result(struct changes *changes, const struct dossier_result 
         const struct dossier_metric *older = dossier_metric_find(before, newer->name);
 
         if (older == NULL) continue;
-        add_change(changes, region_printf(region, "%s of %s", newer->name, after->suite),
+        add_change(changes,
+                   region_printf(region, "%s of %s", LETTERS(newer->name), after->suite),
                    DOSSIER_DECIMAL(older->value), DOSSIER_DECIMAL(newer->value));
     }
 }

@@ -111,8 +111,8 @@ static void put_metrics(struct page *page, const struct metrics *metrics)
     for (uint32_t i = 0; i < metrics->count && i < METRICS_MAX; i++) {
         const struct metric *metric = &metrics->items[i];
 
-        html_between(page->to, i == 0 ? ": " : ", ", metric->name, "");
-        if (metric->group[0] != '\0') html_between(page->to, " for ", metric->group, "");
+        (void)fputs(i == 0 ? ": " : ", ", page->to);
+        page_metric_name(page, metric->name, metric->group);
         page_put(page, "\xc2\xa0<b>");
         page_decimal(page->to, metric->value.value, metric->value.exponent);
         page_put(page, "</b>");
