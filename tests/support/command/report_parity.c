@@ -131,6 +131,7 @@ static void ask_about(const char *subject, const char *middle)
     if (kind != SUBJECT_MODEL && kind != SUBJECT_ENVIRONMENT) return;
     ask("changes --%s=%s", option, subject);
     ask("denied --%s=%s", option, subject);
+    ask("live --to=%s --%s=%s", middle, option, subject);
     ask("live --at=%s --%s=%s", middle, option, subject);
     ask("overdue --at=2100-01-01 --%s=%s", option, subject);
 }
@@ -146,6 +147,8 @@ static void ask_at(const char *time)
         ask("%s --from=%s", kinds[i], time);
     }
     ask("live --at=%s", time);
+    ask("live --to=%s", time);
+    ask("live --from=%s --to=2100-01-01", time);
     ask("overdue --max-age=1s --at=%s", time);
 }
 

@@ -115,7 +115,7 @@ static enum tally_err take_signature(void *context, const struct replay_signatur
 
 static enum tally_err prepare(void *context, const struct replay_item *item)
 {
-    return protections_prepare(&followed.protections, context, item, NULL);
+    return notify_log_prepare(context, item);
 }
 
 static void ignore_key(void *context, struct bytes key)
@@ -139,6 +139,11 @@ static void check_step(const struct step *step, const struct replay_item *item)
     ck_assert_msg(notify_wants_any(&plain, topic, how.also) == (step->type != NOTIFY_RECORD) &&
                       notify_wants_any(&narrow, topic, how.also),
                   "%s", step->line);
+    if (item->event.type == EVENT_DEPLOYMENT_ROLLED_BACK) {
+        ck_assert_ptr_nonnull(
+            strstr(out_text_in(message, "text"), "m/2 was taken out of service"));
+        ck_assert_ptr_nonnull(strstr(out_text_in(message, "text"), "m/1 was restored"));
+    }
     json_decref(message);
 }
 
@@ -157,6 +162,7 @@ static void follow(const struct step *step)
         ck_assert_int_eq(ledger_read_next_leaf(run->store, i, arena, &leaf, NULL), TALLY_OK);
         ck_assert_int_eq(replay_decode(leaf.record, i, arena, &item, NULL), TALLY_OK);
         ck_assert_int_eq(replay_push(replay, &item, NULL), TALLY_OK);
+        ck_assert_int_eq(service_replay_after(&followed.service, replay, NULL), TALLY_OK);
         ck_assert_int_eq(notify_log_learn(&followed, &item), TALLY_OK);
         if (step != NULL && item.record.kind == RECORD_EVENT) check_step(step, &item);
     }
@@ -188,7 +194,7 @@ START_TEST(each_protection_has_its_reversal)
     team_deploy("m/2", "b");
     ck_assert_int_eq(notify_log_open(&output, &settings, &followed), TALLY_OK);
     ck_assert_int_eq(replay_open(&sink, &replay), TALLY_OK);
-    replay_observe(replay, &(struct replay_observer){replay, prepare, ignore_key});
+    replay_observe(replay, &(struct replay_observer){&followed, prepare, ignore_key});
     followed.report.replay = replay;
     follow(NULL);
     for (size_t i = 0; i < COUNT(steps); i++) {

@@ -29,7 +29,7 @@
 
 enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };
 
-/* One key that one item has read. It is in two lists, which only grow. */
+/* One key that one item has read. It is in a list of each. */
 struct link {
     struct readers *key;
     struct followed *reader;
@@ -130,13 +130,11 @@ static enum tally_err get_subject(void *context, const struct entry_key *key, bo
 }
 
 /* Returns NULL if no item has read this key. */
-static struct link *newest_link(const struct answers *answers, struct bytes key)
+static struct readers *readers_of(const struct answers *answers, struct bytes key)
 {
     char name[NAME_SIZE];
-    const struct readers *readers =
-        answers->evaluated == 0 ? NULL : MAP_GET(&answers->readers, name_of(key, name));
 
-    return readers == NULL ? NULL : readers->newest;
+    return answers->evaluated == 0 ? NULL : MAP_GET(&answers->readers, name_of(key, name));
 }
 
 /* ---- timers ---- */
@@ -184,16 +182,29 @@ static void outdate(struct answers *answers, struct followed *followed)
     answers->outdated[answers->outdated_count++] = followed->number;
 }
 
+/* An item that has stopped serving never serves again. It leaves the key's list here, because
+ * a write would otherwise cost more with every version that was ever deployed. */
 static void outdate_readers(struct answers *answers, struct bytes key)
 {
-    for (struct link *link = newest_link(answers, key); link != NULL; link = link->older_of_key)
+    struct readers *readers = readers_of(answers, key);
+
+    if (readers == NULL) return;
+    for (struct link **at = &readers->newest; *at != NULL;) {
+        struct link *link = *at;
+
         outdate(answers, link->reader);
+        if (link->reader->serves)
+            at = &link->older_of_key;
+        else
+            *at = link->older_of_key;
+    }
 }
 
 static enum tally_err evaluate(struct answers *answers, uint32_t number,
                                const struct replay_item *record)
 {
     struct followed *followed = answers->items[number];
+    const struct answers_options *options = &answers->options;
     const struct answer_item *item = &followed->item;
     const struct eligibility_question question = {.root = item->root,
                                                   .environment = text_bytes(item->environment),
@@ -203,6 +214,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
     struct eligibility found;
 
     if (!followed->serves) return TALLY_OK;
+    if (options->follows != NULL && !options->follows(options->context, item)) return TALLY_OK;
     answers->evaluated++;
     answers->present = followed;
     answers->stored = *replay_entries(answers->replay, answers->options.diag);
@@ -222,7 +234,8 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
         err = timer_add(answers, (struct timer){found.changes_ms, number});
     followed->changes_ms = found.changes_ms;
     followed->is_no = found.answer.check.answer != TALLY_OK;
-    if (err != TALLY_OK || was_no == followed->is_no) return err;
+    if (err != TALLY_OK) return err;
+    if (was_no == followed->is_no && !options->visits_all) return TALLY_OK;
     const struct answer_change change = {
         .item = item,
         .version =
@@ -233,7 +246,7 @@ static enum tally_err evaluate(struct answers *answers, uint32_t number,
         .basis = followed->basis,
         .time_ms = record != NULL ? record->record.time_ms : answers->clock_ms};
 
-    return answers->options.visit(answers->options.context, &change);
+    return options->visit(options->context, &change);
 }
 
 enum tally_err answers_advance(struct answers *answers, uint64_t time_ms)
@@ -363,8 +376,7 @@ static void on_written(void *context, struct bytes key)
     char text[sizeof(struct entry_key)];
 
     if (!summarised) outdate_readers(answers, key);
-    if (summarised ? newest_link(answers, key) == NULL
-                   : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
+    if (summarised ? readers_of(answers, key) == NULL : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
         return;
     for (size_t i = 0; i < key.size; i++)
         text[i] = (char)(key.data[i] == 0 ? ' ' : key.data[i]);
@@ -375,6 +387,14 @@ static void on_written(void *context, struct bytes key)
 void answers_add_place(struct answers *answers, struct bytes key)
 {
     on_written(answers, key);
+}
+
+void answers_add_endpoint(struct answers *answers, const char *endpoint)
+{
+    struct entry_key key;
+
+    entry_key_make(TAG_ENDPOINT, endpoint, strlen(endpoint), &key);
+    answers_add_place(answers, bytes_of(key.data, key.size));
 }
 
 static enum tally_err on_before(void *context, const struct replay_item *item)
@@ -393,7 +413,8 @@ enum tally_err answers_follow(struct answers *answers, const struct replay_item 
     const char *key;
     json_t *value;
 
-    if (report_allowed(record) && record->event.type == EVENT_LEDGER_RECOVERED) {
+    if (record != NULL && report_allowed(record) &&
+        record->event.type == EVENT_LEDGER_RECOVERED) {
         answers->options.from = 0;
         for (uint32_t i = 0; i < answers->count; i++) {
             answers->items[i]->is_no = false;

@@ -46,6 +46,9 @@ struct answers_options {
      * evaluation visits every no. */
     uint64_t from;
     struct tally_diag *diag; /* may be NULL */
+    /* Selects the items that are evaluated. NULL: all are. */
+    bool (*follows)(void *context, const struct answer_item *item);
+    bool visits_all; /* `visit` gets every evaluation, whether or not the answer has changed */
 };
 
 struct answers;
@@ -57,10 +60,12 @@ void answers_close(struct answers *answers); /* NULL is accepted */
 /* If the replay was not empty, call this first with the key of each of its endpoints and
  * aliases, and then answers_advance() and answers_follow() with its last record. */
 void answers_add_place(struct answers *answers, struct bytes key);
+/* Likewise for an endpoint, given its subject. */
+void answers_add_endpoint(struct answers *answers, const char *endpoint);
 
 /* Visits the changes that a record caused. Call it after each replay_push() that leaves no
  * batch incomplete. After a recovery it visits every no, because the lost records may have made
- * it a yes. */
+ * it a yes. With a `record` of NULL, it evaluates the added places at the present time. */
 TALLY_NODISCARD enum tally_err answers_follow(struct answers *answers,
                                               const struct replay_item *record);
 /* Visits the changes that time causes up to `time_ms`. Call it only between batches. A later

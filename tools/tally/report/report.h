@@ -132,9 +132,10 @@ struct report_kind {
     const char *command; /* "report changes" */
     /* Of the rows that it gives to report_add(); NULL if it formats its rows itself. */
     const struct row_layout *layout;
-    bool uncut;        /* rows are not filtered by scope or interval */
-    bool needs_mirror; /* without --state, it reads a temporary one */
-    size_t state_size; /* report_open() sets report->state to so many zero bytes */
+    bool uncut;          /* rows are not filtered by scope or interval */
+    bool applies_scopes; /* it uses only the subjects of the scopes, which learn nothing */
+    bool needs_mirror;   /* without --state, it reads a temporary one */
+    size_t state_size;   /* report_open() sets report->state to so many zero bytes */
     /* Before `state`, report->adverse lists the log's failures and breaches. */
     bool lists_adverse;
     /* Allowed events of these types, which end with 0, matter only inside the interval. The
@@ -154,6 +155,11 @@ struct report_kind {
      * record in the interval; or NULL. */
     enum tally_err (*state)(struct report *report);
     bool state_of_moment;
+    /* `state` is called before the interval instead. In an audit, report->replay then stays
+     * valid until the last record. With a mirror, `state` may advance it. */
+    bool state_of_start;
+    /* Only in an audit: receives each record before report->replay does; or NULL. */
+    enum tally_err (*before)(struct report *report, const struct replay_item *item);
     /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
     void (*print_csv_header)(FILE *out);  /* of a kind without a layout */
@@ -164,7 +170,7 @@ extern const struct report_kind report_changes, report_denied, report_exports, r
 extern const struct report_kind report_bundle, report_derived;
 extern const struct report_kind report_access, report_compromised, report_compute;
 extern const struct report_kind report_live, report_overdue, report_breakglass, report_pack;
-extern const struct report_kind report_inventory;
+extern const struct report_kind report_inventory, report_periods;
 
 /* ---- for the kinds ---- */
 

@@ -29,6 +29,7 @@
 #include "ledger/views/retracted_copies.h"
 #include "ledger/views/version_inputs.h"
 #include "program/region.h"
+#include "report/artifact_service.h"
 #include "report/needs.h"
 #include "report/report.h"
 
@@ -36,12 +37,14 @@ struct bundle_row {
     struct event_row event;
     const char *part;             /* from bundle_part(), or "retracted" */
     const char *missed_threshold; /* of a result, as a sentence; or "" */
+    const char *service;          /* what a deployment event did to each version, or NULL */
 };
 
 static const struct row_column columns[] = {
     EVENT_ROW_COLUMNS(struct bundle_row),
     {"part", TEXT_AT(struct bundle_row, part)},
     {"missed_threshold", TEXT_AT(struct bundle_row, missed_threshold)},
+    {"service", TEXT_AT(struct bundle_row, service), .csv_group = CSV_AFTER_DOCUMENTS},
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct bundle_row, columns),
                                          .head_count = EVENT_ROW_HEAD_COUNT};
@@ -49,10 +52,11 @@ static const struct row_layout layout = {ROW_LAYOUT(struct bundle_row, columns),
 /* What belongs to a bundle. It is report->state, also of a pack. */
 struct bundle {
     struct region *region;
-    text_set subjects;        /* with all their records */
-    MAP_OF(uint64_t) records; /* individual ones, by their index in decimal */
-    struct tally_hash root;   /* of the version; zeros until it is registered */
-    report_item_fn *visit;    /* during report_bundle_each() */
+    text_set subjects;                /* with all their records */
+    MAP_OF(uint64_t) records;         /* individual ones, by their index in decimal */
+    struct tally_hash root;           /* of the version; zeros until it is registered */
+    report_item_fn *visit;            /* during report_bundle_each() */
+    struct artifact_service *service; /* NULL in a pack, which finds its periods itself */
 };
 
 static struct bundle *bundle_open(struct report *report)
@@ -62,7 +66,16 @@ static struct bundle *bundle_open(struct report *report)
     struct bundle *bundle = report->state;
 
     bundle->region = report->region;
+    if (report->kind == &report_bundle && bundle->service == NULL)
+        bundle->service = artifact_service_open(report);
     return bundle;
+}
+
+static void bundle_close(struct report *report)
+{
+    const struct bundle *bundle = report->state;
+
+    if (bundle != NULL) artifact_service_close(bundle->service);
 }
 
 static void add_subject(struct bundle *bundle, const char *subject)
@@ -261,14 +274,22 @@ static void note_links(struct report *report, const struct event *event, bool is
 
         ASSERT(artifact != NULL); /* else it would not have been decoded */
         bundle->root = artifact->manifest_root;
+        if (bundle->service != NULL) artifact_service_select(bundle->service, &bundle->root);
     }
     if (text_same(mention.subject, report->subject)) add_subject(bundle, mention.incident);
     if (mention.kind == MENTION_OPENING && refers(report, event))
         add_subject(bundle, mention.incident);
 }
 
+/* Can an event that names neither the version nor an input still belong to the bundle? */
+static bool may_join(const struct bundle *bundle, const struct event *event)
+{
+    if (bundle->service != NULL && service_replaces_all(event)) return true;
+    return may_be_shared(event->type) || text_begins(event->subject, "incident/");
+}
+
 /* Keeps every record that may turn out to belong to the bundle. */
-static enum tally_err bundle_record(struct report *report, const struct replay_item *item)
+static enum tally_err keep_candidate(struct report *report, const struct replay_item *item)
 {
     struct bundle *bundle = bundle_open(report);
     const struct event *event = &item->event;
@@ -283,15 +304,32 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
         add_record(bundle, item->record.index);
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0) {
-        return may_be_shared(event->type) || text_begins(event->subject, "incident/")
-                   ? report_keep(report, item)
-                   : TALLY_OK;
+        return may_join(bundle, event) ? report_keep(report, item) : TALLY_OK;
     }
     /* The model is always in the bundle, so a reference to one of its events adds nothing. */
     if (strcmp(event->subject, model) != 0)
         table_put(&report->table, TABLE_SUBJECTS, OUT_HEX(event->hash.bytes), 0,
                   event->subject);
     return report_keep(report, item);
+}
+
+static enum tally_err bundle_before(struct report *report, const struct replay_item *item)
+{
+    return artifact_service_before(bundle_open(report)->service, item);
+}
+
+static enum tally_err bundle_record(struct report *report, const struct replay_item *item)
+{
+    struct artifact_service *service = bundle_open(report)->service;
+    const enum tally_err err = keep_candidate(report, item);
+
+    return err == TALLY_OK && service != NULL ? artifact_service_after(service) : err;
+}
+
+static const char *service_text(const struct bundle *bundle, const struct replay_item *item)
+{
+    if (bundle->service == NULL) return NULL;
+    return artifact_service_text(bundle->service, item->record.index);
 }
 
 /* Returns whether a kept event belongs to the bundle. */
@@ -303,6 +341,7 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
     if (MAP_GET(&bundle->records, number) != NULL) return true;
+    if (service_text(bundle, item) != NULL) return true;
     /* Of a source version's results, only those that can be failures belong to it. */
     if (may_be_shared(event->type) && !may_fail(event) &&
         event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
@@ -398,6 +437,7 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
         .event = event_row_of(report, item),
         .part = registration_counts(&registration) ? bundle_part(&item->event) : "retracted",
         .missed_threshold = judgement.miss,
+        .service = service_text(report->state, item),
     };
 
     return report_add(report, &row);
@@ -660,6 +700,17 @@ static void follow_key(struct search *search, const char *hex)
     }
 }
 
+static void select_service(struct report *report, struct needs *needs)
+{
+    struct artifact_service *service = bundle_open(report)->service;
+    struct registration version;
+
+    if (service == NULL) return;
+    if (!needs_ok(needs, registration_get(report_entries(report), report->subject, &version)))
+        return;
+    if (version.index != 0) artifact_service_read(service, &version.root, version.index);
+}
+
 static void bundle_needs(struct report *report, struct needs *needs)
 {
     struct search search = {.report = report, .needs = needs, .bundle.region = report->region};
@@ -678,6 +729,7 @@ static void bundle_needs(struct report *report, struct needs *needs)
     follow_each(&search, &search.keys, follow_key);
     follow_each(&search, &search.bundle.subjects, follow_subject);
     region_close(search.scratch);
+    select_service(report, needs);
 }
 
 const struct report_kind report_bundle = {.command = "report bundle",
@@ -685,4 +737,6 @@ const struct report_kind report_bundle = {.command = "report bundle",
                                           .lists_adverse = true,
                                           .needs = bundle_needs,
                                           .record = bundle_record,
-                                          .state = bundle_state};
+                                          .state = bundle_state,
+                                          .before = bundle_before,
+                                          .close = bundle_close};

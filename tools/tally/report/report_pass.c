@@ -36,6 +36,16 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     return table_check(&report->table, err, &report->refusal);
 }
 
+static enum tally_err take_next(void *context, struct ledger_replay *replay,
+                                const struct replay_item *item)
+{
+    struct report *report = context;
+
+    if (report->kind->before == NULL) return TALLY_OK;
+    report->replay = replay;
+    return report->kind->before(report, item);
+}
+
 static enum tally_err take_state(void *context, struct ledger_replay *replay)
 {
     struct report *report = context;
@@ -50,6 +60,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 /* The time before which the kind wants the state, or 0 for the final state. */
 static uint64_t state_ms(const struct report *report)
 {
+    if (report->kind->state_of_start) return max_u64(report->from_ms, 1);
     return (report->kind->state_of_moment || report->of_moment) && report->has_to
                ? report->to_ms
                : 0;
@@ -62,7 +73,8 @@ enum tally_err report_pass_audit(struct report *report, uint32_t threads,
                                     .record = take_record,
                                     .state = take_state,
                                     .state_ms = state_ms(report),
-                                    .adverse = take_adverse};
+                                    .adverse = take_adverse,
+                                    .before = take_next};
     const struct audit_options options = {
         .output = report->output, .source = report->source, .threads = threads, .sink = &sink};
     const enum tally_err err = audit_run(&options, ret_result);
@@ -86,7 +98,7 @@ static uint64_t count_before(struct needs *needs, uint64_t time_ms)
 static uint64_t state_size(const struct report *report, const struct needs *needs)
 {
     if (state_ms(report) == 0) return needs->size;
-    return needs->to > 0 ? needs->to : 1;
+    return max_u64(report->kind->state_of_start ? needs->from : needs->to, 1);
 }
 
 static enum tally_err check_wanted(void *report, const struct replay_item *item)

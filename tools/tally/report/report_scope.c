@@ -141,9 +141,19 @@ bool report_filters_by_model(const struct report *report)
     return report->scopes[REPORT_MODEL].subject[0] != '\0' && !report->kind->uncut;
 }
 
+static void find_subjects(struct report *report, const struct replay_item *item)
+{
+    for (size_t i = 0; i < REPORT_SCOPES && report_allowed(item); i++)
+        if (text_same(item->event.subject, report->scopes[i].subject))
+            report->scopes[i].found = true;
+}
+
 enum tally_err report_scope_learn(struct report *report, const struct replay_item *item)
 {
-    learn_all(report, item, NULL);
+    if (report->kind->applies_scopes)
+        find_subjects(report, item);
+    else
+        learn_all(report, item, NULL);
     if (!report_filters_by_model(report) || !report_allowed(item)) return TALLY_OK;
     return incidents_learn(&report->incidents, item);
 }
@@ -236,6 +246,17 @@ static void explore(void *context, const struct replay_item *item)
     learn_all(report, item, report->needs);
 }
 
+/* Selects one record that shows that the subject of each scope exists. */
+static void select_subjects(const struct report *report, struct needs *needs)
+{
+    for (size_t i = 0; i < REPORT_SCOPES; i++) {
+        const struct mirror_query query = {MIRROR_SUBJECT, .text = report->scopes[i].subject,
+                                           .allowed = true, .limit = 1};
+
+        if (query.text[0] != '\0') needs_query(needs, query);
+    }
+}
+
 /* Whether a record joins a scope depends only on earlier records. One walk therefore finds all
  * of them, if each selects the records that name it. The pass then learns the scopes again. */
 void report_scope_needs(struct report *report, struct needs *needs)
@@ -244,6 +265,10 @@ void report_scope_needs(struct report *report, struct needs *needs)
     char below[LIMIT_SUBJECT_SIZE + 2];
 
     if (!report_has_scope(report)) return;
+    if (report->kind->applies_scopes) {
+        select_subjects(report, needs);
+        return;
+    }
     needs_query(needs, (struct mirror_query){MIRROR_TYPE, .type = 0}); /* truncated events */
     for (size_t i = 0; i < REPORT_SCOPES; i++) {
         const char *subject = report->scopes[i].subject;

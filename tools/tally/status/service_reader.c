@@ -98,12 +98,20 @@ struct identity {
     bool is_inferred;
 };
 
-/* An endpoint has one rollout at a time, so the newest start before the record is its own. */
+static bool has_root(void *root, const struct history_event *item)
+{
+    return hash_equal(&item->event.deployment.manifest_root, root);
+}
+
+/* Sets the version of the artifact's last rollout before the record, if it had one there. */
 static enum tally_err name_rollout(const struct service_reader *reader,
                                    struct identity *identity)
 {
     const struct history_search starts = {.subject = identity->at->past.endpoint,
                                           .types = SEARCH_TYPES(EVENT_DEPLOYMENT_STARTED),
+                                          .terms = SEARCH_TERM(term_of_digest(&identity->root)),
+                                          .accept = has_root,
+                                          .context = &identity->root,
                                           .to = identity->index};
     const struct history_event *start = NULL;
     const enum tally_err err = find_first(reader, &starts, &start);
@@ -145,14 +153,26 @@ static enum tally_err find_approvals(const struct service_reader *reader,
     return err;
 }
 
-/* Among equal candidates, the rules restore the one that was approved last. */
-static const char *infer_version(const struct service_reader *reader,
-                                 const struct history *approvals)
+static bool is_approved(const struct history *approvals, const char *version)
 {
     for (uint32_t i = 0; i < approvals->count; i++)
-        if (text_same(approvals->events[i].event.subject, reader->likely_version))
-            return reader->likely_version;
-    return approvals->count == 0 ? NULL : approvals->events[approvals->count - 1].event.subject;
+        if (text_same(approvals->events[i].event.subject, version)) return true;
+    return false;
+}
+
+/* Chooses the likely version, or else the one that was last rolled out there, or else the one
+ * that was approved last. */
+static enum tally_err infer_version(const struct service_reader *reader,
+                                    const struct history *approvals, struct identity *identity)
+{
+    identity->is_inferred = true;
+    if (is_approved(approvals, reader->likely_version)) {
+        identity->version = reader->likely_version;
+        return TALLY_OK;
+    }
+    if (approvals->count > 0)
+        identity->version = approvals->events[approvals->count - 1].event.subject;
+    return name_rollout(reader, identity);
 }
 
 static enum tally_err name_restored(const struct service_reader *reader,
@@ -160,15 +180,15 @@ static enum tally_err name_restored(const struct service_reader *reader,
 {
     struct history approvals = {.count = 0};
     enum tally_err err = find_approvals(reader, identity, &approvals);
-    const bool is_ambiguous = approvals.count != 1;
 
-    if (err == TALLY_OK && is_ambiguous && reader->restored != NULL)
+    if (err != TALLY_OK) return err;
+    if (approvals.count == 1)
+        identity->version = approvals.events[0].event.subject;
+    else if (reader->restored != NULL)
         err = reader->restored(reader->context, identity->at->past.endpoint, identity->index,
                                &identity->version);
-    if (identity->version != NULL) return err;
-    identity->version = infer_version(reader, &approvals);
-    identity->is_inferred = is_ambiguous;
-    return err;
+    if (err != TALLY_OK || identity->version != NULL) return err;
+    return infer_version(reader, &approvals, identity);
 }
 
 /* Adds an event to a view, with the version that it made live. */

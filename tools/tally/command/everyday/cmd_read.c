@@ -10,16 +10,19 @@
 #include <tally/status.h>
 
 #include "base/pool.h"
+#include "base/text/text.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "ledger/views/service_words.h"
 #include "log/confirm.h"
 #include "log/recoveries.h"
 #include "review/subject_state.h"
 #include "status/answer.h"
 #include "status/denial.h"
+#include "status/service_reader.h"
 
 /* ---- the connection -------------------------------------------------------------------- */
 
@@ -32,6 +35,8 @@ struct record_reader {
     struct denial_names names;
     struct pool *pool;        /* NULL until a page is prefetched */
     struct pool_group asking; /* the prefetch, which has sole use of the client */
+    /* Names the versions of deployment events, unless its `region` is NULL. */
+    struct service_reader service;
 };
 
 enum { TEXT_SIZE = 2048 };
@@ -69,6 +74,40 @@ static void wait_for_prefetch(struct record_reader *reader)
 
 /* ---- printing a record --------------------------------------------------------------- */
 
+/* Starts to name versions, or starts again after records were missed or lost. That needs
+ * further reads, so it is done only in a list of endpoints' or deployments' records. */
+static void restart_service(struct record_reader *reader)
+{
+    struct cli *cli = reader->cli;
+
+    if (text_is_below(cli_text_or(cli, "subject", ""), "endpoint") ||
+        text_begins(cli_text_or(cli, "type", ""), "deployment."))
+        reader->service =
+            (struct service_reader){.cluster = cli->cluster, .region = cli->region};
+}
+
+/* Says what a deployment event did to each version. The list continues if that fails. */
+static void print_service(struct record_reader *reader, const struct record *record,
+                          const struct event *event)
+{
+    struct cli *cli = reader->cli;
+    char sentence[SERVICE_TEXT_SIZE];
+    struct service_change change;
+
+    if (reader->service.region == NULL) return;
+    if (!record->event.decision.allowed || !service_is_deployment(event->type)) return;
+    const struct history_event item = {record->index, record->time_ms, *event};
+
+    wait_for_prefetch(reader);
+    if (service_reader_change(&reader->service, &item, cli_flag(cli, "type"), &change) ==
+        TALLY_OK) {
+        cli_printf(cli, "; %s", service_change_text(&change, sentence));
+    } else {
+        cli_printf(cli, "; its versions could not be read");
+        restart_service(reader);
+    }
+}
+
 /* Prints the record's index, time and content on one line. */
 static enum tally_err print_line(struct record_reader *reader, struct bytes bytes)
 {
@@ -101,8 +140,9 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
             cli_printf(cli, " [%s by passkey, %s]", event_meaning_name(signer->meaning),
                        webauthn_text(signer->assertion));
     }
-    cli_printf(cli, ": %s\n",
-               denial_recorded(&reader->names, record, decision, sizeof decision));
+    cli_printf(cli, ": %s", denial_recorded(&reader->names, record, decision, sizeof decision));
+    print_service(reader, record, event);
+    cli_printf(cli, "\n");
     return TALLY_OK;
 }
 
@@ -305,6 +345,7 @@ static enum tally_err print_log(struct record_reader *reader)
     enum tally_err err = TALLY_OK;
 
     confirm_reads(reader);
+    restart_service(reader);
     for (bool more = is_wanted(&next), asked = false, first = true; more && err == TALLY_OK;) {
         if (!asked) ask_page(&next);
         if (next.err == TALLY_OK && follow && query.to == 0 && next.result->records_count == 0)
@@ -315,6 +356,7 @@ static enum tally_err print_log(struct record_reader *reader)
         if (next.err == TALLY_E_LOST && follow) {
             cli_note(cli, "warning: %s", next.diag.text);
             next.query.from = next.cursor.next;
+            restart_service(reader);
             continue;
         }
         if (next.err != TALLY_OK) return cluster_fail(cli->output, next.err, &next.diag);
@@ -490,7 +532,10 @@ const struct cli_command command_log = {
     .description =
         "Denied events are listed too. The output is an unverified response from a node; to "
         "verify a record, use 'tally prove' and 'tally verify'. With --complete, which "
-        "requires feature level 3, exit status 0 proves that no record is missing or altered.",
+        "requires feature level 3, exit status 0 proves that no record is missing or "
+        "altered.\n\n"
+        "If --subject is an endpoint or --type is a deployment event, each line also says what "
+        "happened to which version. --complete and --json omit that.",
     .examples = "tally log --subject=model/credit-scorer --follow\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     CLI_EXITS(log_exits),

@@ -23,7 +23,7 @@
 #include "status/next_steps.h"
 #include "status/service_output.h"
 
-enum { PERIODS_MAX = 50 }; /* the newest service periods that are shown */
+enum { PERIODS_MAX = 20 }; /* the newest service periods that are shown */
 
 /* What the command says about one environment. */
 struct show_environment {
@@ -361,7 +361,7 @@ const struct cli_command command_show = {
         "A no, a warning and a coming expiry each have a 'next' command, and 'or' marks an "
         "alternative. Replace the words in capitals; KEY is the key file of a second "
         "person.\n\n"
-        "The table 'service' has the 50 newest periods in which the version was live, as "
+        "The table 'service' has the 20 newest periods in which the version was live, as "
         "deployers recorded them. With the argument endpoint/NAME, the command shows only that "
         "table, for all versions at the endpoint.",
     .examples = "tally show credit-scorer/7\ntally show endpoint/scoring",

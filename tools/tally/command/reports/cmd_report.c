@@ -24,7 +24,17 @@
 
 /* ---- options ---- */
 
-enum { THRESHOLD_S = 300 };
+enum { THRESHOLD_S = 300, DAY_MS = 24 * 60 * 60 * 1000 };
+
+/* For service periods, --on means the whole day, and --at the millisecond before that time. */
+static void widen_moment(const struct cli *cli, struct report *report)
+{
+    const uint64_t length_ms = cli_flag(cli, "on") ? DAY_MS : 1;
+
+    report->of_moment = false;
+    report->has_from = report->has_to;
+    report->from_ms = report->to_ms - min_u64(report->to_ms, length_ms);
+}
 
 static enum tally_err read_interval(struct cli *cli, struct report *report)
 {
@@ -34,7 +44,9 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
     if (cli_any(cli, "at", "on") && cli_any(cli, "from", "to"))
         return cli_invalid(cli, "pass either a moment (--at, --on) or an interval (--from, "
                                 "--to), not both");
-    if (cli_has(cli, "from") && !cli_any(cli, "at", "on")) {
+    const bool takes_interval = cli_has(cli, "from") && report->kind != &report_live;
+
+    if (takes_interval && !cli_any(cli, "at", "on")) {
         err = report_time_read("--", "from", cli_text(cli, "from"), &report->has_from,
                                &report->from_ms, &diag);
         if (err == TALLY_OK)
@@ -44,6 +56,7 @@ static enum tally_err read_interval(struct cli *cli, struct report *report)
         report->of_moment = true;
         err = report_moment_read("--", cli_text(cli, "at"), cli_text(cli, "on"),
                                  &report->has_to, &report->to_ms, &diag);
+        if (report->kind == &report_periods) widen_moment(cli, report);
     }
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
@@ -219,6 +232,8 @@ static const struct report_kind *kind_of(const struct cli *cli)
         &report_compute, &report_live,     &report_overdue, &report_breakglass,
         &report_pack,    &report_inventory};
 
+    if (cli_has(cli, "periods") && cli_any(cli, "periods", "from", "to"))
+        return &report_periods;
     for (size_t i = 0; i < COUNT(kinds); i++)
         if (strcmp(kinds[i]->command, cli->command->name) == 0) return kinds[i];
     UNREACHABLE("every command has its kind");
@@ -315,8 +330,14 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option compute_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
                                                     COMMON_OPTIONS};
-static const struct cli_option live_options[] = {AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
-                                                 COMMON_OPTIONS};
+static const struct cli_option live_options[] = {
+    AT_OPTIONS,
+    OPTION_FLAG("periods", "list service periods instead of one moment; --from and --to imply "
+                           "this, and --on then means the whole day"),
+    INTERVAL_OPTIONS,
+    MODEL_OPTION,
+    ENVIRONMENT_OPTION,
+    COMMON_OPTIONS};
 #define FILTER(word, value, what) OPTION_TEXT((word), (value), "include only " what)
 static const struct cli_option inventory_options[] = {
     AT_OPTIONS,
@@ -449,7 +470,8 @@ REPORT(command_report_bundle, "bundle", bundle_options,
        "list all records about a version, its inputs, evaluations and approvals",
        "Lists, in ledger order, the records about: the model; the version itself (its "
        "registration, evaluations, approvals, attestations and corrections, including denied "
-       "events); the deployments of its artifact; its inputs (base, data sets, code, run and "
+       "events); the deployments of its artifact, and those that replaced it; its inputs "
+       "(base, data sets, code, run and "
        "merged versions, and their inputs in turn); the data that it was tested on; "
        "the incidents that concern it, and other events that refer to it. For merged versions, "
        "only the registrations are listed." INTERVAL,
@@ -510,7 +532,10 @@ REPORT(command_report_live, "live", live_options,
        "observed' "
        "(no deployment was ever started there); 'rolling out'; 'alias'; or 'nothing'. An "
        "artifact that "
-       "was deployed without a record appears only if an observation of it was recorded.",
+       "was deployed without a record appears only if an observation of it was recorded.\n\n"
+       "With --periods, the report has one row for each period in which a version was live at "
+       "an endpoint during the interval. The row says when the period began, when and why it "
+       "ended, and in which parts of it 'tally check' would have said no.",
        " --on=2026-03-01 --environment=production");
 REPORT(command_report_inventory, "inventory", inventory_options,
        "list every model with its owner, purpose, uses, approvals, inputs and incidents",

@@ -459,6 +459,14 @@ static enum tally_err tell_state(struct audit *audit, bool come)
     return sink->state(sink->context, audit->replay);
 }
 
+static enum tally_err tell_next(struct audit *audit, const struct replay_item *item)
+{
+    const struct audit_sink *sink = audit->options->sink;
+
+    if (item->record.index == 0 || sink == NULL || sink->before == NULL) return TALLY_OK;
+    return sink->before(sink->context, audit->replay, item);
+}
+
 static enum tally_err replay_item(struct audit *audit, const struct replay_item *item)
 {
     const struct audit_sink *sink = audit->options->sink;
@@ -468,6 +476,7 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
     struct tally_diag diag = {""};
     enum tally_err err = tell_state(audit, come);
 
+    if (err == TALLY_OK) err = tell_next(audit, item);
     if (err != TALLY_OK) return err;
     err = replay_push(audit->replay, item, &diag);
     if (err != TALLY_OK) return replay_failure(audit, err, &diag);

@@ -36,6 +36,9 @@ struct audit_sink {
     uint64_t state_ms;
     /* Optional, as in struct replay_sink. It is called when the record's batch is complete. */
     enum tally_err (*adverse)(void *context, const struct replay_item *item);
+    /* Optional. Called before each record after the genesis is pushed into the replay. */
+    enum tally_err (*before)(void *context, struct ledger_replay *replay,
+                             const struct replay_item *item);
 };
 
 struct audit_options {

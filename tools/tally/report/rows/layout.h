@@ -36,6 +36,17 @@ struct row_warnings {
     const struct tally_warning *items;
 };
 
+/* A time in which a version was not allowed to run. */
+struct row_refusal {
+    uint64_t from_ms, until_ms; /* from_ms <= time < until_ms; UINT64_MAX: it has not ended */
+    const char *reason, *why;   /* as in struct tally_answer */
+};
+
+struct row_refusals {
+    size_t count;
+    struct row_refusal *items; /* in the order of time */
+};
+
 enum column_type {
     COLUMN_TEXT,            /* NULL is absent */
     COLUMN_WORD,            /* an enum, which is printed as one of `words` */
@@ -47,6 +58,7 @@ enum column_type {
     COLUMN_HASH,            /* zeros are absent */
     COLUMN_TEXTS,           /* an array in JSON, and otherwise separated by spaces */
     COLUMN_WARNINGS,        /* objects in JSON, and otherwise only their types */
+    COLUMN_REFUSALS,        /* objects in JSON, and otherwise a line for each */
     COLUMN_DETAILS,         /* an event's record, printed as in event_details.h */
 };
 
@@ -85,6 +97,7 @@ struct row_column {
 #define HASH_AT(row, member)     COLUMN_AT(row, member, COLUMN_HASH, struct tally_hash)
 #define TEXTS_AT(row, member)    COLUMN_AT(row, member, COLUMN_TEXTS, struct row_texts)
 #define WARNINGS_AT(row, member) COLUMN_AT(row, member, COLUMN_WARNINGS, struct row_warnings)
+#define REFUSALS_AT(row, member) COLUMN_AT(row, member, COLUMN_REFUSALS, struct row_refusals)
 #define DETAILS_AT(row, member)                                                                \
     COLUMN_AT(row, member, COLUMN_DETAILS, const struct replay_item *)
 

@@ -44,7 +44,9 @@ const struct row_column *row_json_column(const struct row_layout *layout, size_t
 
 /* ---- values as text ---- */
 
-const char *row_texts_join(const struct row_texts *texts, struct region *region)
+/* The separator has one character. */
+static const char *join(const struct row_texts *texts, const char *separator,
+                        struct region *region)
 {
     size_t size = 1;
 
@@ -52,8 +54,13 @@ const char *row_texts_join(const struct row_texts *texts, struct region *region)
     struct text text = text_begin(region_alloc(region, size), size);
 
     for (size_t i = 0; i < texts->count; i++)
-        text_put(&text, "%s%s", i == 0 ? "" : " ", texts->items[i]);
+        text_put(&text, "%s%s", i == 0 ? "" : separator, texts->items[i]);
     return text.to;
+}
+
+const char *row_texts_join(const struct row_texts *texts, struct region *region)
+{
+    return join(texts, " ", region);
 }
 
 const char *row_shorten(const char *value, struct region *region)
@@ -101,6 +108,26 @@ static const char *warnings_text(const struct row_warnings *warnings, struct reg
     return row_texts_join(&types, region);
 }
 
+const char *row_refusal_text(const struct row_refusal *refusal, struct region *region)
+{
+    const char *from = time_text(&refusal->from_ms, region);
+
+    if (refusal->until_ms == UINT64_MAX)
+        return region_printf(region, "since %s (%s): %s", from, refusal->reason, refusal->why);
+    return region_printf(region, "from %s until %s (%s): %s", from,
+                         time_text(&refusal->until_ms, region), refusal->reason, refusal->why);
+}
+
+static const char *refusals_text(const struct row_refusals *refusals, struct region *region)
+{
+    struct row_texts lines = {.count = 0};
+
+    for (size_t i = 0; i < refusals->count; i++)
+        REGION_APPEND(region, lines.items, lines.count,
+                      row_refusal_text(&refusals->items[i], region));
+    return join(&lines, "\n", region);
+}
+
 /* Returns "a=1 b.c=2". */
 static const char *details_text(struct event_details details, struct region *region)
 {
@@ -141,6 +168,8 @@ const char *row_text(const struct row *row, const struct row_column *column)
         return row_texts_join(value, region);
     case COLUMN_WARNINGS:
         return warnings_text(value, region);
+    case COLUMN_REFUSALS:
+        return refusals_text(value, region);
     case COLUMN_DETAILS:
         return details_text(event_details_list(row_record(row), region), region);
     }

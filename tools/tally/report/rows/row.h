@@ -44,6 +44,8 @@ struct json_t *row_json(const struct row *row);
 
 /* Return the texts in the region, separated by spaces. */
 const char *row_texts_join(const struct row_texts *texts, struct region *region);
+/* Return a refusal as untrusted text in the region. */
+const char *row_refusal_text(const struct row_refusal *refusal, struct region *region);
 /* Return a value, or only its beginning if it is too long to be read. */
 const char *row_shorten(const char *value, struct region *region);
 

@@ -43,6 +43,23 @@ static json_t *warnings_json(const struct row_warnings *warnings, struct region 
     return list;
 }
 
+static json_t *refusals_json(const struct row_refusals *refusals, struct region *region)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < refusals->count; i++) {
+        const struct row_refusal *refusal = &refusals->items[i];
+        json_t *until = refusal->until_ms == UINT64_MAX ? json_string("")
+                                                        : out_json_time(refusal->until_ms);
+
+        list = out_extended(list,
+                            json_pack("{s:o, s:o, s:s, s:o}", "from",
+                                      out_json_time(refusal->from_ms), "until", until, "reason",
+                                      refusal->reason, "why", text_json(refusal->why, region)));
+    }
+    return list;
+}
+
 static json_t *value_json(const struct row *row, const struct row_column *column)
 {
     const void *value = column_value(column, row->members);
@@ -56,6 +73,8 @@ static json_t *value_json(const struct row *row, const struct row_column *column
         return texts_json(value);
     case COLUMN_WARNINGS:
         return warnings_json(value, row->region);
+    case COLUMN_REFUSALS:
+        return refusals_json(value, row->region);
     case COLUMN_DETAILS:
         return event_details_json(row_record(row));
     case COLUMN_TEXT:

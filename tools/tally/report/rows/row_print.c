@@ -11,9 +11,9 @@ enum { LABEL_WIDTH = 13, DOCUMENT_LINES_MAX = 10 };
 
 /* ---- text ---- */
 
-static const char *terminal_text(const struct row *row, const struct row_column *column)
+static const char *terminal_text(const struct row *row, const char *untrusted)
 {
-    char *text = region_strdup(row->region, row_readable_text(row, column));
+    char *text = region_strdup(row->region, untrusted);
 
     (void)inert_copy(text_bytes(text), false, text);
     return text;
@@ -24,22 +24,41 @@ static const char *label_of(const struct row *row, const char *name)
     return region_printf(row->region, "    %-*s ", LABEL_WIDTH, name);
 }
 
+static void print_line(FILE *out, const struct row *row, const char *name,
+                       const char *untrusted)
+{
+    const char *text = terminal_text(row, untrusted);
+
+    if (text[0] != '\0') (void)fprintf(out, "%s%s\n", label_of(row, name), text);
+}
+
+static void print_column(FILE *out, const struct row *row, const struct row_column *column)
+{
+    if (column->type != COLUMN_REFUSALS) {
+        print_line(out, row, column->name, row_readable_text(row, column));
+        return;
+    }
+    const struct row_refusals *refusals = column_value(column, row->members);
+
+    for (size_t i = 0; i < refusals->count; i++) {
+        const char *text = row_refusal_text(&refusals->items[i], row->region);
+
+        print_line(out, row, column->name, people_rename(&row->people, text, row->region));
+    }
+}
+
 void row_print(FILE *out, const struct row *row)
 {
     const struct row_layout *layout = row->layout;
 
     for (size_t i = 0; i < layout->head_count; i++) {
-        const char *text = terminal_text(row, &layout->columns[i]);
+        const char *text = terminal_text(row, row_readable_text(row, &layout->columns[i]));
 
         if (text[0] != '\0') (void)fprintf(out, "%s%s", i == 0 ? "" : "  ", text);
     }
     (void)fputc('\n', out);
-    for (size_t i = layout->head_count; i < layout->count; i++) {
-        const struct row_column *column = &layout->columns[i];
-        const char *text = terminal_text(row, column);
-
-        if (text[0] != '\0') (void)fprintf(out, "%s%s\n", label_of(row, column->name), text);
-    }
+    for (size_t i = layout->head_count; i < layout->count; i++)
+        print_column(out, row, &layout->columns[i]);
     for (size_t i = 0; i < row->documents.count; i++) {
         const struct document_view *view = &row->documents.items[i];
         const char *name = view->text != NULL ? view->role : "document";

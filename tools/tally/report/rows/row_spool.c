@@ -39,6 +39,17 @@ static void put_warnings(FILE *to, const struct row_warnings *warnings)
     }
 }
 
+static void put_refusals(FILE *to, const struct row_refusals *refusals)
+{
+    put_number(to, refusals->count);
+    for (size_t i = 0; i < refusals->count; i++) {
+        put_number(to, refusals->items[i].from_ms);
+        put_number(to, refusals->items[i].until_ms);
+        put_bytes(to, text_bytes(refusals->items[i].reason));
+        put_bytes(to, text_bytes(refusals->items[i].why));
+    }
+}
+
 static void put_record(FILE *to, const struct replay_item *item)
 {
     put_number(to, item->record.index);
@@ -56,6 +67,9 @@ static void put_value(FILE *to, const struct row_column *column, const void *val
         break;
     case COLUMN_WARNINGS:
         put_warnings(to, value);
+        break;
+    case COLUMN_REFUSALS:
+        put_refusals(to, value);
         break;
     case COLUMN_DETAILS:
         put_record(to, *(const struct replay_item *const *)value);
@@ -143,6 +157,20 @@ static struct row_warnings get_warnings(struct bytes_reader *from, struct region
     return (struct row_warnings){count, items};
 }
 
+static struct row_refusals get_refusals(struct bytes_reader *from, struct region *region)
+{
+    const size_t count = get_size(from);
+    struct row_refusal *items = region_zalloc(region, count, sizeof *items);
+
+    for (size_t i = 0; i < count; i++) {
+        items[i].from_ms = get_number(from);
+        items[i].until_ms = get_number(from);
+        items[i].reason = get_text(from, region);
+        items[i].why = get_text(from, region);
+    }
+    return (struct row_refusals){count, items};
+}
+
 static const struct replay_item *get_record(struct bytes_reader *from, struct region *region)
 {
     struct replay_item *item = region_alloc(region, sizeof *item);
@@ -166,6 +194,9 @@ static void get_value(struct bytes_reader *from, const struct row_column *column
         break;
     case COLUMN_WARNINGS:
         *(struct row_warnings *)value = get_warnings(from, region);
+        break;
+    case COLUMN_REFUSALS:
+        *(struct row_refusals *)value = get_refusals(from, region);
         break;
     case COLUMN_DETAILS:
         *(const struct replay_item **)value = get_record(from, region);

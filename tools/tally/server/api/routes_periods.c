@@ -4,7 +4,6 @@
  * a state can: the artifacts of a model, the periods that were live when the interval began,
  * and the version that a rollback restored. A cursor's position is a service_page's `next`. */
 #include <jansson.h>
-#include <stdlib.h>
 
 #include "base/text/text.h"
 #include "governance/state/registration.h"
@@ -115,7 +114,8 @@ static enum tally_err read_bounds(struct call *call, const struct list_cursor *c
     if (has_from && has_to && from_ms >= to_ms)
         return call_fail(call, TALLY_E_INVALID,
                          "'to' must be later than 'from'; the interval excludes 'to'");
-    if (has_from) err = mirror_count_before(call->reader, from_ms, &from, &call->diag);
+    /* A period excludes its `until`, so the records at `from` precede the interval. */
+    if (has_from) err = mirror_count_before(call->reader, from_ms + 1, &from, &call->diag);
     if (has_to && err == TALLY_OK)
         err = mirror_count_before(call->reader, to_ms, &to, &call->diag);
     if (cursor->position != 0) to = min_u64(to, cursor->position);
@@ -135,13 +135,6 @@ static enum tally_err find_restored(void *context, const char *endpoint, uint64_
                                    &call->diag);
 }
 
-static int compare_indexes(const void *a, const void *b)
-{
-    const uint64_t *one = a, *other = b;
-
-    return (*one > *other) - (*one < *other);
-}
-
 static void add_live(const struct place *place, const struct service_query *query,
                      struct region *region, struct indexes *found)
 {
@@ -151,7 +144,7 @@ static void add_live(const struct place *place, const struct service_query *quer
 
         if (item->how != SERVED_LIVE || item->index >= query->to) continue;
         if (query->subject != NULL && !text_is_below(item->version, query->subject)) continue;
-        REGION_APPEND(region, found->items, found->count, item->index);
+        ALLOCATED(indexes_add(region_arena(region), found, item->index) == TALLY_OK);
     }
 }
 
@@ -169,7 +162,6 @@ static enum tally_err find_earlier(struct call *call, const struct service_query
     for (uint32_t i = 0; i < places.count; i++)
         add_live(&places.items[i], query, call->region, found);
     replay_close(replay);
-    if (found->count > 1) qsort(found->items, found->count, sizeof *found->items, compare_indexes);
     return err;
 }
 
@@ -233,7 +225,7 @@ static const struct api_field parameters[] = {
     TEXT("version", "List only the periods of this version, given as MODEL/VERSION.", MAYBE),
     TEXT("endpoint", "List only the periods at this endpoint.", MAYBE),
     TEXT("environment", "List only the periods in this environment.", MAYBE),
-    TEXT("from", "Omit the periods that ended before this date or time.", MAYBE),
+    TEXT("from", "Omit the periods that had ended by this date or time.", MAYBE),
     TEXT("to", "List only the periods that began before this date or time.", MAYBE),
     LIST_PARAMETERS,
 };

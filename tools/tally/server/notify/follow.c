@@ -207,7 +207,7 @@ static enum tally_err before_record(void *context, const struct replay_item *ite
 {
     struct follow *follow = context;
 
-    return protections_prepare(&follow->log.protections, follow->replay, item, diag_of(follow));
+    return notify_log_prepare(&follow->log, item);
 }
 
 static enum tally_err announce_record(struct follow *follow, const struct replay_item *item)
@@ -250,6 +250,7 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
     if (follow->batch_count == LIMIT_BLOCK_EVENTS) return TALLY_E_TOO_LARGE;
     follow->batch[follow->batch_count++] = item;
     if (replay_waits(follow->replay)) return TALLY_OK;
+    err = service_replay_after(&follow->log.service, follow->replay, diag_of(follow));
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
         err = mismatches_learn(&follow->mismatches, follow->batch[i]);
     for (uint32_t i = 0; i < follow->batch_count && err == TALLY_OK; i++)
@@ -522,7 +523,7 @@ static enum tally_err start_replay(struct follow *follow)
     for (struct feed *feed = follow->feeds; feed < follow->end; feed++)
         feed_restart(feed, size);
     const struct answers_options answers = {on_change, before_record, follow,
-                                            earliest_next(follow), diag};
+                                            earliest_next(follow), .diag = diag};
 
     err = resume_each(follow, EVENT_LEDGER_RECOVERED, size, rewind_feeds);
     const uint64_t first = max_u64(min_u64(earliest_next(follow), size), 1);

@@ -17,8 +17,10 @@
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "governance/state/registration.h"
+#include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "ledger/views/judged_results.h"
+#include "ledger/views/service_words.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
 #include "program/allocated.h"
@@ -100,7 +102,10 @@ static enum tally_err describe_comment(struct notify_log *log, const struct even
 enum tally_err notify_log_open(struct output *output, const struct notify_settings *settings,
                                struct notify_log *ret_log)
 {
-    *ret_log = (struct notify_log){.settings = settings, .principals = json_array()};
+    *ret_log =
+        (struct notify_log){.settings = settings,
+                            .principals = json_array(),
+                            .service = {.periods.arena = arena_or_stop(), .forgets = true}};
     return report_open(output, NULL, &ret_log->report);
 }
 
@@ -108,6 +113,16 @@ void notify_log_close(struct notify_log *log)
 {
     report_close(&log->report);
     json_decref(log->principals);
+    arena_close(log->service.periods.arena);
+}
+
+enum tally_err notify_log_prepare(struct notify_log *log, const struct replay_item *item)
+{
+    struct ledger_replay *replay = log->report.replay;
+    struct tally_diag *diag = &log->report.refusal;
+    const enum tally_err err = protections_prepare(&log->protections, replay, item, diag);
+
+    return err == TALLY_OK ? service_replay_before(&log->service, replay, item, diag) : err;
 }
 
 enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item *item)
@@ -306,6 +321,45 @@ static void describe_other(const struct event *event, const struct notify_topic 
     }
 }
 
+static enum tally_err describe_monitored(struct notify_log *log, const struct event *event,
+                                         struct text *text)
+{
+    const char *before = ": the report is about ";
+    struct endpoint endpoint;
+    const enum tally_err err =
+        endpoint_get(report_entries(&log->report), event->subject, &endpoint);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < endpoint.count; i++) {
+        const struct served *item = &endpoint.items[i];
+
+        if (item->how != SERVED_LIVE) continue;
+        if (!hash_equal(&item->manifest_root, &event->monitoring.manifest_root)) continue;
+        delivery_put_quoted(text, before, item->version);
+        before = ", ";
+    }
+    return err;
+}
+
+/* Names the versions that an allowed event concerns, if its subject is an endpoint or a
+ * model. */
+static enum tally_err describe_versions(struct notify_log *log, const struct replay_item *item,
+                                        struct text *text)
+{
+    const struct event *event = &item->event;
+    const struct service_change *change =
+        service_replay_change(&log->service, item->record.index);
+    char sentence[SERVICE_TEXT_SIZE];
+
+    if (event->type == EVENT_MONITORING_REPORTED) return describe_monitored(log, event, text);
+    if (event->type == EVENT_ALIAS_SET) {
+        delivery_put_quoted(text, ": the alias ", event->alias.alias);
+        delivery_put_quoted(text, " now points to ", event->alias.version);
+    }
+    if (change != NULL)
+        delivery_put_sentence(text, ": ", service_change_text(change, sentence));
+    return TALLY_OK;
+}
+
 enum tally_err notify_message_of(struct notify_log *log, const struct replay_item *item,
                                  const struct notify_topic *topic, const char *words,
                                  json_t **ret_message)
@@ -326,6 +380,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
         err = describe_result(log, item, &text, data);
     else
         describe_other(&item->event, topic, words, record, &text);
+    if (err == TALLY_OK && report_allowed(item)) err = describe_versions(log, item, &text);
     if (err != TALLY_OK) {
         json_decref(data);
         return err;

@@ -3,6 +3,7 @@
 #ifndef NOTIFY_MESSAGE_H
 #define NOTIFY_MESSAGE_H
 
+#include "ledger/views/service_replay.h"
 #include "report/answers.h"
 #include "report/report.h"
 #include "server/notify/protections.h"
@@ -17,6 +18,7 @@ struct notify_log {
     struct mirror_reader *reader; /* of the replay */
     struct json_t *principals;    /* the list of all principal/<id> */
     struct protections protections;
+    struct service_replay service; /* call service_replay_after() before a batch's messages */
 };
 
 /* Set report.replay and `reader` afterwards. Close the log even after an error. Errors, here
@@ -25,6 +27,9 @@ TALLY_NODISCARD enum tally_err notify_log_open(struct output *output,
                                                const struct notify_settings *settings,
                                                struct notify_log *ret_log);
 void notify_log_close(struct notify_log *log);
+/* Call it before each record is pushed into the replay. */
+TALLY_NODISCARD enum tally_err notify_log_prepare(struct notify_log *log,
+                                                  const struct replay_item *item);
 /* Call it for every record, in order. follow.c lists the types that it learns from. */
 TALLY_NODISCARD enum tally_err notify_log_learn(struct notify_log *log,
                                                 const struct replay_item *item);

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Goal: the API lists the same service periods as the report, with every filter and page size.
+
+Method: a real server and one history, in which two versions have the same artifact and a rollback restores it.
+"""
+
+import json
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from support import SOURCE, check
+
+sys.path.insert(0, SOURCE + "/cluster")
+from demo_ledger import Ledger
+from demo_ledger.ledger import policy
+
+Period = dict[str, Any]
+ROLES = {"admin": "admin", "admin2": "admin", "author": "author", "officer": "approver", "deployer": "deployer"}
+FOLDERS = {"m/1": "first", "m/2": "second", "twin/1": "first"}
+
+
+def register(ledger: Ledger) -> None:
+    ledger.record("admin admin2", "policy publish", policy="demo", file=ledger.write("policy.yaml", policy()))
+    for name in "production", "staging":
+        ledger.record("admin admin2", "environment register", environment=name, kind=name)
+    for name in "north", "south":
+        ledger.record("admin", "endpoint register", endpoint=name, environment="production", kind="online")
+    ledger.record("author", "base register", ledger.write("base/x", "base").parent, base="small", licence="mit")
+    for name in "m", "twin":
+        ledger.record("author", "model create", model=name, owner="author", risk_tier="low")
+    for folder in "first", "second":
+        ledger.run(SOURCE + "/cluster/sample-adapter", ledger.folder / folder)
+        ledger.write(f"{folder}/README.md", folder)
+    suite = {"category": "quality", "suite": "holdout", "tests": ledger.write("tests", "tests")}
+    for version, folder in FOLDERS.items():
+        model, name = version.split("/")
+        ledger.record("author", "register", folder, model=model, version=name, base="small")
+        ledger.record("tester", "evaluate", version=version, result="passed", report=ledger.write("r", version), **suite)
+        ledger.record("author", "request", version=version, environment="production")
+        ledger.record("officer", "approve", version=version)
+        ledger.record("deployer", "promote", version=version, environment="production")
+
+
+def deploy(ledger: Ledger) -> None:
+    for version, endpoint in ("twin/1", "south"), ("m/1", "north"), ("m/2", "north"):
+        ledger.record("deployer", "deploy start", endpoint=endpoint, version=version)
+        ledger.record("deployer", "deploy activate", endpoint=endpoint, root=FOLDERS[version])
+    ledger.record("deployer", "deploy rollback", endpoint="north", cause="health")
+    ledger.record("deployer", "deploy retire", endpoint="north")
+    ledger.publish()
+
+
+def listed(url: str, query: str) -> list[Period]:
+    """Returns the items of all pages, oldest first."""
+    items: list[Period] = []
+    cursor = ""
+    while True:
+        with urllib.request.urlopen(f"{url}v1/service-periods?{query}{cursor}", timeout=60) as response:
+            page = json.load(response)
+        items += page["items"]
+        if page["next"] is None:
+            return items[::-1]
+        cursor = f"&cursor={page['next']}"
+
+
+def status_of(url: str, query: str) -> int:
+    try:
+        listed(url, query)
+    except urllib.error.HTTPError as error:
+        return error.code
+    return 200
+
+
+def periods_say_why_they_ended(periods: list[Period]) -> None:
+    found = [(period["version"], period["began"], period["why"]) for period in periods]
+    expected = [
+        ("model/twin/version/1", "activated", None),
+        ("model/m/version/1", "activated", "replaced by m/2"),
+        ("model/m/version/2", "activated", "rolled back to m/1 with the cause health"),
+        ("model/m/version/1", "restored", "taken out of service"),
+    ]
+    check(found == expected, found)
+
+
+def filters_select_periods(url: str, periods: list[Period]) -> None:
+    rollback = periods[3]["from"]
+    for query, positions in {
+        "environment=production": [0, 1, 2, 3],
+        "environment=staging": [],
+        "model=m": [1, 2, 3],
+        "model=twin": [0],
+        "version=m/1": [1, 3],
+        "endpoint=south": [0],
+        f"to={rollback}": [0, 1, 2],
+        f"from={rollback}": [0, 3],
+        f"from={periods[2]['from']}&endpoint=north": [2, 3],
+        "from=+1d": [0],
+        "to=2000-01-01": [],
+    }.items():
+        for limit in 1, 100:
+            found = listed(url, f"{query}&limit={limit}")
+            check(found == [periods[position] for position in positions], f"{query}: {found}")
+    for query in "model=none", "version=m/9", "endpoint=none", "environment=none":
+        check(status_of(url, query) == 404, query)
+    for query in "from=soon", "from=-1d&to=-2d", "model=twin&version=m/1":
+        check(status_of(url, query) == 400, query)
+
+
+def the_report_agrees(ledger: Ledger, periods: list[Period]) -> None:
+    rows = json.loads(ledger.tally("report live", "--periods", "--json", from_log=ledger.env["TALLY_CLUSTER"]))["rows"]
+    for row, period in zip(rows, periods, strict=True):
+        keys = period.keys() - {"began", "version_inferred"}
+        check({key: row[key] for key in keys} == {key: period[key] or "" for key in keys}, (row, period))
+
+
+def a_node_alone_admits_an_inference(ledger: Ledger) -> None:
+    shown = json.loads(ledger.tally("show", "m/1", "--json"))["service_periods"]
+    check([period["version_inferred"] for period in shown] == [True, False], shown)
+
+
+def the_log_names_the_versions(ledger: Ledger, periods: list[Period]) -> None:
+    late = f"--from={periods[2]['from_index']}"
+    for options in ["--subject=endpoint/north"], ["--subject=endpoint/north", late], ["--type=deployment.activated"]:
+        text = ledger.tally("log", *options)
+        check("allowed; m/2 went live and replaced m/1" in text, text)
+    text = ledger.tally("log", type="deployment.rolled_back")
+    check("m/2 was taken out of service with the cause health, and the artifact of m/1 was restored" in text, text)
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory(prefix="tally-periods.") as folder:
+        ledger = Ledger(Path(folder))
+        try:
+            ledger.start(ROLES | {"tester": "evaluator"})
+            register(ledger)
+            deploy(ledger)
+            with ledger.console() as url:
+                periods = listed(url, "limit=100")
+                periods_say_why_they_ended(periods)
+                filters_select_periods(url, periods)
+            the_report_agrees(ledger, periods)
+            a_node_alone_admits_an_inference(ledger)
+            the_log_names_the_versions(ledger, periods)
+        finally:
+            ledger.stop()
+
+
+if __name__ == "__main__":
+    main()

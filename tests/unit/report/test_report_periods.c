@@ -1,0 +1,252 @@
+/* Goal: every surface has the same service periods, and the report's refusals are those of the
+ * check. Method: commands against a real ledger in memory. Each report runs as an audit and
+ * from a mirror. Seeded histories are compared with `report live` at several moments. */
+#include <check.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/text/text.h"
+#include "output/out.h"
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_random.h"
+
+#define DO(...) cli_fleet_as("everyone", 0, __VA_ARGS__)
+#define REPORT  "report %s --from-log=log --trust=trust --jobs=1 --json"
+
+enum { VERSIONS = 3, STEPS = 16, SEEDS = 2 };
+static const char *const versions[VERSIONS] = {"a/1", "a/2", "c/1"};
+
+static json_t *outputs; /* all that a test has parsed */
+
+static void setup(void)
+{
+    outputs = json_array();
+    cli_fleet_open();
+    for (uint32_t i = 0; i < VERSIONS; i++) {
+        cli_fleet_register(versions[i], i + 1, "");
+        cli_fleet_approve(versions[i]);
+    }
+}
+
+static void teardown(void)
+{
+    json_decref(outputs);
+    cli_people_close();
+}
+
+/* Returns a member of the last command's output. */
+static json_t *printed(int status, const char *key)
+{
+    json_t *output = json_loads(cli_run_out, 0, NULL);
+
+    ck_assert_msg(status == 0, "%d: %s", status, cli_run_err);
+    out_push(outputs, output);
+    return json_object_get(output, key);
+}
+
+static json_t *rows_of(const char *words)
+{
+    json_t *audited = printed(cli_run(REPORT, words), "rows");
+    json_t *mirrored = printed(cli_run(REPORT " --state=mirror", words), "rows");
+
+    ck_assert_msg(json_equal(audited, mirrored), "%s differs from a mirror", words);
+    return audited;
+}
+
+static void expect(const json_t *list, size_t at, const char *key, const char *beginning)
+{
+    const char *text = out_text_in(json_array_get(list, at), key);
+
+    ck_assert_msg(text_begins(text, beginning), "%s of item %zu is '%s'", key, at, text);
+}
+
+static const json_t *parts_of(const json_t *rows, size_t at)
+{
+    return json_object_get(json_array_get(rows, at), "not_allowed");
+}
+
+/* ---- directed histories; they begin on 2023-11-14, and approvals last 100 days ---- */
+
+START_TEST(findings_and_time_alone_refuse_parts_of_a_period)
+{
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_wait(2);
+    DO("quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(2);
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    cli_fleet_wait(2);
+    cli_fleet_deploy("a/2", "");
+    cli_fleet_export();
+
+    const json_t *rows = rows_of("live --periods");
+
+    ck_assert_uint_eq(json_array_size(rows), 2);
+    expect(rows, 0, "may_run", "partly");
+    expect(parts_of(rows, 0), 0, "reason", "quarantined");
+    expect(parts_of(rows, 0), 0, "from", "2023-11-16");
+    expect(parts_of(rows, 0), 1, "reason", "revoked");
+    expect(parts_of(rows, 0), 1, "until", "2023-11-20");
+    expect(parts_of(rows, 1), 0, "from", "2024-02-22");
+
+    rows = rows_of("live --periods --on=2023-11-17");
+    ck_assert_uint_eq(json_array_size(rows), 1);
+    expect(rows, 0, "may_run", "no");
+    expect(rows, 0, "from", "2023-11-14");
+    expect(rows, 0, "why", "replaced by a/2");
+    expect(rows_of("live --to=2023-11-16 --model=a"), 0, "may_run", "yes");
+    expect(rows_of("live --from=2024-03-01 --environment=production"), 0, "may_run", "no");
+    ck_assert_uint_eq(json_array_size(rows_of("live --periods --model=c")), 0);
+    ck_assert_uint_eq(json_array_size(rows_of("live --periods --environment=staging")), 0);
+    ck_assert_uint_eq(json_array_size(rows_of("live --to=2020-01-01")), 0);
+    ck_assert_int_ne(cli_run(REPORT, "live --periods --model=none"), 0);
+}
+END_TEST
+
+START_TEST(sentences_name_the_versions)
+{
+    static const char rollback[] =
+        "c/1 was taken out of service with the cause health, and a/2 was restored";
+
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_deploy("c/1", "");
+    DO("deploy rollback --endpoint=e --cause=health --to=a/2"); /* it had no rollout */
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "and restores model/a/version/2"));
+    cli_fleet_export();
+    (void)rows_of("bundle --version=a/1");
+    cli_must_print("c/1 went live and replaced a/1");
+    (void)rows_of("bundle --version=a/2");
+    cli_must_print(rollback);
+}
+END_TEST
+
+/* ---- random histories ---- */
+
+/* Returns a version that is live or that is not, or VERSIONS if there is none. */
+static uint64_t draw_version(uint64_t *seed, const bool live[VERSIONS], bool wanted)
+{
+    const uint64_t first = policy_random_draw(seed, VERSIONS);
+
+    for (uint64_t i = 0; i < VERSIONS; i++)
+        if (live[(first + i) % VERSIONS] == wanted) return (first + i) % VERSIONS;
+    return VERSIONS;
+}
+
+static void random_step(uint64_t *seed, bool live[VERSIONS])
+{
+    const uint64_t old = draw_version(seed, live, true), next = draw_version(seed, live, false);
+    const uint64_t choice = policy_random_draw(seed, old == VERSIONS ? 2 : 5);
+
+    if (choice == 4) {
+        cli_fleet_approve(versions[old]);
+        return;
+    }
+    if (choice == 3 || next == VERSIONS) {
+        DO("deploy retire --endpoint=e --version=%s", versions[old]);
+        live[old] = false;
+        return;
+    }
+    cli_fleet_approve(versions[next]);
+    if (choice == 2) {
+        DO("deploy rollback --endpoint=e --cause=health --from=%s --to=%s", versions[old],
+           versions[next]);
+        live[old] = false;
+    } else if (choice == 1) {
+        cli_fleet_deploy(versions[next], "--add");
+    } else {
+        cli_fleet_deploy(versions[next], "");
+        memset(live, 0, VERSIONS * sizeof *live);
+    }
+    live[next] = true;
+}
+
+static bool covers(const json_t *span, const char *time)
+{
+    const char *until = out_text_in(span, "until");
+
+    if (strcmp(time, out_text_in(span, "from")) < 0) return false;
+    return until[0] == '\0' || strcmp(time, until) < 0;
+}
+
+static const char *reason_at(const json_t *period, const char *time)
+{
+    JSON_EACH (json_object_get(period, "not_allowed"), part)
+        if (covers(part, time)) return out_text_in(part, "reason");
+    return "";
+}
+
+/* Returns the number of refused versions. Both reports list the oldest period first. */
+static size_t compare_moment(const json_t *periods, const char *time)
+{
+    const json_t *live =
+        printed(cli_run(REPORT " --state=mirror --at=%s", "live", time), "rows");
+    size_t count = 0, refused = 0;
+
+    JSON_EACH (periods, period) {
+        if (!covers(period, time)) continue;
+        const json_t *row = json_array_get(live, count++);
+
+        ck_assert_str_eq(out_text_in(row, "version"), out_text_in(period, "version"));
+        ck_assert_str_eq(out_text_in(row, "reason"), reason_at(period, time));
+        if (reason_at(period, time)[0] != '\0') refused++;
+    }
+    ck_assert_str_eq(out_text_in(json_array_get(live, count), "version"), "");
+    return refused;
+}
+
+/* The command lists the newest period first. */
+static void compare_shown(const json_t *periods)
+{
+    static const char *const keys[] = {"version", "from", "until", "why", "deployment"};
+    const json_t *shown =
+        printed(cli_run("show endpoint/e --json --cluster=u"), "service_periods");
+    const size_t count = json_array_size(periods);
+
+    ck_assert_uint_eq(json_array_size(shown), count);
+    JSON_EACH (periods, period) {
+        const json_t *item = json_array_get(shown, count - 1 - period_at);
+
+        for (size_t i = 0; i < COUNT(keys); i++)
+            ck_assert_str_eq(out_text_in(item, keys[i]), out_text_in(period, keys[i]));
+    }
+}
+
+START_TEST(the_periods_agree_with_each_moment)
+{
+    uint64_t seed = 1 + (uint64_t)_i, moments_ms[STEPS];
+    bool live[VERSIONS] = {false};
+    size_t refused = 0;
+
+    for (size_t i = 0; i < STEPS; i++) {
+        random_step(&seed, live);
+        cli_fleet_wait(1 + (uint32_t)policy_random_draw(&seed, 130));
+        moments_ms[i] = ledger_cluster.run.chain.time_ms - 1;
+    }
+    cli_fleet_export();
+    const json_t *periods = rows_of("live --to=2100-01-01");
+
+    for (size_t i = 0; i < STEPS; i++)
+        refused += compare_moment(periods, OUT_TIME_MS(moments_ms[i]));
+    ck_assert_uint_gt(refused, 0);
+    compare_shown(periods);
+    (void)compare_moment(rows_of("live --periods --on=2024-09-01"), "2024-09-01T12:00:00.000Z");
+    (void)rows_of("bundle --version=a/1");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("report_periods");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, teardown);
+    tcase_add_test(all, findings_and_time_alone_refuse_parts_of_a_period);
+    tcase_add_test(all, sentences_name_the_versions);
+    tcase_add_loop_test(all, the_periods_agree_with_each_moment, 0, SEEDS);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}

@@ -1,0 +1,27 @@
+/* refusals - Collects the times at which the check said no to a live version.
+ *
+ * It keeps a history for each question that answers.h follows at an endpoint. Times are in
+ * milliseconds since 1970. One thread. */
+#ifndef REPORT_REFUSALS_H
+#define REPORT_REFUSALS_H
+
+#include "ledger/views/service_periods.h"
+#include "program/region.h"
+#include "report/answers.h"
+#include "report/rows/layout.h"
+
+/* Set `region`, which holds everything, and zero the rest. */
+struct refusals {
+    struct region *region;
+    MAP_OF(struct row_refusals) histories; /* by endpoint, artifact and model */
+};
+
+/* Takes note of an answer. It needs each evaluation, in the order of time. */
+void refusals_note(struct refusals *refusals, const struct answer_change *change);
+/* Lists the refusals of a period's version, cut to from_ms <= time < until_ms. That interval
+ * must be part of the period. An `until_ms` of UINT64_MAX means that it has no end. */
+struct row_refusals refusals_within(const struct refusals *refusals,
+                                    const struct service_period *period, uint64_t from_ms,
+                                    uint64_t until_ms, struct region *region);
+
+#endif
