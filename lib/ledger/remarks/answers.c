@@ -168,9 +168,6 @@ enum tally_err remarks_of_start(struct remarks *remarks)
     }
     if (event->environment != NULL) environment = text_bytes(event->environment);
     if (environment.size == 0 || version == NULL) return TALLY_OK;
-    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) /* the event names only artifacts */
-        remarks_add(remarks, "the rollback takes %s out of service at %s, and restores %s",
-                    remarks->facts->deployed.version, event->subject, version);
     const char *model = subject_top(remarks->before.arena, version); /* as an endpoint asks */
     const enum tally_err err =
         model == NULL ? TALLY_E_NO_MEMORY
