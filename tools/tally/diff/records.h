@@ -8,7 +8,8 @@
 
 #include "client/read/search.h"
 
-enum { RECORDS_SCAN_MAX = 2000 }; /* records that one search reads */
+enum { RECORDS_SCAN_MAX = 2000 };                    /* records that one search reads */
+enum { RECORDS_ARENA_SIZE_MAX = 256 * 1024 * 1024 }; /* bytes, for one review or diff */
 
 struct records {
     struct cluster cluster;

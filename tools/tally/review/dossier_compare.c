@@ -46,11 +46,10 @@ enum tally_err dossier_diff(struct tally_client *client, const char *from, const
                             const struct documents *store, bool restricted, json_t **ret_diff,
                             struct tally_diag *diag)
 {
-    enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
     struct records records = {.cluster = cluster_of(client), .diag = diag};
     struct region *region = region_open();
     struct dossier *older = NULL, *newer = NULL;
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &records.arena);
+    enum tally_err err = arena_open(RECORDS_ARENA_SIZE_MAX, &records.arena);
 
     if (err == TALLY_OK && from != NULL) err = read_side(records, from, false, region, &older);
     if (err == TALLY_OK) err = read_side(records, to, true, region, &newer);

@@ -50,11 +50,10 @@ static enum tally_err for_each_request(const struct review_work *work, struct re
 enum tally_err review_read(struct tally_client *client, const struct review_query *query,
                            struct review **ret_review, struct tally_diag *diag)
 {
-    struct region *scratch = region_open();
     struct review_work work = {
         .query = query,
         .client = client,
-        .records = {cluster_of(client), region_arena(scratch), diag},
+        .records = {.cluster = cluster_of(client), .diag = diag},
         .region = region_open(),
         .me = query->person == NULL ? "" : query->person,
     };
@@ -62,8 +61,9 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
 
     *ret_review = NULL;
     review->region = work.region;
-    enum tally_err err = review_list(&work, review);
+    enum tally_err err = arena_open(RECORDS_ARENA_SIZE_MAX, &work.records.arena);
 
+    if (err == TALLY_OK) err = review_list(&work, review);
     if (err == TALLY_OK) err = choose_store(&work);
     if (err == TALLY_OK && !is_brief(query, review))
         err = for_each_request(&work, review, review_add_facts);
@@ -71,7 +71,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
         review->names = review_names_open(cluster_of(client), work.store);
         err = for_each_request(&work, review, review_add_documents);
     }
-    region_close(scratch);
+    arena_close(work.records.arena);
     if (err != TALLY_OK) {
         review_close(review);
         return err;
