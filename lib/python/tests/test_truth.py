@@ -19,9 +19,10 @@ def test_every_class_with_a_verdict_defines_its_truth():
         fields = {field.name for field in dataclasses.fields(kind)}
         assert ("__bool__" in vars(kind)) == bool(fields & {"approved", "allowed", "outcome"})
     blank = dict.fromkeys(field.name for field in dataclasses.fields(tally_ledger.Metric))
-    outcomes = ("met", "", "missed", "lacking", "too_few", "no_baseline", "new")
+    outcomes = ("met", "not_judged", "", "missed", "lacking", "too_few", "no_baseline", "new")
     assert [one for one in outcomes if tally_ledger.Metric(**{**blank, "outcome": one})] == [
         "met",
+        "not_judged",
         "",
     ]
 

@@ -15,7 +15,7 @@ import { word } from '../ui/words.js';
  * @property {string} [value_in_use] The value of the other version in the same tests.
  * @property {string} [threshold] at_least, at_most, max_gap, max_drop, max_rise or min_samples.
  * @property {string} [limit]
- * @property {string} [outcome] met, missed, lacking, too_few or no_baseline.
+ * @property {string} [outcome] met, missed, lacking, too_few, no_baseline or not_judged.
  * @property {Row} [baseline] The record that has `value_in_use`.
  * @property {string} [fault] How the node's response contradicts the records.
  */
@@ -159,7 +159,11 @@ function checkThreshold(told, own, earlier) {
   if (differs(told.value, value)) metric.fault = `the node reported ${told.value}, which no record has`;
   else if (differs(told.value_in_use, before))
     metric.fault = `the node reported ${told.value_in_use} for the other version, which no record has`;
-  if (told.outcome === 'met' && (value === undefined || exceeds(metric))) {
+  // Only a relative limit can lack something to compare with.
+  const isRelative = told.threshold === 'max_drop' || told.threshold === 'max_rise';
+  const claimsPass = told.outcome === 'met' || (told.outcome === 'not_judged' && !isRelative);
+  if (claimsPass && isRelative && before === undefined) metric.outcome = 'not_judged';
+  if (claimsPass && (value === undefined || exceeds(metric))) {
     metric.outcome = told.threshold === 'min_samples' ? 'too_few' : value === undefined ? 'lacking' : 'missed';
     metric.fault ??= 'the node reported that the recorded value meets the threshold';
   }
@@ -214,4 +218,4 @@ export function evaluationsOf(rows, otherRows = [], told = []) {
 }
 
 /** @param {Metric} metric */
-export const isUnmet = ({ outcome }) => outcome !== undefined && outcome !== 'met';
+export const isUnmet = ({ outcome }) => outcome !== undefined && outcome !== 'met' && outcome !== 'not_judged';

@@ -37,9 +37,8 @@ export const metricName = ({ name, group, threshold }) => [
 ];
 
 /** @param {Metric} metric */
-function outcomeBadge({ outcome = '', threshold, value_in_use: before }) {
-  const isRelative = threshold === 'max_drop' || threshold === 'max_rise';
-  if (outcome === 'met' && isRelative && !before) return badge('neutral', 'Not compared');
+function outcomeBadge({ outcome = '' }) {
+  if (outcome === 'not_judged') return badge('neutral', 'Not compared');
   if (outcome === 'met') return badge('success', 'Met');
   return badge('danger', UNMET.get(outcome) ?? 'Missed', { variant: 'solid' });
 }

@@ -39,6 +39,9 @@ struct review_warning {
     uint64_t index; /* of the record that causes the warning */
 };
 
+/* The outcome of a relative limit that had nothing to be compared with. */
+#define REVIEW_NOT_JUDGED "not_judged"
+
 /* The table of metrics, as the node has judged them. */
 struct review_metrics {
     struct tally_metric *items; /* the thresholds first; an absent member is "" */

@@ -184,6 +184,18 @@ static void add_demands(const struct review_work *work, struct review_request *r
     }
 }
 
+/* A node calls every limit "met" that does not prevent the approval, because released clients
+ * take any other word for a miss. */
+static const char *outcome_of(const struct tally_metric *metric)
+{
+    const bool is_relative =
+        text_same(metric->threshold, "max_drop") || text_same(metric->threshold, "max_rise");
+    const bool lacks_comparison = is_relative && metric->value_in_use[0] == '\0';
+
+    if (lacks_comparison && text_same(metric->outcome, "met")) return REVIEW_NOT_JUDGED;
+    return metric->outcome;
+}
+
 static struct review_metrics metrics_of(const struct review_work *work,
                                         const struct tally_approval_metrics *sent)
 {
@@ -204,7 +216,7 @@ static struct review_metrics metrics_of(const struct review_work *work,
             .value_in_use = region_strdup(region, metric->value_in_use),
             .threshold = region_strdup(region, metric->threshold),
             .limit = region_strdup(region, metric->limit),
-            .outcome = region_strdup(region, metric->outcome),
+            .outcome = region_strdup(region, outcome_of(metric)),
         };
 
         REGION_APPEND(region, metrics.items, metrics.count, copy);

@@ -205,23 +205,14 @@ static void print_licences(struct output *output, const struct dossier *facts)
 
 /* ---- the table of metrics ---- */
 
-/* Is the limit relative to a value that does not exist? */
-static bool has_nothing_to_compare(const struct tally_metric *metric)
-{
-    const bool is_relative = strcmp(metric->threshold, "max_drop") == 0 ||
-                             strcmp(metric->threshold, "max_rise") == 0;
-
-    return is_relative && metric->value_in_use[0] == '\0';
-}
-
 static const char *outcome_text(const struct tally_metric *metric)
 {
     if (strcmp(metric->outcome, "too_few") == 0) return "TOO FEW";
     if (strcmp(metric->outcome, "lacking") == 0) return "NOT MEASURED";
     if (strcmp(metric->outcome, "no_baseline") == 0) return "NOTHING TO COMPARE WITH";
-    if (strcmp(metric->outcome, "met") != 0) return "MISSED";
-    if (has_nothing_to_compare(metric)) return "not judged (no version is in use)";
-    return "met";
+    if (strcmp(metric->outcome, REVIEW_NOT_JUDGED) == 0)
+        return "not judged (no version is in use)";
+    return strcmp(metric->outcome, "met") == 0 ? "met" : "MISSED";
 }
 
 static json_t *name_cell(const struct tally_metric *metric)

@@ -13,7 +13,7 @@ from ._calls import text
 class Metric:
     """A metric of the newest evaluation of a suite, beside one threshold.
 
-    In a condition, it is true if the threshold is met, or if there is none.
+    In a condition, it is true if the threshold is met or was not judged, or if there is none.
 
     Attributes:
         category: The category of the evaluation, such as "quality".
@@ -26,6 +26,7 @@ class Metric:
             "" if there is none.
         limit: The limit of the threshold, or None.
         outcome: "met", "missed", "lacking", "too_few" or "no_baseline"; "" without a threshold.
+            It is "not_judged" if no version is in use with which to compare a relative limit.
     """
 
     category: str
@@ -39,11 +40,19 @@ class Metric:
     outcome: str
 
     def __bool__(self) -> bool:
-        return self.outcome in ("met", "")
+        return self.outcome in ("met", "not_judged", "")
 
 
 def _number(pointer: Any) -> Decimal | None:
     return Decimal(text(pointer)) if text(pointer) else None
+
+
+def _outcome(row: Any) -> str:
+    """A node calls every limit "met" that does not prevent the approval."""
+    is_relative = text(row.threshold) in ("max_drop", "max_rise")
+    if is_relative and text(row.outcome) == "met" and not text(row.value_in_use):
+        return "not_judged"
+    return text(row.outcome)
 
 
 def metrics_of(result: Any) -> tuple[Metric, ...]:
@@ -61,7 +70,7 @@ def metrics_of(result: Any) -> tuple[Metric, ...]:
             value_in_use=_number(row.value_in_use),
             threshold=text(row.threshold),
             limit=_number(row.limit),
-            outcome=text(row.outcome),
+            outcome=_outcome(row),
         )
         for row in (table.items[i] for i in range(table.count))
     )

@@ -203,7 +203,10 @@ SCHEMA(metric, "RequestMetric", "A metric, with the policy's threshold for it.",
        TEXT("value_in_use", "The value of the version in use.", MAYBE),
        TEXT("threshold", "The threshold, for people.", MAYBE),
        TEXT("limit", "The number that the value is compared with.", MAYBE),
-       TEXT("outcome", "The result of that comparison.", MAYBE));
+       TEXT("outcome",
+            "This is met, missed, lacking, too_few, no_baseline or not_judged. The last is a "
+            "relative limit with nothing to compare, which does not prevent the approval.",
+            MAYBE));
 SCHEMA(later, "LaterRecord", "The newest of the records that say the same about a subject.",
        ACT_FIELDS, NUMBER("index", "The number of its record."),
        TEXT("type", "The type of its event."), TEXT("subject", "The subject of its event."),
