@@ -88,7 +88,7 @@ MAY = {
     "tools/tally/cluster": TOOL | tally("log"),
     "tools/tally/status": TOOL | tally("log explain"),
     "tools/tally/diff": TOOL | tally("log compare"),
-    "tools/tally/review": TOOL | tally("log status diff compare"),
+    "tools/tally/review": TOOL | tally("log log/mirror status diff compare"),
     "tools/tally/submit": TOOL | LOG | ANSWERS,
     "tools/tally/report": TOOL | LOG | ANSWERS,
     # A pack's page is a stored format, so it and the verifier use nothing whose wording or decisions may change.

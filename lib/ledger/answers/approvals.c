@@ -1,5 +1,7 @@
 /* Lists what `tally pending` shows: open approval requests with what they still need, and the
  * outstanding tasks other than votes. */
+#include "ledger/answers/approvals.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -28,6 +30,7 @@ enum {
 
 struct asking {
     struct store *store;
+    const struct approvals_replayed *replayed; /* NULL if the store is a node's */
     const struct tally_approvals_query *query;
     struct approval_check checker;
     struct arena *scratch; /* of one leaf */
@@ -355,6 +358,39 @@ static enum tally_err add_requests(struct asking *asking, const char *version)
     return err;
 }
 
+/* Add the request that the reader of a replay has chosen, if it is about this version. */
+static enum tally_err add_chosen(struct asking *asking, const char *version,
+                                 const struct subject_state *state)
+{
+    struct request request;
+    bool found = false;
+    const enum tally_err err = request_get(&asking->checker.govern.entries,
+                                           &asking->replayed->request, &found, &request);
+
+    if (err != TALLY_OK || !found || request.list != state->list) return err;
+    return add_request(asking, version, &request.name);
+}
+
+static enum tally_err add_open_requests(struct asking *asking, const char *version,
+                                        const struct subject_state *state)
+{
+    if (asking->replayed != NULL) return add_chosen(asking, version, state);
+    if (asking->checker.governance.level >= LEVEL_EVIDENCE) return add_current(asking, version);
+    return add_requests(asking, version);
+}
+
+static enum tally_err read_stored_event(void *store, uint64_t index, struct arena *arena,
+                                        struct event *ret_event, struct tally_diag *diag)
+{
+    return ledger_read_event(store, index, arena, ret_event, diag);
+}
+
+static struct event_reader events_of(const struct asking *asking)
+{
+    if (asking->replayed != NULL) return asking->replayed->events;
+    return (struct event_reader){read_stored_event, asking->store};
+}
+
 /* Add the version's results and requests. If the query names an environment, also add a row for
  * approving it there without a request. */
 static enum tally_err add_version(struct asking *asking, struct tally_approvals_result *result)
@@ -383,11 +419,9 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     if (err == TALLY_OK)
         err = version_inputs_put(entries, version, asking->checker.govern.time_ms, result);
     if (err == TALLY_OK)
-        err = retracted_copies_put(asking->store, entries, asking->scratch, version, result);
-    if (err == TALLY_OK)
-        err = asking->checker.governance.level >= LEVEL_EVIDENCE
-                  ? add_current(asking, version)
-                  : add_requests(asking, version);
+        err =
+            retracted_copies_put(events_of(asking), entries, asking->scratch, version, result);
+    if (err == TALLY_OK) err = add_open_requests(asking, version, &subject.subject_state);
     if (err == TALLY_OK && environment.size > 0)
         err = add_row(asking, version, (const char *)environment.data, NULL, &subject);
     if (err != TALLY_OK || asking->checker.governance.level < LEVEL_EVIDENCE ||
@@ -400,10 +434,10 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     return err;
 }
 
-enum tally_err ledger_approvals(struct store *store, struct arena *arena,
-                                const struct tally_approvals_query *query, uint64_t now_ms,
-                                struct tally_approvals_result *ret_result,
-                                struct tally_diag *diag)
+enum tally_err ledger_approvals_replayed(
+    struct store *store, const struct approvals_replayed *replayed, struct arena *arena,
+    const struct tally_approvals_query *query, uint64_t now_ms,
+    struct tally_approvals_result *ret_result, struct tally_diag *diag)
 {
     const struct entries entries = entries_stored(store, arena, diag);
     struct asking *asking = arena_zalloc(arena, 1, sizeof *asking);
@@ -414,6 +448,7 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
     if (err == TALLY_OK) err = ledger_read_applied(store, &applied, diag);
     if (err != TALLY_OK) return err;
     asking->store = store;
+    asking->replayed = replayed;
     asking->query = query;
     err = approval_check_open(&entries, applied.size, max_u64(now_ms, applied.time_ms),
                               query->person, &asking->checker);
@@ -430,4 +465,12 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
     approval_check_close(&asking->checker);
     if (err == TALLY_OK) *ret_result = result;
     return err;
+}
+
+enum tally_err ledger_approvals(struct store *store, struct arena *arena,
+                                const struct tally_approvals_query *query, uint64_t now_ms,
+                                struct tally_approvals_result *ret_result,
+                                struct tally_diag *diag)
+{
+    return ledger_approvals_replayed(store, NULL, arena, query, now_ms, ret_result, diag);
 }

@@ -193,6 +193,14 @@ struct store *replay_store(const struct ledger_replay *replay)
     return replay->store;
 }
 
+enum tally_err replay_flushed_store(struct ledger_replay *replay, struct store **ret_store,
+                                    struct tally_diag *diag)
+{
+    ASSERT(replay->kind == REPLAY_PRIVATE);
+    *ret_store = replay->store;
+    return replay_flush(replay, diag);
+}
+
 void replay_keep_tree(struct ledger_replay *replay)
 {
     if (replay->ledger->mapped && replay->kept < replay_size(replay))

@@ -44,6 +44,11 @@ void replay_set_mark_interval(uint64_t records);
 /* Return its store. The family STORE_INDEX belongs to the caller, and is saved with the
  * rest. */
 struct store *replay_store(const struct ledger_replay *replay);
+/* Get the store of a private replay, for the functions of ledger.h that read only the state. It
+ * is current until the next record. Call it only between batches. Errors: those of the store. */
+TALLY_NODISCARD enum tally_err replay_flushed_store(struct ledger_replay *replay,
+                                                    struct store **ret_store,
+                                                    struct tally_diag *diag);
 /* Retain the present state tree for the proofs of private replays. Call it after a save. */
 void replay_keep_tree(struct ledger_replay *replay);
 

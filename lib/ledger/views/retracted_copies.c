@@ -3,12 +3,12 @@
 #include <stdlib.h>
 
 #include "crypto/hash.h"
+#include "formats/event/event.h"
 #include "governance/eligibility/input_classes.h"
 #include "governance/state/classes.h"
 #include "governance/state/licences.h"
 #include "governance/state/people.h"
 #include "governance/state/retraction.h"
-#include "ledger/read/read.h"
 #include "ledger/views/version_inputs.h"
 
 /* The first established item that contains what the registration owns or shares, or NULL. */
@@ -95,7 +95,7 @@ static const char *claimed_class(const struct stated_class *stated)
     return newest == 0 ? "" : class_word(newest);
 }
 
-enum tally_err retracted_copies_put(struct store *store, const struct entries *entries,
+enum tally_err retracted_copies_put(struct event_reader events, const struct entries *entries,
                                     struct arena *scratch, const char *version,
                                     struct tally_approvals_result *result)
 {
@@ -116,8 +116,8 @@ enum tally_err retracted_copies_put(struct store *store, const struct entries *e
         struct event event;
 
         arena_reset(scratch);
-        err =
-            ledger_read_event(store, claimed->retracted_index, scratch, &event, entries->diag);
+        err = events.read(events.context, claimed->retracted_index, scratch, &event,
+                          entries->diag);
         if (err == TALLY_OK) err = add_signers(entries, &event, &signers);
         if (err == TALLY_OK) err = licence_of_subject(entries, copy->subject, &licence);
         if (err == TALLY_OK) err = class_of_subject(entries, copy->subject, &stated);

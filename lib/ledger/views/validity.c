@@ -3,6 +3,8 @@
  * Each item comes from one consistent state, but a page is no snapshot. A page ends after a
  * number of records, allowed or not, or once it has used a certain amount of memory, which
  * bounds both its time and its size. */
+#include "ledger/views/validity.h"
+
 #include "base/count.h"
 #include "base/fail.h"
 #include "governance/eligibility/inquiry.h"
@@ -30,17 +32,24 @@ static bool is_release(uint32_t type)
 }
 
 /* Applies the test of inquiry_ended(). Below feature level 4, a release always counts. */
+enum tally_err release_is_undone(const struct entries *entries, uint64_t index,
+                                 uint64_t time_ms, bool *ret_undone)
+{
+    struct inquiry inquiry;
+    const enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
+
+    *ret_undone = false;
+    if (err != TALLY_OK || inquiry.governance.level < LEVEL_ELIGIBILITY) return err;
+    return compromise_check_ending(entries, &inquiry.compromises, index, ret_undone);
+}
+
 static enum tally_err judge_release(const struct entries *entries,
                                     const struct applied *applied, void *context)
 {
     struct reading *reading = context;
-    struct inquiry inquiry;
-    const enum tally_err err = inquiry_open(entries, applied->time_ms, &inquiry);
 
-    reading->is_undone = false;
-    if (err != TALLY_OK || inquiry.governance.level < LEVEL_ELIGIBILITY) return err;
-    return compromise_check_ending(entries, &inquiry.compromises, reading->records.index,
-                                   &reading->is_undone);
+    return release_is_undone(entries, reading->records.index, applied->time_ms,
+                             &reading->is_undone);
 }
 
 static enum tally_err judge_recipe(struct reading *reading, const struct entries *entries,

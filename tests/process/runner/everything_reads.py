@@ -118,6 +118,7 @@ ROUTES = [
     Read("/v1/status", "?environment=production", SERVING + " not_deployed", answers=30),
     Read("/v1/live", "?environment=production", f"{CHAT_VERSION} {subject('mail')} not_deployed", answers=8),
     Read("/v1/pending", "?all=true", "azure:acme/help-2 movable_identifier nearer"),
+    Read("/v1/decided-review", "?version=zoo/chat", f"{CHAT} promotion"),
     Read("/v1/diff", "?from=zoo/chat&to=zoo/mail", f"{CHAT} {MAIL} system.txt"),
     Read("/v1/subjects", f"?name={CHAT_VERSION}", "{root}"),
     Read("/v1/records", "?type=version.registered&limit=100", f"{ALL} {CHAT}"),

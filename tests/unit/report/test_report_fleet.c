@@ -294,8 +294,9 @@ START_TEST(views_agree_on_inherited_data)
     for (int i = 0; i < 2; i++) {
         const char *version = i == 0 ? "model/c/version/1" : "model/a/version/2";
         struct tally_diag diag = {""};
-        const struct records records = {cluster_of(NULL), ledger_cluster.run.fixture.arena,
-                                        &diag};
+        const struct records records = {.cluster = cluster_of(NULL),
+                                        .arena = ledger_cluster.run.fixture.arena,
+                                        .diag = &diag};
         struct region *region = region_open();
         struct dossier *dossier = NULL;
 
@@ -421,7 +422,8 @@ END_TEST
 START_TEST(retired_version_is_not_in_use)
 {
     struct tally_diag diag = {""};
-    const struct records records = {cluster_of(NULL), ledger_cluster.run.fixture.arena, &diag};
+    const struct records records = {
+        .cluster = cluster_of(NULL), .arena = ledger_cluster.run.fixture.arena, .diag = &diag};
     struct region *region = region_open();
     struct dossier_usage usage;
 

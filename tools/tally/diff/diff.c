@@ -490,10 +490,9 @@ static enum tally_err compare_sources(struct records records, const struct diff_
     return err;
 }
 
-enum tally_err diff_read(struct tally_client *client, const struct diff_query *query,
-                         struct arena *arena, struct json_t **ret_diff, struct tally_diag *diag)
+enum tally_err diff_read(struct records records, const struct diff_query *query,
+                         struct json_t **ret_diff)
 {
-    const struct records records = {cluster_of(client), arena, diag};
     struct comparison own;
     const struct version_side *from = &own.pair.sides[SIDE_FROM],
                               *to = &own.pair.sides[SIDE_TO];

@@ -92,6 +92,8 @@ struct json_t;
  * many lines, they are coarse. Thread-safe. */
 extern const struct line_method diff_lines;
 
+struct records; /* diff/records.h */
+
 struct diff_query {
     const struct json_t *from, *to; /* from dossier_json(); `from` may be NULL */
     const struct documents *store;  /* NULL: every document is missing */
@@ -99,9 +101,8 @@ struct diff_query {
 };
 
 /* json_decref() the result. Errors: those of the client, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err diff_read(struct tally_client *client,
-                                         const struct diff_query *query, struct arena *arena,
-                                         struct json_t **ret_diff, struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err diff_read(struct records records, const struct diff_query *query,
+                                         struct json_t **ret_diff);
 /* Chooses the store of the client's ledger with documents_choose(), in `space`. *ret_store is
  * NULL if none is given and there is no home folder. Errors: those of both. */
 TALLY_NODISCARD enum tally_err diff_choose_store(struct tally_client *client,

@@ -31,6 +31,19 @@ enum tally_err records_of_source(struct records records, const struct event *reg
     return TALLY_OK;
 }
 
+enum tally_err records_add_later_erasures(struct records records, const char *subject,
+                                          struct history *history)
+{
+    const struct history_search erasures = {
+        .subject = subject,
+        .types = SEARCH_TYPES(EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED),
+    };
+
+    if (records.present == NULL) return TALLY_OK;
+    return search_add(*records.present, &erasures, SEARCH_ALL, records.arena, history, NULL,
+                      records.diag);
+}
+
 enum tally_err records_of_subject(struct records records, const char *subject,
                                   struct history *ret_history,
                                   const struct event **ret_registered)
@@ -39,6 +52,7 @@ enum tally_err records_of_subject(struct records records, const char *subject,
                                                 ret_history, records.diag);
 
     *ret_registered = NULL;
+    if (err == TALLY_OK) err = records_add_later_erasures(records, subject, ret_history);
     if (err == TALLY_OK)
         err = releases_remove_undone(records.cluster, records.arena, ret_history, records.diag);
     for (uint32_t i = 0; err == TALLY_OK && i < ret_history->count; i++) {
@@ -59,7 +73,10 @@ enum tally_err records_of_run(struct records records, const struct event *regist
 
     *ret_history = (struct history){0};
     if (!subject_run(registered, subject)) return TALLY_OK;
-    return history_read(records.cluster, subject, 0, records.arena, ret_history, records.diag);
+    const enum tally_err err =
+        history_read(records.cluster, subject, 0, records.arena, ret_history, records.diag);
+
+    return err == TALLY_OK ? records_add_later_erasures(records, subject, ret_history) : err;
 }
 
 enum tally_err records_add(struct records records, const struct history_search *search,

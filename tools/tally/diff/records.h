@@ -15,6 +15,9 @@ struct records {
     struct cluster cluster;
     struct arena *arena;
     struct tally_diag *diag;
+    /* If `cluster` responds as of an earlier moment, these are the real nodes; otherwise NULL.
+     * The histories of subjects and runs then end with their later erasures. */
+    const struct cluster *present;
 };
 
 /* Read the events of a subject except for SEARCH_RESULTS and undone releases, and find the one
@@ -26,6 +29,10 @@ TALLY_NODISCARD enum tally_err records_of_subject(struct records records, const 
 TALLY_NODISCARD enum tally_err records_of_run(struct records records,
                                               const struct event *registered,
                                               struct history *ret_history);
+/* Add to a subject's history the erasures that only `present` has. */
+TALLY_NODISCARD enum tally_err records_add_later_erasures(struct records records,
+                                                          const char *subject,
+                                                          struct history *history);
 /* Like search_add(). */
 TALLY_NODISCARD enum tally_err records_add(struct records records,
                                            const struct history_search *search, uint32_t most,

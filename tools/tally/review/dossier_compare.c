@@ -22,8 +22,7 @@ enum tally_err dossier_diff_of(struct records records, const struct dossier *fro
     json_t *older = from == NULL ? NULL : allocated(dossier_json(from));
     json_t *newer = from == to ? json_incref(older) : allocated(dossier_json(to));
     const struct diff_query query = {older, newer, store, restricted};
-    const enum tally_err err =
-        diff_read(records.cluster.client, &query, records.arena, ret_diff, records.diag);
+    const enum tally_err err = diff_read(records, &query, ret_diff);
 
     json_decref(older);
     json_decref(newer);

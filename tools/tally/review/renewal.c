@@ -1,4 +1,4 @@
-/* Searches for the records since an approval.
+/* Searches for the records since an approval or another decision.
  *
  * Each search is bounded and begins at the newest record. If it is cut, the older records are
  * still searched for those that count against the version. The view incident_scope.h decides
@@ -21,14 +21,14 @@ enum { ENTRIES_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 1024 };
 
 struct search {
     struct records records;
-    struct region *region;  /* for the renewal */
+    struct region *region;  /* for the result */
     struct region *scratch; /* for one record */
     const struct dossier *facts;
     const struct tally_answer *answer; /* whether the version may run there now */
-    struct renewal *renewal;
+    struct later_records *later;
     struct incident_scope scope; /* its `added` has the subjects that concern the version */
     MAP_OF(struct renewal_entry) entries; /* by their texts */
-    uint64_t from;                        /* the index that follows the approval */
+    uint64_t from;                        /* the index that follows the decision */
     uint64_t oldest; /* the index of the last record that the current search has read */
 };
 
@@ -185,7 +185,7 @@ static enum tally_err scan(struct search *search, struct history_search query,
     const enum tally_err err = records_scan(search->records, query, visit, search, &cut);
 
     if (cut)
-        dossier_texts_add(&search->renewal->limits, search->region,
+        dossier_texts_add(&search->later->limits, search->region,
                           "only the newest %d records of %s were searched; see 'tally log'",
                           RECORDS_SCAN_MAX, what);
     return err;
@@ -227,7 +227,7 @@ static enum tally_err scan_older_records(struct search *search, const char *subj
         .to = search->oldest,
     };
 
-    dossier_texts_add(&search->renewal->limits, search->region,
+    dossier_texts_add(&search->later->limits, search->region,
                       "passed and measured results of %s before record %llu were not searched; "
                       "see 'tally log'",
                       subject, (unsigned long long)search->oldest);
@@ -311,7 +311,7 @@ static enum tally_err scan_reports(struct search *search)
     enum tally_err err = records_scan(search->records, query, take, search, &cut);
 
     if (err != TALLY_OK || !cut) return err;
-    dossier_texts_add(&search->renewal->limits, search->region,
+    dossier_texts_add(&search->later->limits, search->region,
                       "monitoring reports before record %llu were searched only for stated "
                       "warnings and breaches, and for open breaches; see 'tally log'",
                       (unsigned long long)search->oldest);
@@ -370,7 +370,7 @@ static enum tally_err find_entries(struct search *search, const char *environmen
     return err;
 }
 
-/* ---- the renewal ---- */
+/* ---- the list ---- */
 
 static int oldest_first(const void *a, const void *b)
 {
@@ -387,26 +387,50 @@ static int adverse_then_newest_first(const void *a, const void *b)
     return oldest_first(right, left);
 }
 
-/* Sets `since` to the entries, or to the most important ones if there are too many. */
+/* Lists the entries, or the most important ones if there are too many. */
 static void list_entries(const struct search *search)
 {
-    struct renewal *renewal = search->renewal;
+    struct later_records *later = search->later;
     struct renewal_entry *entries =
         region_zalloc(search->region, search->entries.map.count, sizeof *entries);
     size_t count = 0;
 
     MAP_EACH (&search->entries, entry) entries[count++] = *entry;
     if (count > ENTRIES_MAX) {
-        dossier_texts_add(&renewal->limits, search->region,
+        dossier_texts_add(&later->limits, search->region,
                           "%zu further entries are not listed; see 'tally log'",
                           count - ENTRIES_MAX);
         qsort(entries, count, sizeof *entries, adverse_then_newest_first);
         count = ENTRIES_MAX;
     }
     qsort(entries, count, sizeof *entries, oldest_first);
-    renewal->since = entries;
-    renewal->since_count = count;
+    later->items = entries;
+    later->count = count;
 }
+
+enum tally_err later_records_read(struct records records, const struct later_query *query,
+                                  struct region *region, struct later_records *ret_later)
+{
+    struct search search = {
+        .records = records,
+        .region = region,
+        .scratch = region_open(),
+        .facts = query->facts,
+        .answer = query->answer,
+        .later = ret_later,
+        .scope = {.arena = records.arena, .subject = query->facts->version},
+        .from = query->index + 1,
+    };
+
+    *ret_later = (struct later_records){0};
+    const enum tally_err err = find_entries(&search, query->environment);
+
+    region_close(search.scratch);
+    if (err == TALLY_OK) list_entries(&search);
+    return err;
+}
+
+/* ---- the renewal ---- */
 
 static bool is_for_environment(void *context, const struct history_event *item)
 {
@@ -460,22 +484,12 @@ enum tally_err renewal_read(struct records records, const struct renewal_query *
     if (err != TALLY_OK || approval == NULL) return err;
     err = dossier_check(records, &approval->event, &answer);
     if (err != TALLY_OK) return err;
-    struct search search = {
-        .records = records,
-        .region = region,
-        .scratch = region_open(),
-        .facts = query->facts,
-        .answer = answer,
-        .renewal = renewal_of(query, approval, answer, region),
-        .scope = {.arena = records.arena, .subject = version},
-        .from = approval->index + 1,
-    };
+    const struct later_query later = {query->facts, query->environment, answer,
+                                      approval->index};
+    struct renewal *renewal = renewal_of(query, approval, answer, region);
 
-    err = find_entries(&search, query->environment);
-    region_close(search.scratch);
+    err = later_records_read(records, &later, region, &renewal->since);
     records.cluster.calls->free_result(answer);
-    if (err != TALLY_OK) return err;
-    list_entries(&search);
-    *ret_renewal = search.renewal;
-    return TALLY_OK;
+    if (err == TALLY_OK) *ret_renewal = renewal;
+    return err;
 }

@@ -19,6 +19,26 @@ struct renewal_entry {
     bool is_adverse;        /* they count against the version */
 };
 
+/* The records after a given one that concern a version. */
+struct later_records {
+    struct renewal_entry *items; /* the oldest first */
+    size_t count;
+    struct dossier_texts limits; /* sentences that say why the list may be incomplete */
+};
+
+struct later_query {
+    const struct dossier *facts;       /* of the version, with its history */
+    const char *environment;           /* its name */
+    const struct tally_answer *answer; /* whether the version may run there now */
+    uint64_t index;                    /* of the record that they follow */
+};
+
+/* Errors: those of the client, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err later_records_read(struct records records,
+                                                  const struct later_query *query,
+                                                  struct region *region,
+                                                  struct later_records *ret_later);
+
 struct renewal {
     struct dossier_act approval; /* the stage.transitioned event */
     const char *recipe;          /* by which the version was approved, or NULL */
@@ -27,9 +47,7 @@ struct renewal {
      * version has taken the version's place. An expired approval is still about the same
      * files. */
     bool is_unchanged;
-    struct renewal_entry *since; /* the oldest first */
-    size_t since_count;
-    struct dossier_texts limits; /* sentences that say why `since` may be incomplete */
+    struct later_records since; /* those after the approval */
 };
 
 struct renewal_query {

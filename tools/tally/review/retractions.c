@@ -104,6 +104,7 @@ static enum tally_err add_reason(struct records records, const struct documents 
     struct history history = {0};
     enum tally_err err = records_add(records, &search, SEARCH_ALL, &history, NULL);
 
+    if (err == TALLY_OK) err = records_add_later_erasures(records, search.subject, &history);
     for (uint32_t i = 0; i < history.count && err == TALLY_OK; i++)
         err = erasure_index_add(&erasures, history.events[i].index, &history.events[i].event);
     if (err == TALLY_OK) {

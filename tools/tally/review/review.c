@@ -47,16 +47,13 @@ static enum tally_err for_each_request(const struct review_work *work, struct re
     return err;
 }
 
-enum tally_err review_read(struct tally_client *client, const struct review_query *query,
-                           struct review **ret_review, struct tally_diag *diag)
+/* The caller has set the query, the client and the source of the records. */
+static enum tally_err read_passes(struct review_work work, struct review **ret_review)
 {
-    struct review_work work = {
-        .query = query,
-        .client = client,
-        .records = {.cluster = cluster_of(client), .diag = diag},
-        .region = region_open(),
-        .me = query->person == NULL ? "" : query->person,
-    };
+    const struct review_query *query = work.query;
+
+    work.region = region_open();
+    work.me = query->person == NULL ? "" : query->person;
     struct review *review = region_zalloc(work.region, 1, sizeof *review);
 
     *ret_review = NULL;
@@ -68,7 +65,7 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
     if (err == TALLY_OK && !is_brief(query, review))
         err = for_each_request(&work, review, review_add_facts);
     if (err == TALLY_OK && query->with_documents) {
-        review->names = review_names_open(cluster_of(client), work.store);
+        review->names = review_names_open(cluster_of(work.client), work.store);
         err = for_each_request(&work, review, review_add_documents);
     }
     arena_close(work.records.arena);
@@ -78,6 +75,34 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
     }
     *ret_review = review;
     return TALLY_OK;
+}
+
+enum tally_err review_read(struct tally_client *client, const struct review_query *query,
+                           struct review **ret_review, struct tally_diag *diag)
+{
+    const struct review_work work = {
+        .query = query,
+        .client = client,
+        .records = {.cluster = cluster_of(client), .diag = diag},
+    };
+
+    return read_passes(work, ret_review);
+}
+
+enum tally_err review_read_past(struct tally_client *client, struct cluster past,
+                                const struct dossier_act *asked,
+                                const struct review_query *query, struct review **ret_review,
+                                struct tally_diag *diag)
+{
+    const struct cluster present = cluster_of(client);
+    const struct review_work work = {
+        .query = query,
+        .client = client,
+        .records = {.cluster = past, .diag = diag, .present = &present},
+        .asked = asked,
+    };
+
+    return read_passes(work, ret_review);
 }
 
 void review_close(struct review *review)

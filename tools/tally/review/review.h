@@ -143,6 +143,7 @@ struct review_heading {
 struct review_request {
     struct review_heading heading;
     enum review_turn turn;
+    bool is_past;    /* it is described as it was at a decision (decided.h) */
     bool is_renewal; /* it would replace an approval of the version in that environment */
     uint32_t votes_missing;        /* that the policy still requires */
     const char *tier;              /* the risk tier that selects the demands, or NULL */

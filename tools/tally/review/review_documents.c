@@ -33,11 +33,16 @@ static struct reader reader_open(const struct review_work *work, const char *sub
     reader.err = search_without_results(records.cluster, subject, records.arena,
                                         &reader.history, records.diag);
     if (reader.err != TALLY_OK) reader.history.count = 0;
+    const uint32_t count = reader.history.count;
+
+    if (reader.err == TALLY_OK)
+        reader.err = records_add_later_erasures(records, subject, &reader.history);
     for (uint32_t i = 0; i < reader.history.count && reader.err == TALLY_OK; i++) {
         const struct history_event *item = &reader.history.events[i];
 
         reader.err = erasure_index_add(&reader.erasures, item->index, &item->event);
     }
+    reader.history.count = count; /* the comments on later erasures are not shown */
     return reader;
 }
 

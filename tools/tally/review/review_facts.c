@@ -8,7 +8,6 @@
 #include "base/text/text.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_values.h"
-#include "log/cluster.h"
 #include "review/dossier_compare.h"
 #include "review/dossier_usage.h"
 #include "review/review_work.h"
@@ -112,6 +111,7 @@ static enum tally_err warn_of_unapproved_source(const struct review_work *work,
 {
     const char *source = out_text_in(side, "version");
     const char *environment = request->heading.environment;
+    const struct cluster cluster = work->records.cluster;
     const struct tally_answer *answer = NULL;
     struct tally_hash root;
 
@@ -121,7 +121,7 @@ static enum tally_err warn_of_unapproved_source(const struct review_work *work,
     const struct tally_question question = {
         .check = {.manifest_root = root.bytes, .environment = environment, .version = source}};
     const enum tally_err err =
-        cluster_calls->answer(work->client, &question, &answer, work->records.diag);
+        cluster.calls->answer(cluster.client, &question, &answer, work->records.diag);
 
     if (err != TALLY_OK) return err;
     if (answer->check.answer != TALLY_OK)
@@ -130,7 +130,7 @@ static enum tally_err warn_of_unapproved_source(const struct review_work *work,
                            "%s has no approval that lets it run in %s; approving these prompts "
                            "lets its files run with them",
                            source, environment));
-    cluster_calls->free_result(answer);
+    cluster.calls->free_result(answer);
     return TALLY_OK;
 }
 

@@ -56,12 +56,11 @@ static json_t *warning_json(const struct review_warning *warning)
     return object;
 }
 
-static void put_warnings(json_t *object, const struct review_request *request)
+static void put_warnings(json_t *object, const struct review_warning *warnings, size_t count)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < request->warnings_count; i++)
-        out_push(list, warning_json(&request->warnings[i]));
+    for (size_t i = 0; i < count; i++) out_push(list, warning_json(&warnings[i]));
     out_put(object, "warnings", list);
 }
 
@@ -151,18 +150,24 @@ static json_t *renewal_entry_json(const struct renewal_entry *entry)
     return object;
 }
 
+static void put_later(json_t *object, const char *key, const struct later_records *later)
+{
+    json_t *list = json_array();
+
+    if (later->limits.count > 0) out_put(object, "limits", texts_json(&later->limits));
+    for (size_t i = 0; i < later->count; i++)
+        out_push(list, renewal_entry_json(&later->items[i]));
+    out_put(object, key, list);
+}
+
 static json_t *renewal_json(const struct renewal *renewal)
 {
     json_t *object = dossier_act_json(&renewal->approval);
-    json_t *since = json_array();
 
     out_set_text(object, "recipe", renewal->recipe);
     out_set_text(object, "stopped", renewal->stopped);
     out_put(object, "unchanged", json_boolean(renewal->is_unchanged));
-    if (renewal->limits.count > 0) out_put(object, "limits", texts_json(&renewal->limits));
-    for (size_t i = 0; i < renewal->since_count; i++)
-        out_push(since, renewal_entry_json(&renewal->since[i]));
-    out_put(object, "since", since);
+    put_later(object, "since", &renewal->since);
     return object;
 }
 
@@ -247,7 +252,7 @@ static json_t *request_json(const struct review_request *request)
     out_set_text(object, "not_for_you", review_turn_text(request->turn));
     put_flag(object, "ready", request->votes_missing == 0);
     put_flag(object, "renewal", request->is_renewal);
-    put_warnings(object, request);
+    put_warnings(object, request->warnings, request->warnings_count);
     out_set_text(object, "tier", request->tier);
     put_demands(object, request);
     out_put(object, "approvals_missing", out_json_number(request->votes_missing));
@@ -279,19 +284,11 @@ static json_t *duty_json(const struct review_duty *duty)
     return object;
 }
 
-enum tally_err review_json(const struct review *review, struct json_t **ret_json,
-                           struct tally_diag *diag)
+/* Adds the names of the people in `object`, and passes it on or releases it. */
+static enum tally_err finish_with_names(const struct review *review, json_t *object,
+                                        json_t **ret_json, struct tally_diag *diag)
 {
-    json_t *object = json_pack("{s:[], s:[], s:[]}", "requests", "stuck", "others");
-
     *ret_json = NULL;
-    for (size_t i = 0; i < review->requests_count; i++)
-        out_append(object, "requests", request_json(&review->requests[i]));
-    for (size_t i = 0; i < review->stuck_count; i++)
-        out_append(object, "stuck", stuck_json(&review->stuck[i]));
-    for (size_t i = 0; i < review->duties_count; i++)
-        out_append(object, "others", duty_json(&review->duties[i]));
-    out_put(object, "hidden", out_json_number(review->hidden));
     if (review->names != NULL)
         out_put(object, "names", review_names_json(review->names, object));
     const enum tally_err err = review_names_error(review->names, diag);
@@ -302,4 +299,65 @@ enum tally_err review_json(const struct review *review, struct json_t **ret_json
     }
     *ret_json = object;
     return TALLY_OK;
+}
+
+enum tally_err review_json(const struct review *review, struct json_t **ret_json,
+                           struct tally_diag *diag)
+{
+    json_t *object = json_pack("{s:[], s:[], s:[]}", "requests", "stuck", "others");
+
+    for (size_t i = 0; i < review->requests_count; i++)
+        out_append(object, "requests", request_json(&review->requests[i]));
+    for (size_t i = 0; i < review->stuck_count; i++)
+        out_append(object, "stuck", stuck_json(&review->stuck[i]));
+    for (size_t i = 0; i < review->duties_count; i++)
+        out_append(object, "others", duty_json(&review->duties[i]));
+    out_put(object, "hidden", out_json_number(review->hidden));
+    return finish_with_names(review, object, ret_json, diag);
+}
+
+/* ---- a decided review ---- */
+
+static json_t *decision_json(const struct review_decision *decision)
+{
+    json_t *object = dossier_act_json(&decision->act);
+
+    out_put(object, "index", out_json_number(decision->index));
+    out_set_text(object, "kind", review_decision_word(decision->kind));
+    out_set_text(object, "environment", decision->environment);
+    out_set_text(object, "cause", decision->cause);
+    out_set_text(object, "recipe", decision->recipe);
+    return object;
+}
+
+static json_t *since_json(const struct decided_since *since)
+{
+    json_t *object = json_object();
+
+    out_put(object, "may_run", json_boolean(since->may_run));
+    out_put(object, "why", json_string(since->why));
+    put_warnings(object, since->warnings, since->warnings_count);
+    out_put(object, "policy_version", out_json_number(since->policy_version));
+    out_set_text(object, "version_live", since->version_live);
+    put_later(object, "records", &since->records);
+    return object;
+}
+
+enum tally_err decided_json(const struct decided_review *decided, struct json_t **ret_json,
+                            struct tally_diag *diag)
+{
+    const struct review *review = decided->review;
+    json_t *request = request_json(&review->requests[0]);
+    json_t *object = json_object();
+
+    if (review->stuck_count > 0) out_set_text(request, "why", review->stuck[0].why);
+    out_put(object, "decision", decision_json(decided->decisions.chosen));
+    out_put(object, "size", out_json_number(decided->size));
+    out_put(object, "policy_version", out_json_number(decided->policy_version));
+    out_put(object, "votes_counted", json_boolean(decided->votes_counted));
+    out_put(object, "review", request);
+    out_put(object, "since", since_json(&decided->since));
+    for (size_t i = 0; i < decided->decisions.count; i++)
+        out_append(object, "decisions", decision_json(&decided->decisions.items[i]));
+    return finish_with_names(review, object, ret_json, diag);
 }

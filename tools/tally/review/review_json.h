@@ -3,11 +3,14 @@
 #ifndef REVIEW_REVIEW_JSON_H
 #define REVIEW_REVIEW_JSON_H
 
-#include "review/review.h"
+#include "review/decided.h"
 
 /* The caller releases *ret_json, which is NULL after an error. Errors: those of looking up
  * people's names (review_names.h). */
 TALLY_NODISCARD enum tally_err review_json(const struct review *review,
                                            struct json_t **ret_json, struct tally_diag *diag);
+/* The same for `tally pending --decided --json` and /v1/decided-review. */
+TALLY_NODISCARD enum tally_err decided_json(const struct decided_review *decided,
+                                            struct json_t **ret_json, struct tally_diag *diag);
 
 #endif

@@ -286,6 +286,17 @@ static void insert_stuck(struct review *review, const struct review_stuck *stuck
     review->stuck[at] = *stuck;
 }
 
+/* A request can be decided after it got stuck. The node judges nothing for such a request, so
+ * the version's status, which follows it, is shown under its heading. */
+static void adopt_heading(const struct review_work *work, const struct review *review,
+                          struct review_heading *heading)
+{
+    if (review->stuck_count > 0)
+        *heading = review->stuck[0].heading;
+    else
+        heading->act = *work->asked;
+}
+
 /* `metrics` may be NULL. */
 static enum tally_err add_request(struct review_work *work, struct review *review,
                                   const struct tally_approval *approval,
@@ -294,10 +305,14 @@ static enum tally_err add_request(struct review_work *work, struct review *revie
     struct review_request request = {
         .heading = heading_of(work, approval),
         .turn = turn_of(approval, work->me),
+        .is_past = work->asked != NULL,
         .is_renewal = names_event(approval->transition),
         .votes_missing = approval->votes_missing,
         .has_metrics = metrics != NULL,
     };
+
+    if (work->asked != NULL && !names_event(approval->request))
+        adopt_heading(work, review, &request.heading);
     const enum tally_err err = add_discussion(work, &request);
 
     if (err != TALLY_OK) return err;

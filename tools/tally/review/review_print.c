@@ -37,7 +37,9 @@ static void print_heading(struct output *output, const struct review_heading *he
     const char *time = OUT_TIME_MS(heading->act.time_ms);
 
     out_line(output, "request", "%s for %s", heading->version, heading->environment);
-    if (heading->expires_ms == 0)
+    if (hash_is_zero(&heading->act.event))
+        out_line(output, "  asked", "the promotion names no request");
+    else if (heading->expires_ms == 0)
         out_line(output, "  asked", "by %s at %s", heading->act.by, time);
     else
         out_line(output, "  asked", "by %s at %s, until %s", heading->act.by, time,
@@ -91,21 +93,21 @@ static void print_approval(struct output *output, const struct review_request *r
         out_line(output, "  earlier", "%s; that approval was withdrawn", line);
 }
 
-static void print_since(struct output *output, const struct renewal *last)
+static void print_since(struct output *output, const struct later_records *later)
 {
-    if (last->since_count == 0 && last->limits.count == 0)
+    if (later->count == 0 && later->limits.count == 0)
         out_line(output, "  since",
                  "no evaluation, monitoring report, incident or finding was found");
-    for (size_t i = 0; i < last->since_count; i++) {
-        const struct renewal_entry *entry = &last->since[i];
+    for (size_t i = 0; i < later->count; i++) {
+        const struct renewal_entry *entry = &later->items[i];
 
         out_line(output, "  since", "%s, by %s at %s", entry->text, out_actor(entry->act.by),
                  OUT_TIME_MS(entry->act.time_ms));
         if (entry->count > 1)
             out_line(output, "", "the newest of %zu such records", entry->count);
     }
-    for (size_t i = 0; i < last->limits.count; i++)
-        out_line(output, "  note", "%s", last->limits.items[i]);
+    for (size_t i = 0; i < later->limits.count; i++)
+        out_line(output, "  note", "%s", later->limits.items[i]);
 }
 
 static void print_renewal(struct output *output, const struct review_request *request)
@@ -116,14 +118,16 @@ static void print_renewal(struct output *output, const struct review_request *re
     print_approval(output, request);
     if (last->is_unchanged && request->facts->hosted != NULL)
         out_line(output, "", "Tally cannot see whether the provider has changed the model");
-    if (last->stopped != NULL)
+    if (last->stopped != NULL && request->is_past)
+        out_line(output, "", "it was not allowed to run there: %s", last->stopped);
+    else if (last->stopped != NULL)
         out_line(output, "", "it may not run there now: %s", last->stopped);
     if (active != NULL && !last->is_unchanged)
         out_line(output, "", "%s is in use there, and the changes below are those from it",
                  active->facts->version);
     else if (active != NULL && active->endpoint != NULL)
         out_line(output, "", "%s is in use there too", active->facts->version);
-    print_since(output, last);
+    print_since(output, &last->since);
 }
 
 /* Prints the changes that the diff does not print itself. The list begins with its summary. */
@@ -291,8 +295,8 @@ static void print_decisions(struct output *output, const struct review_request *
     for (size_t i = 0; i < request->heading.votes_count; i++) {
         const struct review_vote *vote = &request->heading.votes[i];
 
-        out_line(output, "  approved", "by %s at %s", vote->act.by,
-                 OUT_TIME_MS(vote->act.time_ms));
+        out_line(output, request->is_past ? "  voted" : "  approved", "by %s at %s",
+                 vote->act.by, OUT_TIME_MS(vote->act.time_ms));
         print_below(output, comment_on(request, &vote->act.event));
         if (vote->lost != NULL) out_line(output, "  lost", "%s", vote->lost);
     }
@@ -442,7 +446,7 @@ static void print_page(struct output *output, const struct review_request *reque
     if (has_documents) print_other_comments(output, request);
     print_discussion(output, request);
     print_policy(output, request);
-    print_next_steps(output, request);
+    if (!request->is_past) print_next_steps(output, request);
 }
 
 static void print_brief(struct output *output, const struct review_request *request)
@@ -513,8 +517,7 @@ static void print_hidden(struct output *output, size_t count)
                  "%zu other requests are not waiting for you; use --all to show them", count);
 }
 
-enum tally_err review_print(struct output *output, const struct review_query *query,
-                            const struct review *review, struct tally_diag *diag)
+static struct output output_with_names(const struct output *output, const struct review *review)
 {
     struct output with_names = {.out = output->out};
 
@@ -522,6 +525,14 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
         with_names.rewrite = review_names_rewrite;
         with_names.rewrite_context = review->names;
     }
+    return with_names;
+}
+
+enum tally_err review_print(struct output *output, const struct review_query *query,
+                            const struct review *review, struct tally_diag *diag)
+{
+    struct output with_names = output_with_names(output, review);
+
     for (size_t i = 0; i < review->requests_count; i++) {
         const struct review_request *request = &review->requests[i];
 
@@ -538,4 +549,82 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
         print_stuck(&with_names, &review->stuck[i]);
     print_hidden(output, review->hidden);
     return review_names_error(review->names, diag);
+}
+
+/* ---- a decided review ---- */
+
+static void print_decision(struct output *output, const char *label,
+                           const struct review_decision *decision)
+{
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    text_put(&text, "%s for %s by %s at %s", review_decision_word(decision->kind),
+             decision->environment, out_actor(decision->act.by),
+             OUT_TIME_MS(decision->act.time_ms));
+    if (decision->recipe != NULL) text_put(&text, ", under the recipe %s", decision->recipe);
+    if (decision->cause != NULL) text_put(&text, ", with the cause %s", decision->cause);
+    out_line(output, label, "%s (record %llu)", line, (unsigned long long)decision->index);
+}
+
+/* `verb` is "was" or "is". */
+static void print_policy_version(struct output *output, uint64_t version, const char *verb)
+{
+    if (version == 0)
+        out_line(output, "  policy", "no policy %s in force", verb);
+    else
+        out_line(output, "  policy", "version %llu %s in force", (unsigned long long)version,
+                 verb);
+}
+
+static void print_then(struct output *output, const struct decided_review *decided)
+{
+    const struct review_decision *decision = decided->decisions.chosen;
+    const struct review *review = decided->review;
+    const struct review_request *request = &review->requests[0];
+
+    print_decision(output, "decided", decision);
+    print_policy_version(output, decided->policy_version, "was");
+    if (review->stuck_count > 0) out_line(output, "  stuck", "%s", review->stuck[0].why);
+    out_line(output, "  note", "the following review is as it was just before %s",
+             decided->size < decision->index ? "the batch of that record" : "that record");
+    out_line(output, NULL, "%s", "");
+    print_page(output, request);
+    if (decision->kind == REVIEW_PROMOTION && !meets_policy(request))
+        out_line(output, "  note",
+                 "the rules allowed the promotion; these lines do not count its recipe, its "
+                 "signers or its batch");
+}
+
+static void print_now(struct output *output, const struct decided_review *decided)
+{
+    const struct review_decisions *decisions = &decided->decisions;
+    const struct decided_since *since = &decided->since;
+
+    out_line(output, "now", "the version %s run in %s: %s", since->may_run ? "may" : "may not",
+             decisions->chosen->environment, since->why);
+    for (size_t i = 0; i < since->warnings_count; i++)
+        out_line(output, "  warning", "%s: %s", since->warnings[i].type,
+                 since->warnings[i].text);
+    if (since->policy_version != decided->policy_version)
+        print_policy_version(output, since->policy_version, "is");
+    if (since->version_live != NULL)
+        out_line(output, "  live", "%s is live there", since->version_live);
+    print_since(output, &since->records);
+    for (size_t i = 0; i < decisions->count; i++)
+        if (&decisions->items[i] != decisions->chosen)
+            print_decision(output, "  other", &decisions->items[i]);
+    if (decisions->count > 1)
+        out_line(output, "", "add --record=N to see the review as it was at one of those");
+}
+
+enum tally_err decided_print(struct output *output, const struct decided_review *decided,
+                             struct tally_diag *diag)
+{
+    struct output with_names = output_with_names(output, decided->review);
+
+    print_then(&with_names, decided);
+    out_line(output, NULL, "%s", "");
+    print_now(&with_names, decided);
+    return review_names_error(decided->review->names, diag);
 }

@@ -3,7 +3,7 @@
 #ifndef REVIEW_REVIEW_PRINT_H
 #define REVIEW_REVIEW_PRINT_H
 
-#include "review/review.h"
+#include "review/decided.h"
 
 struct output;
 
@@ -14,5 +14,10 @@ TALLY_NODISCARD enum tally_err review_print(struct output *output,
                                             const struct review_query *query,
                                             const struct review *review,
                                             struct tally_diag *diag);
+/* Print a decision, the review page as it was then, and what has happened since. The errors are
+ * the same. */
+TALLY_NODISCARD enum tally_err decided_print(struct output *output,
+                                             const struct decided_review *decided,
+                                             struct tally_diag *diag);
 
 #endif

@@ -8,13 +8,21 @@
 
 struct review_work {
     const struct review_query *query;
-    struct tally_client *client;
-    struct records records;        /* its arena is reset before each step of each request */
-    struct region *region;         /* the review's, for all that must outlive a step */
-    const struct documents *store; /* NULL: every document is missing */
-    const char *me;                /* principal/<id> of the person who asks; "" for anyone */
-    uint32_t level;                /* the ledger's feature level; 0: not asked yet */
+    struct tally_client
+        *client;            /* only for the store and the names; `records` reads the rest */
+    struct records records; /* its arena is reset before each step of each request */
+    struct region *region;  /* the review's, for all that must outlive a step */
+    const struct documents *store;   /* NULL: every document is missing */
+    const char *me;                  /* principal/<id> of the person who asks; "" for anyone */
+    uint32_t level;                  /* the ledger's feature level; 0: not asked yet */
+    const struct dossier_act *asked; /* the request of a decided review; otherwise NULL */
 };
+
+/* Like review_read(), but through `past` (past_cluster.h), and for the request `asked` even if
+ * it was stuck. The query must be `unrequested`, so that the review has exactly one request. */
+TALLY_NODISCARD enum tally_err review_read_past(
+    struct tally_client *client, struct cluster past, const struct dossier_act *asked,
+    const struct review_query *query, struct review **ret_review, struct tally_diag *diag);
 
 /* Fill in the lists of a review from the node's list of requests (review_list.c). */
 TALLY_NODISCARD enum tally_err review_list(struct review_work *work, struct review *review);

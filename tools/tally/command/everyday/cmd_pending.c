@@ -1,11 +1,99 @@
 /* The command 'tally pending', which lists the approval requests and tasks that are waiting for
- * one principal or for anyone, and shows the review page of a request. */
+ * one principal or for anyone, and shows the review page of an open or a decided request. */
 #include <stdio.h>
 
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "log/mirror/mirror.h"
 #include "review/review_json.h"
 #include "review/review_print.h"
+
+/* ---- a decided review ---- */
+
+static enum tally_err find_decision(struct cli *cli, const struct review_query *query,
+                                    struct review_decisions *ret_decisions,
+                                    struct tally_diag *diag)
+{
+    const struct records records = {.cluster = cli->cluster, .arena = cli->arena, .diag = diag};
+
+    return review_decisions_read(records, query, cli_number(cli, "record", 0), cli->region,
+                                 ret_decisions);
+}
+
+/* Brings the mirror of --state, or a temporary one, up to the nodes' checkpoint. The caller
+ * closes it even after an error, which is printed. */
+static enum tally_err open_mirror(struct cli *cli, struct mirror **ret_mirror)
+{
+    const struct mirror_options folder = {.output = cli->output,
+                                          .directory = cli_text(cli, "state")};
+    struct audit_result result = {0};
+    struct source source = {0};
+    enum tally_err err =
+        options_open_source(cli, source_open_nodes, cli_text(cli, "cluster"), &source);
+
+    if (err == TALLY_OK) {
+        if (folder.directory == NULL)
+            audit_note_length(cli->output, source.checkpoint.checkpoint.size);
+        err = mirror_open(&folder, ret_mirror, &result.diag);
+        if (err == TALLY_OK) err = mirror_update(*ret_mirror, &source, &result);
+        if (err != TALLY_OK)
+            err = cli_failf(cli, err, "cannot replay the log: %s", result.diag.text);
+    }
+    source_close(&source);
+    return err;
+}
+
+static enum tally_err print_from_mirror(struct cli *cli, struct mirror *mirror,
+                                        const struct review_query *query,
+                                        const struct review_decisions *decisions)
+{
+    const bool as_json = cli_flag(cli, "json");
+    struct tally_diag diag = {""};
+    struct mirror_reader *reader = NULL;
+    struct decided_review decided = {0};
+    struct json_t *json = NULL;
+    enum tally_err err = mirror_reader_open(mirror, &reader, &diag);
+
+    if (err == TALLY_OK)
+        err = decided_read(cli->cluster.client, reader, query, decisions, &decided, &diag);
+    mirror_reader_close(reader);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (as_json)
+        err = decided_json(&decided, &json, &diag);
+    else
+        err = decided_print(cli->output, &decided, &diag);
+    review_close(decided.review);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return as_json ? out_json(cli->output, json) : TALLY_OK;
+}
+
+/* The decision is found first, so that a mistake in the arguments costs no replay. */
+static enum tally_err print_decided(struct cli *cli, const struct review_query *query)
+{
+    struct tally_diag diag = {""};
+    struct review_decisions decisions;
+    struct mirror *mirror = NULL;
+    enum tally_err err = find_decision(cli, query, &decisions, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = open_mirror(cli, &mirror);
+    if (err == TALLY_OK) err = print_from_mirror(cli, mirror, query, &decisions);
+    mirror_close(mirror);
+    return err;
+}
+
+/* ---- open requests ---- */
+
+static void mention_decided(struct cli *cli, const struct review_query *query)
+{
+    struct review_decisions decisions;
+
+    if (query->version == NULL || find_decision(cli, query, &decisions, NULL) != TALLY_OK)
+        return;
+    (void)fflush(cli->output->out);
+    cli_note(cli, "add --decided to see the review as it was at the last %s",
+             review_decision_word(decisions.chosen->kind));
+}
 
 static enum tally_err print_pending(struct cli *cli, const struct review_query *query)
 {
@@ -20,10 +108,13 @@ static enum tally_err print_pending(struct cli *cli, const struct review_query *
         err = review_json(review, &json, &diag);
     else
         err = review_print(cli->output, query, review, &diag);
+    if (!as_json && review->requests_count == 0) mention_decided(cli, query);
     review_close(review);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     return as_json ? out_json(cli->output, json) : TALLY_OK;
 }
+
+/* ---- the command ---- */
 
 static enum tally_err run(struct cli *cli)
 {
@@ -33,16 +124,22 @@ static enum tally_err run(struct cli *cli)
                                  .with_documents = !cli_flag(cli, "no-documents"),
                                  .documents = cli_text(cli, "documents"),
                                  .documents_client = cli->context.documents};
+    const bool decided = cli_flag(cli, "decided") || cli_flag(cli, "record");
     char me[LIMIT_SUBJECT_SIZE + 1] = "";
 
     if (cli_flag(cli, "key") && cli_flag(cli, "principal"))
         return cli_invalid(cli, "give either --key or --principal, but not both");
+    if (decided && !cli_flag(cli, "version"))
+        return cli_invalid(cli, "a decided review needs a version; give MODEL/VERSION");
+    if (!decided && cli_flag(cli, "state"))
+        return cli_invalid(cli, "--state applies only to a decided review; add --decided");
     enum tally_err err = options_use_key(cli);
 
     if (err == TALLY_OK) err = cli_subject(cli, SUBJECT_PRINCIPAL, &query.person);
     if (err == TALLY_OK) err = cli_subject(cli, SUBJECT_VERSION, &query.version);
     if (err == TALLY_OK) err = options_connect(cli, true);
     if (err != TALLY_OK) return err;
+    if (decided) return print_decided(cli, &query);
     if (cli_flag(cli, "key")) (void)snprintf(me, sizeof me, "principal/%s", cli->key.name);
     if (query.person == NULL) query.person = me;
     return print_pending(cli, &query);
@@ -60,6 +157,13 @@ static const struct cli_option options[] = {
     OPTION_FLAG(
         "all", "also show requests that you have approved or for which your approval would not "
                "count"),
+    OPTION_FLAG("decided", "show the version's review as it was at its last promotion, "
+                           "rejection or withdrawn request, and what has happened since"),
+    OPTION_NUMBER("record", "N", 1, INT64_MAX,
+                  "like --decided, for the decision or the vote in this record"),
+    OPTION_TEXT(
+        "state", "DIR",
+        "for a decided review, keep a copy of the log here, and replay only new records"),
     CLI_DOCUMENTS,
     OPTION_FLAG("no-documents",
                 "do not read the document store, and show no reasons, comments, model cards, "
@@ -68,7 +172,8 @@ static const struct cli_option options[] = {
     CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND, "the key file does not exist, or the version is not registered"},
+    {TALLY_E_NOT_FOUND,
+     "the key file does not exist, the version is not registered, or it has no such decision"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
 };
 const struct cli_command command_pending = {
@@ -83,7 +188,8 @@ const struct cli_command command_pending = {
         "requests that can no longer be completed are listed separately.\n\n"
         "The output is an unverified response from one node. 'tally report bundle' proves "
         "the same facts from the whole log.",
-    .examples = "tally pending --key=alice\ntally pending credit-scorer/7",
+    .examples = "tally pending --key=alice\ntally pending credit-scorer/7\n"
+                "tally pending credit-scorer/6 --decided",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -118,7 +118,8 @@ static enum tally_err add_lineage_warning(struct show *show)
 static enum tally_err add_dossier(struct show *show)
 {
     struct cli *cli = show->cli;
-    const struct records records = {cli->cluster, cli->arena, &show->diag};
+    const struct records records = {
+        .cluster = cli->cluster, .arena = cli->arena, .diag = &show->diag};
     const struct documents *store = NULL;
     struct tally_diag diag = {""};
     struct documents chosen;

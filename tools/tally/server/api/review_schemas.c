@@ -1,5 +1,5 @@
 /* The schemas of the JSON that tools/tally/review builds: the facts about a version, how two
- * versions differ in them, and the open requests. */
+ * versions differ in them, the open requests, and decided reviews. */
 #include "server/api/schemas.h"
 
 #define ACT_FIELDS                                                                             \
@@ -267,3 +267,33 @@ SHARED_SCHEMA(pending_schema, "Pending", "The output of `tally pending --json`."
               {"names", API_TEXTS,
                .text = "People's names by principal, if the server has a document store.",
                MAYBE});
+
+/* ---- a decided review ---- */
+
+SCHEMA(decision, "ReviewDecision", "A record in which somebody decided on a review.",
+       ACT_FIELDS, NUMBER("index", "The number of its record."),
+       TEXT("kind", "This is promotion, rejection, withdrawal (of the request) or vote."),
+       TEXT("environment", "The name of the environment."), CAUSE,
+       TEXT("recipe", "The recipe by which a promotion approved the version.", MAYBE));
+SCHEMA(since, "SinceDecision", "The unverified present state of a version after a decision.",
+       FLAG("may_run", "The version may run in the environment now."),
+       TEXT("why", "The explanation of that answer, for people."),
+       LIST("warnings", &check_warning_schema, "The warnings of that answer."),
+       NUMBER("policy_version", "The version of the policy in force now, or 0."),
+       TEXT("version_live", "Another version of the model that is live there now.", MAYBE),
+       LIST("records", &later, "What was recorded after the decision, oldest first."),
+       TEXT("limits", "Why that list may be incomplete.", .list = true, MAYBE));
+SHARED_SCHEMA(
+    decided_schema, "DecidedReview", "The output of `tally pending --decided --json`.",
+    PART("decision", &decision, "The decision."),
+    NUMBER("size", "The review covers so many records: all before the decision's batch."),
+    NUMBER("policy_version", "The version of the policy in force then, or 0."),
+    FLAG("votes_counted",
+         "The ledger has stored that the promotion counted each vote that is not `lost`."),
+    PART("review", &request,
+         "The request as it was then. For a promotion without a request, `by` is empty, and "
+         "`request` and `time` are zero."),
+    PART("since", &since, "What has happened since."),
+    LIST("decisions", &decision, "All decisions and votes on the version, oldest first."),
+    {"names", API_TEXTS, .text = "People's present names, if the server has a document store.",
+     MAYBE});

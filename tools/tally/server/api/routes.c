@@ -21,6 +21,7 @@ static const struct route *const routes[] = {
     &route_status,
     &route_live,
     &route_pending,
+    &route_decided,
     &route_diff,
     &route_subject,
     &route_records,

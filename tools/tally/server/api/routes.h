@@ -61,10 +61,10 @@ struct route {
                                .handle = (handler)}
 
 extern const struct route route_health, route_openapi, route_ledger, route_status, route_live,
-    route_diff, route_pending, route_subject, route_records, route_record, route_receipt,
-    route_check, route_document, route_put_document, route_purge, route_upload, route_command,
-    route_draft, route_dry_run, route_batch, route_upload_dry_run, route_command_dry_run,
-    route_draft_dry_run, route_batch_dry_run;
+    route_diff, route_pending, route_decided, route_subject, route_records, route_record,
+    route_receipt, route_check, route_document, route_put_document, route_purge, route_upload,
+    route_command, route_draft, route_dry_run, route_batch, route_upload_dry_run,
+    route_command_dry_run, route_draft_dry_run, route_batch_dry_run;
 extern const struct route route_named_draft, route_named_draft_dry_run;
 extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;

@@ -1,10 +1,11 @@
-/* The routes that read the ledger's current state. */
+/* The routes that read the ledger's current state, and the reviews. */
 #include <jansson.h>
 
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/review_json.h"
 #include "review/subject_state.h"
+#include "server/api/api_mirror.h"
 #include "server/api/diff_turns.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
@@ -145,6 +146,55 @@ READ_ROUTE(route_pending, reads_pending, "/v1/pending", "getPending",
            .asks_nodes = true, ROUTE_PARAMETERS(pending_parameters),
            .response = &pending_schema,
            ROUTE_ERRORS({404, .text = "The version is not registered."}));
+
+/* ---- a decided review ---- */
+
+static enum tally_err answer_decided(struct call *call)
+{
+    const struct records records = {
+        .cluster = cluster_of(call->client), .arena = call->arena, .diag = &call->diag};
+    const struct documents *store = call_documents(call);
+    struct review_query query = {.with_documents = store != NULL, .store = store};
+    struct review_decisions decisions = {0};
+    struct decided_review decided = {0};
+    json_t *json = NULL;
+    enum tally_err err = call_environment(call, &query.environment);
+
+    if (err == TALLY_OK) err = call_subject(call, "version", SUBJECT_VERSION, &query.version);
+    if (err == TALLY_OK)
+        err = review_decisions_read(records, &query, call_number(call, "record", 0),
+                                    call->region, &decisions);
+    if (err == TALLY_OK)
+        err =
+            decided_read(call->client, call->reader, &query, &decisions, &decided, &call->diag);
+    if (err == TALLY_OK) err = decided_json(&decided, &json, &call->diag);
+    review_close(decided.review);
+    return err == TALLY_OK ? call_json(call, json) : err;
+}
+
+/* The call waits for the mirror before it takes a turn, so that it delays no open review. */
+static enum tally_err get_decided(struct call *call)
+{
+    const enum tally_err err = api_mirror_current(call, &call->reader);
+
+    return err == TALLY_OK ? diff_turns_run(call, answer_decided) : err;
+}
+
+static const struct api_field decided_parameters[] = {
+    TEXT("version", "The version, given as MODEL/VERSION.", .example = "scorer/1"),
+    TEXT("environment", "Consider only the decisions for this environment.", MAYBE),
+    NUMBER("record",
+           "The record of a decision or a vote. The default is the last promotion, rejection "
+           "or withdrawn request.",
+           MAYBE, .min = 1),
+};
+READ_ROUTE(route_decided, get_decided, "/v1/decided-review", "getDecidedReview",
+           "Get a review as it was at a decision",
+           "The server replays its copy of the log up to the decision. `since` says what has "
+           "happened afterwards.",
+           .asks_nodes = true, ROUTE_PARAMETERS(decided_parameters),
+           .response = &decided_schema,
+           ROUTE_ERRORS({404, .text = "The version has no such decision."}));
 
 /* ---- subjects ---- */
 

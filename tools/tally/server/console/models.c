@@ -340,7 +340,8 @@ enum tally_err models_states(struct call *call)
 enum tally_err models_version(struct call *call)
 {
     const char *version = NULL;
-    const struct records records = {cluster_of(call->client), call->arena, &call->diag};
+    const struct records records = {
+        .cluster = cluster_of(call->client), .arena = call->arena, .diag = &call->diag};
     struct dossier *dossier = NULL;
     enum tally_err err = begin_version(call, &version);
 
