@@ -30,7 +30,7 @@ def main(arguments: list[str]) -> None:
     sys.path += [str(ROOT / "cluster"), str(ROOT / "tests/process")]
     demo, runner = importlib.import_module("demo_ledger"), importlib.import_module("runner.browser")
     with demo.demo_ledger() as ledger, ledger.console() as url, runner.Browser("--disable-lcd-text") as browser:
-        browser.look(WIDTH, 1500)
+        browser.look(WIDTH, 3000)
         browser.call("Page.navigate", url=url + PAGE)
         browser.wait("document.getElementById('use-local')")
         browser.ask("import('./sign/identity.js').then(({ remember }) => remember('risk-officer'))")

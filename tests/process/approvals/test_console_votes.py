@@ -71,7 +71,7 @@ def without_a_role(person):
     person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
 
 
-def change_first(person):
+def results_first(person):
     offers(person, REVIEW, buttons=("approve", "reject", "ask"))
     person.sees("#diff", "review", "adapter_config.json")
     check(not person.browser.ask("window.asked.some((url) => url.startsWith('api/diff'))"), "a second diff is computed")
@@ -87,7 +87,7 @@ def change_first(person):
 
     for width in 390, 1200:
         person.browser.look(width, 900)
-        check(top("#summary") < top("#diff") < top("#about-model") < top("#evaluations"), "the change is not first")
+        check(top("#evaluations") < top("#summary") < top("#diff") < top("#about-model"), "the order of the cards")
         check(width > 390 or top("#diff") < top("[data-action=approve]"), "on a phone, the buttons come first")
 
 
@@ -157,7 +157,7 @@ def main():
         offers(person, VERSION, buttons=("quarantine", "revoke"), withheld=("assess",))  # revoking needs two
         record("revoke --key=bob --with=carol --version=scorer/2 --cause=safety")
         offers(person, "subject/model%2Fscorer%2Fversion%2F2", buttons=("revoke",))  # others may reach further
-        change_first(person)
+        results_first(person)
         fresh_concerns(person)
         one_permit_is_enough(person)
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]

@@ -19,22 +19,23 @@ import { h } from '../ui/ui.js';
 const CARD_PARSED = 1 << 14; // characters
 const REQUESTS_MAX = 2; // the ledger has no index of kinds, and each request examines up to 10,000 notes
 
-/** The rule of naming_is_compromised() in lib/ledger/views/naming.c. @param {Row} note */
-async function isCompromised({ actor, index }) {
+/** The rule of naming_is_compromised() in lib/ledger/views/naming.c. @param {Row} note @param {number} end */
+async function isCompromised({ actor, index }, end = Infinity) {
   const revocations = actor ? await allRecords({ subject: actor, type: 'key.revoked' }) : [];
   return revocations.some(
     ({ allowed, index: declared, payload: { compromised_since: since } }) =>
-      allowed && since && Number(since.index ?? 0) <= index && index < declared,
+      allowed && since && Number(since.index ?? 0) <= index && index < declared && declared < end,
   );
 }
 
-/** @param {string} subject A model. @returns {Promise<Purpose>} */
-export async function findPurpose(subject) {
-  let to, ignored;
+/** @param {string} subject A model. @param {number} [end] Only earlier records count. @returns {Promise<Purpose>} */
+export async function findPurpose(subject, end) {
+  let to = end;
+  let ignored;
   for (let i = 0; i < REQUESTS_MAX && to !== 0; i++) {
     const { rows, next } = await recordPage({ subject, type: 'annotation.added', kind: 'purpose', limit: 10 }, to);
     for (const note of rows.filter((row) => row.allowed)) {
-      if (!(await isCompromised(note))) return { stated: note, ignored, unsearched: 0 };
+      if (!(await isCompromised(note, end))) return { stated: note, ignored, unsearched: 0 };
       ignored ??= note;
     }
     to = next;

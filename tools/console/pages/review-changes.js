@@ -19,11 +19,11 @@ import { counted, hash, moment, word } from '../ui/words.js';
 /** @type {Record<string, string>} */
 const KINDS = { base: 'Base model', dataset: 'Training data', model: 'Source version' };
 
-/** @param {Input} input @returns {Promise<Licensed>} */
-async function withLicence(input) {
+/** @param {Input} input @param {number} end @returns {Promise<Licensed>} */
+async function withLicence(input, end) {
   const corrections = input.subject.startsWith('model/')
     ? []
-    : await allowedRecords(input.subject, 'correction.recorded');
+    : (await allowedRecords(input.subject, 'correction.recorded')).filter(({ index }) => index < end);
   const [stated] = [input.row, ...corrections].filter((row) => row?.payload.licence).sort((a, b) => b.index - a.index);
   return { ...input, stated };
 }
@@ -139,13 +139,16 @@ function configuration(registered, earlier, [oldSource, source]) {
   return [h.h3('Settings in the ledger'), fields(names.map((name) => [capitalised(name), value(name)]))];
 }
 
-/** @param {import('./diff.js').Comparison} comparison @param {any} facts The dossier of the newer version. */
-export function inputsCard({ from: earlier, to, checked }, facts) {
+/**
+ * @param {import('./diff.js').Comparison} comparison @param {any} facts The dossier of the newer version.
+ * @param {number} [end] Only the corrections before this record apply.
+ */
+export function inputsCard({ from: earlier, to, checked }, facts, end = Infinity) {
   const from = earlier?.hash === to.hash ? undefined : earlier; // a renewal compares a version with itself
   const { manifest_root: root, file_count: files } = artifactOf(to);
   /** @param {import('./diff.js').Checked} diff */
   const content = async ({ inputs, told, runsOn }) => [
-    inputTable(await Promise.all(inputs.map(withLicence)), Boolean(from), facts),
+    inputTable(await Promise.all(inputs.map((input) => withLicence(input, end))), Boolean(from), facts),
     told?.inputs?.reason && h.p({ class: 'note' }, `There may be more inputs: ${inert(String(told.inputs.reason))}.`),
     !told?.inputs &&
       h.p({ class: 'note' }, 'There may be more inputs: the server did not list those of the same weights.'),

@@ -1,6 +1,9 @@
 // Reads what the review page shows, and verifies it. The page takes its facts from the version's records, which the
 // browser can verify. A node's answer to `tally pending` adds only what the policy says about them.
-import { askJson, forwards, markUndone, newestFirst, rowOf } from '../api.js';
+//
+// A decided review is read in the same way, from the records before the decision and the server's replay of them. Only
+// `history`, `later`, `answer` and `decided.since` can then contain anything newer.
+import { askJson, askRoute, forwards, markUndone, newestFirst, rowOf } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { checkLong, readAbridged } from './long-history.js';
@@ -17,23 +20,30 @@ import { checkComplete, checkRow } from '../receipts.js';
  * @property {string} environment
  * @property {Row[]} history Every record about the version, including denied ones.
  * @property {boolean} abridged The history is long, and `history` lacks older results.
- * @property {Row[]} rows The allowed ones.
+ * @property {Row[]} rows The allowed ones before `end`.
+ * @property {number} end The index of `ended`, or Infinity.
+ * @property {Row[]} later The records after `ended` that concern the version.
+ * @property {Row[]} incidentRows The allowed records about all incidents.
  * @property {Row[]} evidence `rows`, and the results that the version shares with other versions.
  * @property {Row[]} related The other runs and setbacks of the same weights, as a node lists them.
  * @property {any} [facts] A node's dossier of the version (tools/tally/review/dossier.h).
  * @property {Row[]} modelRows The allowed records that create or update the model.
  * @property {Promise<import('./purpose.js').Purpose>} purpose The page does not wait for it.
  * @property {Row[]} rejections Of other versions of the model.
- * @property {'open' | 'ready' | 'approved' | 'rejected' | 'withdrawn' | 'expired' | 'stuck' | 'none'} state
+ * @property {'open' | 'ready' | 'approved' | 'rejected' | 'withdrawn' | 'voted' | 'expired' | 'stuck' | 'none'} state
  * @property {Row} registered
  * @property {Row} [asked] The request for the environment that is in force, or was so last.
- * @property {Row} [ended] The record that closed it.
+ * @property {Row} [ended] The record that closed it, or the vote that the address names.
  * @property {Row} [change] The change request that it names.
  * @property {any} [open] The element of `requests` in `tally pending --json`.
+ * @property {any} [decided] The output of `tally pending --decided --json` for `ended`.
+ * @property {string} [unavailable] Why `decided` is absent.
+ * @property {any} [told] `open`, or the same for the moment of `ended`.
+ * @property {{type: string, text: string}[]} warnings
  * @property {string} [why] The reason for which the request cannot be completed.
  * @property {any} [answer] The output of `tally check --json`, if the request is not open.
  * @property {Vote[]} votes
- * @property {{approved: Row, since: Row[]}} [last] The last approval there, if the request is open.
+ * @property {{approved: Row, since: Row[]}} [last] The last approval there before the request.
  * @property {boolean} unchanged The request renews the approval of the version in use.
  * @property {{version: string, rows: Row[], live: boolean}} [other] The version to compare with.
  */
@@ -85,6 +95,34 @@ function relatedTo(evidence, facts) {
 const requestsOf = (rows, environment) =>
   rows.filter(({ type, payload }) => type === 'approval.requested' && payload.environment === environment);
 
+/** @type {Record<string, Review['state']>} */
+const OUTCOMES = {
+  'stage.transitioned': 'approved',
+  'approval.rejected': 'rejected',
+  'approval.withdrawn': 'withdrawn',
+  'approval.granted': 'voted',
+};
+
+/** The decisions and votes for an environment, newest first. @param {Row[]} rows @param {string} environment */
+function decisionsOf(rows, environment) {
+  const requests = requestsOf(rows, environment);
+  return rows
+    .filter(({ type }) => OUTCOMES[type])
+    .map((ended) => ({
+      ended,
+      asked: requests.find(({ hash }) => hash === (ended.payload.request ?? ended.payload.withdrawn)),
+      state: OUTCOMES[ended.type],
+    }))
+    .filter(({ asked, ended, state }) => (state === 'approved' ? ended.payload.environment === environment : asked));
+}
+
+/** @param {Row[]} rows @param {string} environment @param {string} record Its index, from the address. */
+function decisionAt(rows, environment, record) {
+  const found = decisionsOf(rows, environment).find(({ ended }) => String(ended.index) === record);
+  if (!found) throw new Error(`the record in this link is not a vote or a decision on this version for ${environment}`);
+  return found;
+}
+
 /**
  * Finds the current request for the environment, and what became of it. The newest request may repeat an earlier one,
  * which then stays in force. Only a node, or the record that closes the request, tells which one that is.
@@ -92,81 +130,80 @@ const requestsOf = (rows, environment) =>
  */
 function stateOf(rows, environment, pending) {
   const requests = requestsOf(rows, environment);
-  const namedBy = (/** @type {Row | undefined} */ row) =>
-    requests.find(({ hash }) => hash === (row?.payload.request ?? row?.payload.withdrawn));
-  const closings = rows.filter((row) =>
-    row.type === 'stage.transitioned'
-      ? row.payload.environment === environment
-      : ['approval.rejected', 'approval.withdrawn'].includes(row.type) && namedBy(row),
-  );
-  const ended = closings.filter(({ index }) => index > (requests[0]?.index ?? -1)).pop();
+  const closings = decisionsOf(rows, environment).filter(({ state }) => state !== 'voted');
+  const after = closings.filter(({ ended }) => ended.index > (requests[0]?.index ?? -1));
+  // A promotion needs no request, so it can follow the record that closed the newest one.
+  if (after.length > 0) return after.find(({ state }) => state === 'approved') ?? after[after.length - 1];
   const listed = new Set([...pending.requests, ...pending.stuck].map(({ request }) => request));
-  const current = requests.find(({ hash, index }) => listed.has(hash) && index > (closings[0]?.index ?? -1));
-  const asked = namedBy(ended) ?? current ?? requests[0];
-  /** @type {Record<string, Review['state']>} */
-  const outcomes = {
-    'stage.transitioned': 'approved',
-    'approval.rejected': 'rejected',
-    'approval.withdrawn': 'withdrawn',
-  };
+  const current = requests.find(({ hash, index }) => listed.has(hash) && index > (closings[0]?.ended.index ?? -1));
+  const asked = current ?? requests[0];
   const isAsked = (/** @type {any} */ { request }) => request === asked?.hash;
   const [open, stuck] = [pending.requests.find(isAsked), pending.stuck.find(isAsked)];
-  if (ended) return { asked, ended, state: outcomes[ended.type] };
   if (open) return { asked, open, state: open.ready && !open.policy_lacks.some(Boolean) ? 'ready' : 'open' };
   if (!asked) return { state: 'none' };
   const expired = stuck ? stuck.why === 'the request expired' : asked.payload.expires_ms <= Date.now();
   return { asked, state: expired ? 'expired' : 'stuck', why: stuck?.why };
 }
 
-/** @param {Row[]} rows @param {{asked?: Row, ended?: Row, open?: any}} request @returns {Vote[]} */
-function votesOf(rows, { asked, ended, open }) {
+/**
+ * Adds what the server says about the request: now if it is open, and as of its decision if it has one.
+ * @param {any} request @param {Row[]} rows
+ */
+async function withJudgement(request, rows) {
+  const { version, environment, open, ended } = request;
+  if (!ended) return { ...request, end: Infinity, told: open };
+  try {
+    const decided = await askRoute('decided-review', { version, environment, record: ended.index });
+    // A vote can name a repetition of the request.
+    const asked = requestsOf(rows, environment).find(({ hash }) => hash === decided.review.request) ?? request.asked;
+    return { ...request, asked, end: ended.index, decided, told: decided.review };
+  } catch (error) {
+    return { ...request, end: ended.index, unavailable: /** @type {Error} */ (error).message };
+  }
+}
+
+/** @param {Row[]} rows @param {{asked?: Row, ended?: Row, told?: any}} request @returns {Vote[]} */
+function votesOf(rows, { asked, ended, told }) {
   /** @type {Map<string, any>} */
-  const told = new Map(open?.approvals.map((/** @type {any} */ vote) => [vote.event, vote]));
+  const listed = new Map(told?.approvals.map((/** @type {any} */ vote) => [vote.event, vote]));
   const names = requestsOf(rows, asked?.payload.environment).filter(({ index }) => asked && index >= asked.index);
   const belongs = (/** @type {Row} */ { hash, payload }) =>
-    names.some((one) => one.hash === payload.request) || told.has(hash) || ended?.payload.approvals?.includes(hash);
+    names.some((one) => one.hash === payload.request) || listed.has(hash) || ended?.payload.approvals?.includes(hash);
   return rows
     .filter((row) => row.type === 'approval.granted' && belongs(row))
     .reverse()
     .map((row) => ({
       row,
       withdrawn: rows.find((one) => one.type === 'approval.withdrawn' && one.payload.withdrawn === row.hash),
-      lost: told.get(row.hash)?.lost,
+      lost: listed.get(row.hash)?.lost,
     }));
 }
 
-/**
- * An open request is compared with the version in use, and any other with the version that was approved before it.
- * @param {Pick<Review, 'model' | 'version' | 'environment' | 'open' | 'asked' | 'ended'>} review
- */
-async function otherOf({ model, version, environment, open, asked, ended }) {
-  const before = (asked ?? ended)?.index ?? Infinity;
-  const isEarlier = (/** @type {Row} */ row) =>
-    row.subject !== version && row.payload.environment === environment && row.index < before;
-  let other = open?.active?.version;
-  if (!open) {
-    for await (const row of newestFirst({ subject: model, type: 'stage.transitioned' }, (asked ?? ended)?.index)) {
-      if (row.allowed && isEarlier(row)) other = row.subject;
-      if (other) break;
-    }
-  }
+/** The version that was approved last before a request that no node judges. @param {Review} request */
+async function approvedBefore({ model, version, environment, asked }) {
+  for await (const row of newestFirst({ subject: model, type: 'stage.transitioned' }, asked?.index))
+    if (row.allowed && row.subject !== version && row.payload.environment === environment) return row.subject;
+  return undefined;
+}
+
+/** An open or decided request is compared only with the version in use at that moment. @param {Review} request */
+async function otherOf(request) {
+  const { told, ended, end } = request;
+  const other = told || ended ? told?.active?.version : await approvedBefore(request);
   if (!other) return undefined;
   const part = await readAbridged(other);
-  const rows = (part ?? (await read(other))).filter((row) => row.allowed && row.subject === other);
-  const facts = open?.active ?? (part && (await askJson('version', { version: other })));
+  const rows = (part ?? (await read(other))).filter((row) => row.allowed && row.subject === other && row.index < end);
+  const facts = told?.active ?? (part && (await askJson('version', { version: other })));
   const evidence = await withEvidence(rows, facts);
-  return { version: other, rows: evidence, live: Boolean(open?.active.endpoint) };
+  return { version: other, rows: evidence, live: Boolean(told?.active.endpoint) };
 }
 
 /**
  * A node lists only the newest of similar records. The version's own records are added if it has left out their kind.
- * @param {Row[]} rows @param {{environment: string, open?: any}} request
+ * @param {Row} decision @param {any[]} listed @param {Row[]} rows
  */
-async function lastApproval(rows, { environment, open }) {
-  const approved = rows.find((row) => row.type === 'stage.transitioned' && row.payload.environment === environment);
-  if (!approved || !open?.last_approval) return undefined;
-  const told = await recordsOf(open.last_approval.since.map((/** @type {any} */ { event }) => event));
-  const since = told.filter(({ index }) => index > approved.index);
+async function recordsAfter(decision, listed, rows) {
+  const since = (await recordsOf(listed.map(({ event }) => event))).filter(({ index }) => index > decision.index);
   const isListed = (/** @type {Row} */ row) =>
     since.some(
       ({ subject, type, index, payload }) =>
@@ -177,41 +214,56 @@ async function lastApproval(rows, { environment, open }) {
         payload.result === row.payload.result,
     );
   for (const row of rows)
-    if (row.index > approved.index && !/^approval\.(requested|granted|commented)$/.test(row.type) && !isListed(row))
+    if (row.index > decision.index && !/^approval\.(requested|granted|commented)$/.test(row.type) && !isListed(row))
       since.push(row);
-  return { approved, since: since.sort((a, b) => b.index - a.index) };
+  return since.sort((a, b) => b.index - a.index);
+}
+
+/** @param {Row[]} rows @param {Review} request */
+async function lastApproval(rows, { environment, told }) {
+  const approved = rows.find((row) => row.type === 'stage.transitioned' && row.payload.environment === environment);
+  if (!approved || !told?.last_approval) return undefined;
+  return { approved, since: await recordsAfter(approved, told.last_approval.since, rows) };
 }
 
 /**
  * Returns null if the version is not registered.
- * @param {string} name @param {string} number @param {string} environment @returns {Promise<Review | null>}
+ * @param {string} name @param {string} number @param {string} environment
+ * @param {string} [record] The index of a decision or a vote; without it, the newest request is read.
+ * @returns {Promise<Review | null>}
  */
-export async function readReview(name, number, environment) {
+export async function readReview(name, number, environment, record) {
   if (![name, number, environment].every((part) => SEGMENT.test(part))) return null;
   const [model, version] = [`model/${name}`, `model/${name}/version/${number}`];
   const ofModel = ['approval.rejected', 'model.created', 'model.updated'];
   const part = await readAbridged(version);
-  const [first, rejected, ...others] = await Promise.all([
+  const [first, incidents, rejected, ...others] = await Promise.all([
     part ?? read(version),
+    allowedRecords('incident'),
     ...ofModel.map((type) => allowedRecords(model, type)),
   ]);
   if (!first.some((row) => row.allowed && row.type === 'version.registered')) return null;
-  const purpose = findPurpose(model);
-  purpose.catch(() => {}); // its readers report a failure
   // This query follows the records, so that its answer covers every request among them.
-  const pending = await askJson('review', { version, environment, principal: me() });
+  const pending = record ? undefined : await askJson('review', { version, environment, principal: me() });
   // An event can be recorded between the two queries.
-  const later = await forwards({ subject: version, from: first[0].index + 1 });
-  const history = [...later.reverse(), ...first].filter((row) => row.subject === version);
-  const rows = history.filter((row) => row.allowed);
-  const request = { model, version, environment, ...stateOf(rows, environment, pending) };
-  const facts = request.open?.facts ?? (await askJson('version', { version }).catch(() => undefined));
-  const [evidence, other, causes, answer, last] = await Promise.all([
+  const newer = await forwards({ subject: version, from: first[0].index + 1 });
+  const history = [...newer.reverse(), ...first].filter((row) => row.subject === version);
+  const allowed = history.filter((row) => row.allowed);
+  const found = record ? decisionAt(allowed, environment, record) : stateOf(allowed, environment, pending);
+  const request = await withJudgement({ model, version, environment, ...found }, allowed);
+  const { told, ended, end } = request;
+  const isEarlier = (/** @type {Row} */ { index }) => index < end;
+  const rows = allowed.filter(isEarlier);
+  const purpose = findPurpose(model, ended?.index);
+  purpose.catch(() => {}); // its readers report a failure
+  const facts = told || ended ? told?.facts : await askJson('version', { version }).catch(() => undefined);
+  const [evidence, other, causes, answer, last, later] = await Promise.all([
     withEvidence(rows, facts, request.asked),
     otherOf(request),
     referred(request.asked, 'REL_CAUSED_BY'),
     request.open ? undefined : askJson('check', { version, environment }).catch(() => undefined),
     lastApproval(rows, request),
+    ended ? recordsAfter(ended, request.decided?.since.records ?? [], allowed) : [],
   ]);
   return /** @type {Review} */ ({
     ...request,
@@ -224,33 +276,36 @@ export async function readReview(name, number, environment) {
     registered: rows.find((row) => row.type === 'version.registered'),
     modelRows: others
       .flat()
-      .filter((row) => row.subject === model)
+      .filter((row) => row.subject === model && isEarlier(row))
       .sort((a, b) => b.index - a.index),
     purpose,
-    rejections: rejected.filter((row) => row.subject !== version),
-    change: causes.find((row) => row.type === 'change.requested'),
+    rejections: rejected.filter((row) => row.subject !== version && isEarlier(row)),
+    incidentRows: incidents.filter(isEarlier),
+    warnings: (told || ended ? told : answer)?.warnings ?? [],
+    change: causes.find((row) => row.type === 'change.requested' && isEarlier(row)),
     votes: votesOf(rows, request),
     other,
     answer,
     last,
-    unchanged: Boolean(last && request.open.last_approval.unchanged),
+    later,
+    unchanged: Boolean(last && told.last_approval.unchanged),
   });
 }
 
 // ---- verification ----
 
-/** Returns how a node's summary of an open request contradicts the records. @param {Review} review @returns {string[]} */
-export function contradictions({ open, asked, votes, rows, last }) {
-  if (!open) return [];
+/** Returns how a node's summary of a request contradicts the records. @param {Review} review @returns {string[]} */
+export function contradictions({ told, asked, ended, votes, rows, last }) {
+  if (!told) return [];
   const isRecorded = (/** @type {any} */ { event, by }) =>
     votes.some(({ row }) => row.hash === event && row.actor === by);
   return [
-    open.facts.manifest_root !== asked.payload.manifest_root &&
+    told.facts.manifest_root !== (asked ?? ended).payload.manifest_root &&
       'the node reported another artifact than the request names',
-    !open.approvals.every(isRecorded) && 'the node reported an approval that no record has',
-    open.last_approval?.event !== last?.approved.hash && 'the node reported another last approval than the records',
-    Boolean(open.last_approval?.unchanged) &&
-      rows.some(({ payload }) => payload.withdrawn === open.last_approval.event) &&
+    !told.approvals.every(isRecorded) && 'the node reported an approval that no record has',
+    told.last_approval?.event !== last?.approved.hash && 'the node reported another last approval than the records',
+    Boolean(told.last_approval?.unchanged) &&
+      rows.some(({ payload }) => payload.withdrawn === told.last_approval.event) &&
       'the node reported the renewal of an approval that was withdrawn',
   ].filter((text) => text !== false);
 }
@@ -298,14 +353,14 @@ export async function checkRows(rows) {
  * @returns {Promise<{records: number, time?: number, outdated: boolean, abridged: boolean, unwitnessed?: boolean, recoveries?: number[]}>}
  */
 export async function verifyReview(review, diff) {
-  const { version, history, abridged, evidence, related, modelRows, purpose, other, change, last } = review;
+  const { version, history, abridged, evidence, related, modelRows, purpose, other, change, last, later } = review;
   /** @type {any[]} */
   const errors = [];
   const note = (/** @type {unknown} */ error) => void errors.push(error);
   const compared = diff.catch(note);
   const { stated } = await purpose;
   const rows = [
-    ...new Set([...history, ...evidence, ...related, ...(last?.since ?? [])]),
+    ...new Set([...history, ...evidence, ...related, ...(last?.since ?? []), ...later]),
     ...modelRows,
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
     ...[stated, change].filter(Boolean),

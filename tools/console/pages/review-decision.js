@@ -1,5 +1,6 @@
 // The sidebar of the review page: the state of the request, the votes, what the policy still needs, and the buttons.
 import { voteButtons, withdrawButton } from '../sign/actions.js';
+import { reviewAddress } from './attention.js';
 import { copyButton } from '../ui/dom.js';
 import { decodedName, inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
@@ -19,6 +20,7 @@ const STATES = {
   approved: ['neutral', 'Completed'], // only stateBadge() says whether the version may run now
   rejected: ['danger', 'Rejected'],
   withdrawn: ['neutral', 'Withdrawn'],
+  voted: ['neutral', 'At a vote'],
   expired: ['warning', 'Expired'],
   stuck: ['warning', 'Cannot be completed'],
   none: ['neutral', 'Not requested'],
@@ -43,22 +45,29 @@ function commandFor(title, command, review) {
   return h.details(h.summary(title), h.p({ class: 'command' }, h.code(text), copyButton(text)));
 }
 
+/** @param {import('./review-data.js').Vote} vote @param {Review} review */
+function voteNote({ row, withdrawn, lost }, { ended, decided }) {
+  if (withdrawn) return ['Withdrawn ', ago(withdrawn.time)];
+  if (lost) return [ended ? 'Did not count: ' : 'No longer counts: ', said(lost)];
+  if (!ended) return ['Approved ', ago(row.time)];
+  return [decided?.votes_counted ? 'Approved on ' : 'Voted on ', moment(row.time)];
+}
+
 /** @param {Review} review */
-function approvals({ votes }) {
+function approvals(review) {
+  const { votes, ended } = review;
   /** @param {import('./review-data.js').Vote} vote */
-  function line({ row, withdrawn, lost }) {
-    const note = withdrawn
-      ? ['Withdrawn ', ago(withdrawn.time)]
-      : lost
-        ? ['No longer counts: ', said(lost)]
-        : ['Approved ', ago(row.time)];
+  function line(vote) {
+    const { row, withdrawn, lost } = vote;
+    const href = `${reviewAddress(review)}/${row.index}`;
     return item(
       withdrawn || lost ? 'neutral' : 'success',
       personLink(row.actor),
-      h.div({ class: 'note' }, note, ' ', rowMark(row)),
+      h.div({ class: 'note' }, voteNote(vote, review), ' ', rowMark(row)),
+      ended && h.div({ class: 'note' }, h.a({ href }, 'Show the review at this vote')),
     );
   }
-  return votes.length > 0 && [h.h3('Approvals'), h.ul({ class: 'checklist votes' }, votes.map(line))];
+  return votes.length > 0 && [h.h3(ended ? 'Votes' : 'Approvals'), h.ul({ class: 'checklist votes' }, votes.map(line))];
 }
 
 /** @param {string} text */
@@ -72,20 +81,32 @@ function unmetItem({ text, lacks }) {
   return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 
-/** @param {any} open */
-function requirements(open) {
+/** @param {Review} review @param {boolean} lacks */
+function requirementsTitle({ ended }, lacks) {
+  if (ended) return lacks ? 'The policy still needed' : 'The policy needed nothing more';
+  return lacks ? 'The policy still needs' : 'The policy needs nothing more';
+}
+
+/** @param {Review} review */
+function requirements(review) {
+  const { told, ended, state } = review;
+  const unjudged = (told.metrics ?? []).filter((/** @type {any} */ metric) => metric.outcome === 'not_judged').length;
   /** @type {{text: string, lacks: string}[]} */
-  const all = open.policy_asks.map((/** @type {string} */ text, /** @type {number} */ i) => ({
+  const all = told.policy_asks.map((/** @type {string} */ text, /** @type {number} */ i) => ({
     text,
-    lacks: open.policy_lacks[i],
+    lacks: told.policy_lacks[i],
   }));
   const [unmet, met] = [all.filter(({ lacks }) => lacks), all.filter(({ lacks }) => !lacks)];
   return [
-    h.h3(unmet.length > 0 ? 'The policy still needs' : 'The policy needs nothing more'),
+    h.h3(requirementsTitle(review, unmet.length > 0)),
     h.ul({ class: 'checklist unmet' }, unmet.map(unmetItem)),
+    unmet.length > 0 &&
+      state === 'approved' &&
+      h.p({ class: 'note' }, 'The rules allowed the promotion. This list does not count its recipe, its signers or its batch.'),
+    unjudged > 0 && h.p({ class: 'note' }, `Not judged, with no version in use: ${counted(unjudged, 'relative limit')}.`),
     met.length > 0 &&
       h.details(
-        h.summary(`${met.length} of ${all.length} requirements are met`),
+        h.summary(`${met.length} of ${all.length} requirements ${ended ? 'were' : 'are'} met`),
         h.ul(
           { class: 'checklist note' },
           met.map(({ text }) => item('success', requirement(text))),
@@ -104,6 +125,7 @@ function outcome({ state, asked, ended, why, environment }) {
   if (state === 'rejected')
     return ['The request was rejected by ', by, ', with the cause ', h.b(word(ended.payload.cause)), '.', mark];
   if (state === 'withdrawn') return ['The request was withdrawn by ', by, '.', mark];
+  if (state === 'voted') return ['A vote to approve was cast by ', by, '.', mark];
   if (state === 'expired')
     return ['The request expired on ', moment(asked.payload.expires_ms), ', before it was completed.'];
   if (state === 'stuck') return ['The request cannot be completed', why && [': ', said(why)], '.'];
@@ -112,26 +134,38 @@ function outcome({ state, asked, ended, why, environment }) {
 
 /** @param {Review} review */
 function closed(review) {
-  const { state, version, environment, asked, votes, answer } = review;
+  const { state, version, environment, asked, votes, answer, told, history, end } = review;
+  const allowed = history.filter((row) => row.allowed);
+  const standing = votes.filter(({ row }) => !allowed.some(({ payload }) => payload.withdrawn === row.hash));
   const request = {
     request: asked?.hash,
     version,
     environment,
     options: optionsOf(review),
-    approvals: votes.filter(({ withdrawn }) => !withdrawn).map(({ row }) => ({ by: row.actor, event: row.hash })),
+    approvals: standing.map(({ row }) => ({ by: row.actor, event: row.hash })),
   };
+  // Only a request, a vote and a promotion name an environment.
+  const isNewest = state !== 'voted' && !allowed.some((row) => row.index > end && row.payload.environment === environment);
   const withdraw = withdrawButton(request);
-  return [
-    h.p({ class: 'outcome' }, outcome(review)),
-    answer && [
-      h.h3(`State in ${environment} now`),
-      h.p(stateBadge(answer)),
-      !answer.approved && h.p({ class: 'note' }, phrase(answer.why)),
-    ],
-    approvals(review),
+  const actions = [
     withdraw && h.div({ class: 'decision-buttons' }, withdraw),
     state !== 'approved' &&
       commandFor(state === 'none' ? 'How to request approval' : 'How to request approval again', 'request', review),
+  ];
+  return [
+    h.p({ class: 'outcome' }, outcome(review)),
+    told?.why && h.p({ class: 'note' }, 'The request could no longer be completed: ', said(inert(told.why)), '.'),
+    approvals(review),
+    told && requirements(review),
+    h.section(
+      { class: 'review-present' },
+      answer && [
+        h.h3(`State in ${environment} now`),
+        h.p(stateBadge(answer)),
+        !answer.approved && h.p({ class: 'note' }, phrase(answer.why)),
+      ],
+      isNewest ? actions : h.p(h.a({ href: reviewAddress(review) }, 'Show the newest review')),
+    ),
   ];
 }
 
@@ -141,7 +175,7 @@ function undecided(review, verifyPage) {
   const voted = open.not_for_you === 'you have already approved it';
   return [
     approvals(review),
-    requirements(open),
+    requirements(review),
     review.state === 'ready' && [
       h.p({ class: 'promotion' }, promoteButton(open, verifyPage)),
       commandFor('How to promote the version with a key file', 'promote', review),

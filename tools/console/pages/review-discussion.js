@@ -24,13 +24,13 @@ const unsent = new Map();
 const parentOf = (row) => row.event.refs?.find((/** @type {any} */ { rel }) => rel === 'REL_CAUSED_BY')?.event_hash;
 
 /**
- * Oldest first. A thread is `current` if its request is the open one or repeats it, or if neither an answer nor a
- * promotion followed its question before the open request was made.
+ * Oldest first. A thread is `current` if its request is the shown one or repeats it, or if neither an answer nor a
+ * promotion followed its question before the shown request was made.
  * @param {Review} review
  */
-function threadsOf({ rows, open, environment }) {
+function threadsOf({ rows, told, environment }) {
   const byHash = new Map(rows.map((row) => [row.hash, row]));
-  const first = byHash.get(open?.request)?.index ?? Infinity;
+  const first = byHash.get(told?.request)?.index ?? Infinity;
   const promotions = rows.filter((row) => row.type === 'stage.transitioned' && row.payload.environment === environment);
   const promoted = Math.max(-1, ...promotions.map(({ index }) => index));
   /** @type {Map<string, Thread>} By the hash of each comment. */
@@ -45,7 +45,7 @@ function threadsOf({ rows, open, environment }) {
       thread.answered = true;
       if (row.index < first) thread.current = false;
     }
-    const current = Boolean(open) && asked === environment && row.index > promoted;
+    const current = Boolean(told) && asked === environment && row.index > promoted;
     const own = { question: row, replies: [], current, answered: false, environment: asked };
     threads.set(row.hash, thread ?? own);
   }
@@ -55,12 +55,13 @@ function threadsOf({ rows, open, environment }) {
 /** Tells an approver at the top of the page that a question is open. @param {Review} review */
 export function unansweredCallout(review) {
   const count = threadsOf(review).filter(({ current, answered }) => current && !answered).length;
+  const verb = count === 1 ? 'has' : 'have';
   const show = () => document.getElementById('questions')?.scrollIntoView();
   return (
     count > 0 &&
     callout(
       'warning',
-      `${counted(count, 'question')} ${count === 1 ? 'has' : 'have'} no answer yet`,
+      `${counted(count, 'question')} ${review.ended ? 'had no answer' : `${verb} no answer yet`}`,
       h.p(button('Show the questions', show, 'link')),
     )
   );
@@ -143,11 +144,11 @@ export function discussion(review) {
     h.li(
       entry(question, 'asked', [
         !answered && badge(current ? 'warning' : 'neutral', 'Unanswered'),
-        !current && review.open && environment === review.environment && [' ', badge('neutral', 'Earlier request')],
+        !current && review.told && environment === review.environment && [' ', badge('neutral', 'Earlier request')],
         environment !== review.environment && [' ', badge('neutral', `Request for ${environment}`)],
       ]),
       replies.map((row) => entry(row, 'replied')),
-      current && h.details({ class: 'folded' }, h.summary('Reply'), form(review, question)),
+      current && review.open && h.details({ class: 'folded' }, h.summary('Reply'), form(review, question)),
     );
   return (
     (threads.length > 0 || review.open) &&

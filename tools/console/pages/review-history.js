@@ -105,7 +105,7 @@ export function runsView(review, shown) {
 
 /** Warns about misses that a later run hides, unless a node has warned already. @param {Review} review */
 export function missesCallout(review) {
-  if (review.open?.warnings?.some((/** @type {any} */ { type }) => type === 'passed_after_misses')) return false;
+  if (review.told?.warnings?.some((/** @type {any} */ { type }) => type === 'passed_after_misses')) return false;
   const lines = [...suitesOf(review)]
     .map(([name, runs]) => ({ name, runs, misses: runs.filter(({ missed }) => missed !== undefined).length }))
     .filter(({ runs, misses }) => misses > 0 && runs.at(-1)?.missed === undefined)
@@ -121,7 +121,7 @@ const releaseSentence = (row) => [
 
 /** @param {Review} review */
 export function setbacksCallout(review) {
-  const rows = recordsOf(review).filter((row) => SETBACKS[row.type] && row !== review.ended);
+  const rows = recordsOf(review).filter((row) => SETBACKS[row.type]);
   /** @param {Row} row */
   function line(row) {
     const { type, payload, subject } = row;

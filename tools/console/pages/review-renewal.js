@@ -16,6 +16,8 @@ import { moment, said, word } from '../ui/words.js';
 const DEEDS = {
   'deployment.rolled_back': ['rolled back', 'the endpoint'],
   'evaluation.recorded': ['evaluated', 'the related version'],
+  'correction.recorded': ['corrected', 'a record about'],
+  'version.registered': ['registered', 'the related version'],
   'version.quarantined': ['quarantined', 'the related version'],
   'version.released': ['released', 'the related version'],
   'dataset.quarantined': ['quarantined', 'the data set'],
@@ -25,22 +27,22 @@ const DEEDS = {
 };
 
 /** @param {Review} review @param {Row} approved */
-function statement({ open, version, environment, registered }, approved) {
-  const { unchanged } = open.last_approval;
-  const other = open.active && (open.active.endpoint || !unchanged) && subjectLink(open.active.version);
+function statement({ told, ended, version, environment, registered }, approved) {
+  const { unchanged } = told.last_approval;
+  const other = told.active && (told.active.endpoint || !unchanged) && subjectLink(told.active.version);
   return [
     h.p(
       unchanged && [h.b('Nothing has changed in the files of this version.'), ' '],
       [personLink(approved.actor), ` promoted it in ${environment} on `, moment(approved.time)],
       approved.payload.recipe && [' under the recipe ', subjectLink(`recipe/${approved.payload.recipe}`)],
-      open.renewal ? '. This request replaces that approval. ' : ['. ', h.b('That approval was withdrawn.'), ' '],
+      told.renewal ? '. This request replaces that approval. ' : ['. ', h.b('That approval was withdrawn.'), ' '],
       rowMark(approved),
     ),
     other &&
       h.p(
         unchanged
-          ? ['The server reports that ', other, ' is in use there too.']
-          : [h.b(other, ' is in use there now.'), ' The changes below are those from it.'],
+          ? ['The server reports that ', other, ended ? ' was in use there too.' : ' is in use there too.']
+          : [h.b(other, ended ? ' was in use there.' : ' is in use there now.'), ' The changes below are those from it.'],
       ),
     unchanged && registered.payload.hosted && h.p('Tally cannot see whether the provider has changed the model.'),
     unchanged && h.p(h.a({ href: subjectAddress(version) }, 'Show the version')),
@@ -69,11 +71,12 @@ function sentenceAboutOther({ actor, type, subject, payload }) {
   return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, '.');
 }
 
-/** It takes the place of the diff if nothing has changed. @param {Review} review */
-export function renewalCard(review) {
-  if (!review.last) return false;
-  const { approved, since } = review.last;
-  const { unchanged, stopped, limits = [], since: told } = review.open.last_approval;
+/**
+ * Lists the records after an approval or another decision.
+ * @param {Review} review @param {Row[]} since @param {any[]} told The server's entries for them.
+ * @param {string[]} limits Why the list may be incomplete.
+ */
+export function laterRecords(review, since, told, limits = []) {
   /** @param {Row} row */
   function item(row) {
     const { count, breach } = told.find((/** @type {any} */ { event }) => event === row.hash) ?? {};
@@ -89,15 +92,26 @@ export function renewalCard(review) {
     if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${count} such records.`));
     return line;
   }
-  return card(
-    { title: review.open.renewal ? 'Renewal' : 'Earlier approval', id: unchanged ? 'diff' : 'last-approval' },
-    statement(review, approved),
-    stopped && callout('warning', 'This version may not run there now', h.p(said(capitalised(inert(stopped))), '.')),
-    h.h3('Since that approval'),
+  return [
     since.length > 0
       ? h.ol({ class: 'history' }, since.map(item))
       : h.p({ class: 'quiet' }, 'The server found no evaluation, monitoring report, incident or finding.'),
     limits.map((/** @type {string} */ text) => h.p({ class: 'note' }, `${capitalised(inert(text))}.`)),
+  ];
+}
+
+/** It takes the place of the diff if nothing has changed. @param {Review} review */
+export function renewalCard(review) {
+  if (!review.last) return false;
+  const { approved, since } = review.last;
+  const { unchanged, stopped, limits, since: told } = review.told.last_approval;
+  const refusal = review.ended ? 'This version was not allowed to run there' : 'This version may not run there now';
+  return card(
+    { title: review.told.renewal ? 'Renewal' : 'Earlier approval', id: unchanged ? 'diff' : 'last-approval' },
+    statement(review, approved),
+    stopped && callout('warning', refusal, h.p(said(capitalised(inert(stopped))), '.')),
+    h.h3('Since that approval'),
+    laterRecords(review, since, told, limits),
     unverifiedNote(
       unchanged && 'Only the server says that no other version has replaced this one. ',
       'The server selects the records about other subjects, such as incidents.',

@@ -15,7 +15,7 @@ const ENTRIES_MAX = 50;
 const EARLIER_REJECTIONS_MAX = 5;
 
 /** Returns null for a record that has no place in the timeline. @param {Row} row @param {Review} review @returns {Entry | null} */
-function entryOf(row, { version, rows }) {
+function entryOf(row, { version, rows, votes, ended }) {
   const { type, payload, subject } = row;
   const find = (/** @type {string} */ hash) => rows.find((one) => one.hash === hash);
   const place = (/** @type {Row} */ one) => one?.payload.environment && ` for ${one.payload.environment}`;
@@ -24,7 +24,9 @@ function entryOf(row, { version, rows }) {
     case 'approval.requested':
       return ['info', 'requested approval', place(row)];
     case 'approval.granted':
-      return ['success', h.b('approved'), place(row)];
+      if (ended && votes.some((vote) => vote.row === row && vote.lost))
+        return ['neutral', 'voted to approve', place(row), ', but the vote ', h.b('did not count')];
+      return ['success', h.b('voted to approve'), place(row)];
     case 'approval.rejected':
       return [
         'danger',
@@ -77,7 +79,8 @@ function attachments(row, { asked }) {
 
 /** @param {Review} review */
 export function timeline(review) {
-  const rows = [...review.rows, ...review.rejections.slice(0, EARLIER_REJECTIONS_MAX)].sort(
+  const decision = review.ended ? [review.ended] : [];
+  const rows = [...review.rows, ...decision, ...review.rejections.slice(0, EARLIER_REJECTIONS_MAX)].sort(
     (a, b) => a.index - b.index,
   );
   const entries = rows.flatMap((row) => {

@@ -1,4 +1,5 @@
 // The review page, #/review/MODEL/VERSION/ENVIRONMENT: everything that an approver needs to decide on a request.
+// A decided request is shown as it was at its decision. A further /RECORD selects an earlier decision or a vote.
 import { Refused, hex, sha256 } from '../verify/bytes.js';
 import { compare, diffCard, diffConcerns, verifyComparison } from './diff.js';
 import { documentOf, documentView, loadDocument, reportsOf, showDocument } from '../ui/documents.js';
@@ -19,8 +20,10 @@ import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
 import { missesCallout, runsView, setbacksCallout } from './review-history.js';
+import { incidentsCallout, incidentsOf, warnsOf } from './review-incidents.js';
 import { retractionCallouts } from './retractions.js';
 import { renewalCard } from './review-renewal.js';
+import { decidedNotice, sinceCard } from './review-since.js';
 import { timeline } from './review-timeline.js';
 import { warningList } from '../ui/state.js';
 import { recoveryWarnings } from './subject.js';
@@ -39,8 +42,8 @@ const modelField = ({ modelRows }, field) => modelRows.find((row) => row.payload
 
 /** @param {Review} review */
 function header(review) {
-  const { model, version, environment, asked, open } = review;
-  const tier = open?.tier ?? word(modelField(review, 'risk_tier') ?? '');
+  const { model, version, environment, asked, open, told } = review;
+  const tier = told?.tier ?? word(modelField(review, 'risk_tier') ?? '');
   const name = model.replace('model/', '');
   return pageHeader(`${name} ${numberOf(version)} for ${environment}`, {
     breadcrumbs: [
@@ -50,7 +53,7 @@ function header(review) {
     ],
     badges: [requestBadge(review), tier && riskBadge(tier)],
     subtitle: asked && [
-      [personLink(asked.actor), open?.renewal ? ' requested a renewal ' : ' requested approval ', ago(asked.time)],
+      [personLink(asked.actor), told?.renewal ? ' requested a renewal ' : ' requested approval ', ago(asked.time)],
       open && asked.payload.expires_ms && ['. The request expires on ', moment(asked.payload.expires_ms)],
       ['. ', rowMark(asked)],
     ],
@@ -59,7 +62,8 @@ function header(review) {
 }
 
 /** What argues against the version, at the top of the page. @param {Review} review @param {Evaluation[]} evaluations */
-function concerns({ open, answer, registered }, evaluations) {
+function concerns(review, evaluations) {
+  const { registered } = review;
   const unmet = evaluations.flatMap(({ metrics }) => metrics.filter(isUnmet));
   const failed = evaluations.map(({ row }) => row).filter((row) => outcomeOf(row) === 'failed');
   const [own, shared] = [false, true].map((other) => failed.filter((row) => Boolean(row.judged?.version) === other));
@@ -67,7 +71,8 @@ function concerns({ open, answer, registered }, evaluations) {
   const doubted = evaluations
     .map(({ row }) => row)
     .filter((row) => row.payload.measured_model?.includes(' (warning: '));
-  const warnings = (open ?? answer)?.warnings ?? [];
+  const incidents = incidentsOf(review);
+  const warnings = review.warnings.filter((warning) => !incidents.some((one) => warnsOf(warning, one)));
   /** @param {import('./evaluations.js').Metric} metric */
   function miss(metric) {
     const { outcome, value, value_in_use: before, threshold } = metric;
@@ -133,14 +138,14 @@ function summary({ model, asked, change }) {
   );
 }
 
-/** The address names the page, so buttons take the place of links to its sections. */
-function contents() {
+/** The address names the page, so buttons take the place of links to its sections. @param {Review} review */
+function contents({ ended, unavailable }) {
   const sections = {
-    Evaluations: 'evaluations',
-    'Inputs and training': 'changes',
+    ...(!unavailable && { Files: 'diff', 'Inputs and training': 'changes' }),
     Discussion: 'discussion',
     'Model card': 'model-card',
     Decision: 'decision',
+    ...(ended && { 'Since the decision': 'since' }),
   };
   /** @param {string} id */
   function go(id) {
@@ -156,26 +161,29 @@ function contents() {
   );
 }
 
+/** @param {Review} review */
+function baselineText({ other, ended, unavailable, environment }) {
+  const verb = ended ? 'was' : 'is';
+  if (unavailable) return 'The version that was compared is not known';
+  if (!other) return `There ${verb} no version to compare with`;
+  const relation = other.live ? `${verb} live in ${environment}` : `was approved for ${environment} before`;
+  return ['Compared with ', subjectLink(other.version), `, which ${relation}`];
+}
+
 /** @param {Review} review @param {Evaluation[]} evaluations */
 function results(review, evaluations) {
-  const { version, other, open, environment } = review;
+  const { version, other, told, ended } = review;
   const labels = {
     own: `Version ${numberOf(version)}`,
-    other: other && (other.live ? 'Live' : `Version ${numberOf(other.version)}`),
+    other: other && (other.live && !ended ? 'Live' : `Version ${numberOf(other.version)}`),
   };
-  const relation = other?.live ? `is live in ${environment}` : `was approved for ${environment} before`;
   const rank = (/** @type {Evaluation} */ { metrics }) =>
     metrics.some(isUnmet) ? 0 : metrics.some(({ threshold }) => threshold) ? 1 : 2;
   return card(
     {
       title: 'Evaluations',
       id: 'evaluations',
-      aside: h.span(
-        { class: 'note' },
-        other
-          ? ['Compared with ', subjectLink(other.version), `, which ${relation}`]
-          : 'There is no version to compare with',
-      ),
+      aside: h.span({ class: 'note' }, baselineText(review)),
     },
     [...evaluations]
       .sort((a, b) => rank(a) - rank(b))
@@ -184,8 +192,8 @@ function results(review, evaluations) {
       review,
       evaluations.map(({ row }) => row),
     ),
-    evaluations.length === 0 && callout('warning', 'No evaluation of this version is recorded'),
-    open?.metrics_omitted &&
+    evaluations.length === 0 && callout('warning', `No evaluation of this version ${ended ? 'was' : 'is'} recorded`),
+    told?.metrics_omitted &&
       h.p(
         { class: 'note' },
         'There are so many metrics that some thresholds may be missing here. The list of requirements is complete.',
@@ -232,7 +240,7 @@ async function isFileOfArtifact(registered, bytes) {
 }
 
 /** @param {Review} review @param {Card} modelCard */
-function cardSection({ registered, open }, modelCard) {
+function cardSection({ registered, told }, modelCard) {
   const named = documentOf(registered, 'model_card');
   const origin = h.span();
   modelCard?.then(async ({ bytes }) => {
@@ -246,7 +254,7 @@ function cardSection({ registered, open }, modelCard) {
   });
   // Only the server says that the card is a template, so the reader can still open it.
   const fold = (/** @type {HTMLElement} */ view) =>
-    open?.model_card?.template && view.dataset.state === 'text'
+    told?.model_card?.template && view.dataset.state === 'text'
       ? h.details({ class: 'folded' }, h.summary('The model card is a template with unfilled sections.'), view)
       : view;
   return card(
@@ -334,14 +342,14 @@ const unknown = (model, number) => [
   h.p(h.a({ href: '#/' }, 'Show the open requests')),
 ];
 
-/** @param {string} model @param {string} number @param {string} environment */
-async function read(model, number, environment) {
-  const review = await readReview(model, number, environment);
+/** @param {string} model @param {string} number @param {string} environment @param {string} record */
+async function read(model, number, environment, record) {
+  const review = await readReview(model, number, environment, record);
   if (!review) return null;
-  const evaluations = evaluationsOf(review.evidence, review.other?.rows, review.open?.metrics);
+  const evaluations = evaluationsOf(review.evidence, review.other?.rows, review.told?.metrics);
   const misreported = evaluations.flatMap(({ metrics }) => metrics.flatMap(({ fault }) => fault ?? []));
   const suites = evaluations.map(({ row }) => row.payload.suite);
-  const unrecorded = review.open?.metrics?.find((/** @type {any} */ { suite }) => !suites.includes(suite));
+  const unrecorded = review.told?.metrics?.find((/** @type {any} */ { suite }) => !suites.includes(suite));
   const faults = contradictions(review);
   if (review.other && !review.other.rows.some((row) => row.type === 'version.registered'))
     faults.push('the server omitted the registration of the version to compare with');
@@ -349,17 +357,17 @@ async function read(model, number, environment) {
   return { review, evaluations, faults, misreported };
 }
 
-export async function reviewPage(model = '', number = '', environment = '') {
-  let found = await read(model, number, environment);
+export async function reviewPage(model = '', number = '', environment = '', record = '') {
+  let found = await read(model, number, environment, record);
   // An event that is recorded between two queries also makes their answers differ.
-  if (found && found.faults.length + found.misreported.length > 0) found = await read(model, number, environment);
+  if (found && found.faults.length + found.misreported.length > 0) found = await read(model, number, environment, record);
   if (!found) return unknown(model, number);
   const { review, evaluations, misreported } = found;
   const named = documentOf(review.registered, 'model_card');
   const modelCard = named && loadDocument(named);
   const status = h.p({ class: 'note', id: 'review-status', role: 'status' });
   const earlier = review.other?.rows.find((row) => row.type === 'version.registered');
-  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered, review.open?.diff);
+  const comparison = compare(review.unchanged ? review.registered : earlier, review.registered, review.told?.diff);
   const verifyPage = async () => {
     if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
     return verifyReview(review, verifyComparison(comparison));
@@ -368,8 +376,10 @@ export async function reviewPage(model = '', number = '', environment = '') {
     { class: 'review-layout' },
     h.div(
       { class: 'review-concerns' },
+      decidedNotice(review),
       disagreement(misreported),
-      diffConcerns(comparison),
+      incidentsCallout(review),
+      !review.unavailable && diffConcerns(comparison),
       concerns(review, evaluations),
       missesCallout(review),
       setbacksCallout(review),
@@ -378,15 +388,16 @@ export async function reviewPage(model = '', number = '', environment = '') {
     ),
     h.div(
       { class: 'review-evidence' },
-      summary(review),
-      contents(),
-      [renewalCard(review), !review.unchanged && diffCard(comparison, true)],
-      modelSection(review),
+      contents(review),
       results(review, evaluations),
-      inputsCard(comparison, review.facts),
+      summary(review),
+      !review.unavailable && [renewalCard(review), !review.unchanged && diffCard(comparison, true)],
+      modelSection(review),
+      !review.unavailable && inputsCard(comparison, review.facts, review.end),
       assessments(review),
       card({ title: 'Discussion', id: 'discussion' }, timeline(review), discussion(review)),
       cardSection(review, modelCard),
+      sinceCard(review),
     ),
     h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
   );

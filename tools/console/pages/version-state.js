@@ -82,6 +82,7 @@ export function stateView(state, { detailed = false } = {}) {
   const { answer, version, places, rejection, setbacks } = state;
   const rejected = rejection && answer.reason === 'not_approved' && places.length === 0;
   const repeatsBadge = answer.why === `not approved for this environment as ${version}`;
+  const isDecided = !state.request && (rejection || answer.reason !== 'not_approved');
   return h.div(
     { class: 'state', 'data-environment': state.environment },
     rejected ? badge('danger', 'Rejected') : versionBadge(answer, version, setbacks, places.length > 0),
@@ -92,5 +93,6 @@ export function stateView(state, { detailed = false } = {}) {
     rejection && h.div({ class: 'note' }, `Rejected by ${person(rejection.by)} because of ${word(rejection.cause)}`),
     !answer.approved && !repeatsBadge && (detailed || places.length > 0) && h.div({ class: 'note' }, prose(answer.why)),
     detailed && warningsOf(answer),
+    detailed && isDecided && h.div({ class: 'note' }, h.a({ href: reviewAddress(state) }, 'Show the review')),
   );
 }
