@@ -45,7 +45,7 @@ void replay_set_mark_interval(uint64_t records);
  * rest. */
 struct store *replay_store(const struct ledger_replay *replay);
 /* Get the store of a private replay, for the functions of ledger.h that read only the state. It
- * is current until the next record. Call it only between batches. Errors: those of the store. */
+ * is current until the next record. Call it between batches. Errors: those of the store. */
 TALLY_NODISCARD enum tally_err replay_flushed_store(struct ledger_replay *replay,
                                                     struct store **ret_store,
                                                     struct tally_diag *diag);

@@ -1,5 +1,5 @@
 /* The ledger stores no review. This file replays the log up to the decision, and reads an
- * ordinary review through past_cluster.h, so an open and a decided review have the same code. */
+ * ordinary review through past_cluster.h, so open and decided reviews have the same code. */
 #include "review/decided.h"
 
 #include "base/fail.h"

@@ -32,8 +32,8 @@ struct review_decisions {
     const struct review_decision *chosen; /* one of them; NULL after an error */
 };
 
-/* List the decisions on the query's version, in its environment if it has one. Choose the one in
- * record `index` or, if that is 0, the newest that is not a vote.
+/* List the decisions on the query's version, in its environment if it has one. Choose the one
+ * in record `index` or, if that is 0, the newest that is not a vote.
  * Errors: those of the client, TALLY_E_NOT_FOUND (there is no such decision). */
 TALLY_NODISCARD enum tally_err review_decisions_read(struct records records,
                                                      const struct review_query *query,
