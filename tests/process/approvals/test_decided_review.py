@@ -99,7 +99,8 @@ class Ledger:
         return index
 
     def decided(self, index: int, version: str = "") -> Any:
-        return self.api.ask(f"/v1/decided-review?version={version or self.seen[index]['version']}&record={index}").json()
+        version = version or self.seen[index]["version"]
+        return self.api.ask(f"/v1/decided-review?version={version}&record={index}").json()
 
     def check_unchanged(self, after: object) -> None:
         for index, seen in self.seen.items():
@@ -176,7 +177,8 @@ def later_events(ledger: Ledger) -> None:
 
 def command(ledger: Ledger, promotion: int) -> None:
     served = ledger.decided(promotion)
-    check(good("tally", "pending", "m/autumn", "--decided", "--json", "--state=copy").json() == served, "the JSON differs")
+    printed = good("tally", "pending", "m/autumn", "--decided", "--json", "--state=copy").json()
+    check(printed == served, "the command and the API differ")
     check(served["votes_counted"] and (served["policy_version"], served["since"]["policy_version"]) == (1, 2), served)
     then, now = good("tally", "pending", "m/autumn", f"--record={promotion}", "--state=copy").out.split("\nnow ")
     for text in ("promotion for production", "at least 0.7: met", "incident/early", "version 1 was in force"):
@@ -232,7 +234,7 @@ def later_events_in_browser(ledger: Ledger, promotion: int) -> None:
         browser.click("#use-local")
         check("Not compared" in page_text(browser, "spring/production"), "a limit is met without a comparison")
         before = page_text(browser, "autumn/production")
-        order = ("2 incidents were open", "which was live", "Confidential", "Changes from version spring", "Did not count")
+        order = ("2 incidents were open", "which was live", "Confidential", "from version spring", "Did not count")
         positions = [before.find(text) for text in order]
         check(min(positions) >= 0 and positions == sorted(positions), before)
         later_events(ledger)
@@ -247,7 +249,7 @@ def later_events_in_browser(ledger: Ledger, promotion: int) -> None:
 
 def in_a_batch(ledger: Ledger) -> None:
     """A replay cannot stop inside a batch, so both reviews end before it."""
-    Path("list.csv").write_text("model,version\nm,spring\nm,summer\n")
+    Path("list.csv").write_text("version\nm/spring\nm/summer\n")
     good("tally", "promote", "--list=list.csv", "--environment=staging", "--key=keys/ada", "--ack=committed")
     first, second = (ledger.api.ask(f"/v1/decided-review?version=m/{name}").json() for name in ("spring", "summer"))
     check(first["size"] == second["size"] == second["decision"]["index"] - 1, (first["decision"], second["decision"]))
