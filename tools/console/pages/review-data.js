@@ -227,6 +227,17 @@ async function lastApproval(rows, { environment, told }) {
 }
 
 /**
+ * markUndone() describes the present. The dossier of a decided review tells which releases counted at that time.
+ * @param {Row[]} rows @param {any[]} setbacks
+ */
+function markUndoneThen(rows, setbacks) {
+  for (const row of rows.filter(({ undone }) => undone !== undefined)) {
+    const quarantine = setbacks.find(({ event }) => event === row.payload.quarantine);
+    row.undone = Boolean(quarantine) && quarantine.released?.event !== row.hash;
+  }
+}
+
+/**
  * Returns null if the version is not registered.
  * @param {string} name @param {string} number @param {string} environment
  * @param {string} [record] The index of a decision or a vote; without it, the newest request is read.
@@ -265,13 +276,15 @@ export async function readReview(name, number, environment, record) {
     lastApproval(rows, request),
     ended ? recordsAfter(ended, request.decided?.since.records ?? [], allowed) : [],
   ]);
+  const related = await relatedTo(evidence, facts);
+  if (ended) markUndoneThen([...rows, ...related, ...(last?.since ?? [])], facts?.setbacks ?? []);
   return /** @type {Review} */ ({
     ...request,
     history,
     abridged: part !== null,
     rows,
     evidence,
-    related: await relatedTo(evidence, facts),
+    related,
     facts,
     registered: rows.find((row) => row.type === 'version.registered'),
     modelRows: others
