@@ -40,16 +40,22 @@ def script(name: str) -> str:
     return text
 
 
+def permission(text: str) -> str:
+    """The words with which a content security policy permits this script."""
+    return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
+
+
 def main(build: Path) -> None:
-    page = script("page.js")
+    page, relay = script("page.js"), script("relay.js")
     licences = (build / "sources" / name for name in LIBRARIES)
     notices = [f"{path.parent.name}\n\n{path.read_text(encoding='utf-8')}" for path in licences]
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
-        hash="sha256-" + base64.b64encode(hashlib.sha256(page.encode()).digest()).decode(),
+        hashes=f"{permission(page)} {permission(relay)}",
         style=(PAGE / "style.css").read_text(encoding="utf-8"),
         licences=html.escape("\n\n".join([*notices, RUNTIME])),
         module=base64.b64encode((build / "tally-verify.wasm").read_bytes()).decode(),
         worker=script("worker.js"),
+        relay=relay,
         script=page,
     )
     (build / "tally-verify.html").write_bytes(text.encode())

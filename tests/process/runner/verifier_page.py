@@ -1,4 +1,4 @@
-"""tally-verify.html in Chromium or Firefox, opened from its file and operated through its inputs."""
+"""tally-verify.html in Chromium, Firefox or WebKit, opened from its file and operated through its inputs."""
 
 import contextlib
 import json
@@ -14,6 +14,7 @@ from typing import Any
 
 from runner.browser import Browser
 from runner.firefox import Firefox
+from runner.webkit import WebKit
 from support import SOURCE, check, good
 
 SCRIPTS = Path(SOURCE, "tools/verifier/page")
@@ -31,12 +32,12 @@ def built(name: str) -> Path:
 
 
 def isolate() -> None:
-    """Continue this program in a network namespace that has only a loopback interface, as Firefox requires."""
+    """Continue this program in a network namespace that has only a loopback interface, for Firefox and WebKit."""
     if [name for _, name in socket.if_nameindex()] == ["lo"] and "TALLY_ISOLATED" in os.environ:
         good("ip", "link", "set", "lo", "up")
         return
     check("TALLY_ISOLATED" not in os.environ, "the namespace has other interfaces than loopback")
-    check(os.geteuid() == 0, "Firefox runs in a network namespace, which needs root")
+    check(os.geteuid() == 0, "this browser runs in a network namespace, which needs root")
     sys.exit(subprocess.call(["unshare", "--net", sys.executable, *sys.argv], env=os.environ | {"TALLY_ISOLATED": "1"}))
 
 
@@ -78,7 +79,12 @@ class Page:
 
     def fill_spare_input(self, files: list[Path]) -> None:
         (element,) = self.probe("spareInput").values()
-        self.browser.call("WebDriver:ElementSendKeys", id=element, text="\n".join(map(str, files)))
+        text = "\n".join(map(str, files))
+        if isinstance(self.browser, WebKit):
+            self.browser.call(f"element/{element}/value", text=text)
+        else:
+            self.browser.call("WebDriver:ElementSendKeys", id=element, text=text)
+        self.probe("filled")
 
     def choose(self, role: str, path: Path | None) -> None:
         """Replace the trust file, the evidence or the model."""
@@ -88,7 +94,7 @@ class Page:
             return
         path = path.resolve()
         name = f"{role}-folder" if path.is_dir() else f"{role}-file"
-        if isinstance(self.browser, Firefox):  # Marionette cannot choose a folder
+        if isinstance(self.browser, Firefox | WebKit):  # WebDriver cannot choose a folder
             files = sorted(each for each in path.rglob("*") if each.is_file()) if path.is_dir() else [path]
             self.fill_spare_input(files)
             self.probe("passOn", name, [str(each.relative_to(path.parent)) for each in files] if path.is_dir() else [])
@@ -117,7 +123,7 @@ class Page:
         """Drop files, or in Chromium also folders."""
         self.chosen = dict.fromkeys(("trust", "model"), Path())  # unknown
         files = [path.resolve() for path in paths]
-        if isinstance(self.browser, Firefox):
+        if isinstance(self.browser, Firefox | WebKit):
             self.fill_spare_input(files)
             self.probe("drop")
         else:

@@ -50,6 +50,8 @@
       return document.body.appendChild(spare);
     },
 
+    filled: () => until(() => spare.files.length > 0),
+
     passOn(id, paths) {
       give(id, [...spare.files], paths);
       spare.remove();

@@ -1,6 +1,7 @@
 // The page: takes the user's files, runs the worker on them, and shows the verdict. What comes from a file is always
 // inserted as text. A former verdict disappears before anything else happens, so it cannot be taken for a new one.
 import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop } from './choice.js';
+import { launch } from './launch.js';
 import { showPack } from './reader.js';
 import { timeOf, verdictOf } from './verdict.js';
 
@@ -25,11 +26,8 @@ function element(tag, className, ...children) {
 
 /** @type {Choice} */
 let choice = {};
-/** @type {Worker | null} */
-let worker = null;
-/** @type {Promise<WebAssembly.Module> | undefined} */
-let compiled;
-let changes = 0;
+/** Ends the work on the present choice. */
+let present = new AbortController();
 
 // ---- showing ----
 
@@ -124,36 +122,23 @@ function questionOf() {
   return Object.fromEntries(given.map(([name, value]) => [name, isFlag(name) ? true : value]));
 }
 
-/** @type {() => Promise<WebAssembly.Module>} */
-const compile = () =>
-  WebAssembly.compile(Uint8Array.from(atob(byId('module').textContent ?? ''), (character) => character.charCodeAt(0)));
-
 function start() {
   if (!choice.trust && choice.evidence) showProblem('Add the ledger’s trust file.');
   if (!choice.trust) return;
-  const program = URL.createObjectURL(new Blob([byId('worker').textContent ?? ''], { type: 'text/javascript' }));
-  const started = new Worker(program);
-  worker = started;
-  started.addEventListener('message', ({ data }) => worker === started && receiveOrStop(data));
-  started.addEventListener('error', ({ message }) => worker === started && receive({ error: message ?? 'no worker' }));
-  started.addEventListener('message', () => URL.revokeObjectURL(program), { once: true });
-  const job = { choice, question: questionOf() };
-  (compiled ??= compile())
-    .then((module) => started.postMessage({ module, ...job }))
-    .catch((error) => worker === started && receive({ error: String(error) }));
+  launch({ choice, question: questionOf() }, receiveOrStop, present.signal);
   if (choice.evidence) showProgress('Verifying');
 }
 
 /** @param {() => Choice | Promise<Choice>} change Gives the parts of the choice that are replaced. */
 async function update(change) {
-  const number = ++changes;
-  worker?.terminate();
-  worker = null;
+  present.abort();
+  present = new AbortController();
+  const { signal } = present;
   for (const id of ['result', 'progress', 'pack']) byId(id).hidden = true;
   byId('verdict').replaceChildren();
   try {
     const changed = await change();
-    if (number !== changes) return;
+    if (signal.aborted) return;
     // A list of files and a question belong to the evidence that they were given for.
     if ('evidence' in changed && choice.evidence) {
       choice.list = undefined;
@@ -166,7 +151,7 @@ async function update(change) {
     checkLimits(choice);
     start();
   } catch (error) {
-    if (number !== changes) return;
+    if (signal.aborted) return;
     if (error instanceof Unusable) showProblem(error.message);
     else showProblem('The files could not be read; choose them again.', [String(error)]);
   }

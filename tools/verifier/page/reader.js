@@ -19,20 +19,57 @@ function follow(page, link, files) {
   target?.scrollIntoView();
 }
 
+/**
+ * WebKit calls no listener in a frame without scripts, not even one that this page has added.
+ * @type {(page: Document) => boolean}
+ */
+function callsListeners(page) {
+  page.addEventListener('probe', (event) => event.preventDefault(), { once: true });
+  return !page.dispatchEvent(new Event('probe', { cancelable: true }));
+}
+
+/** @type {(page: Document, clicked: (link: string) => void) => void} */
+function watchClicks(page, clicked) {
+  page.addEventListener('click', (event) => {
+    const link = /** @type {Element} */ (event.target).closest('a')?.getAttribute('href');
+    if (!link) return;
+    event.preventDefault();
+    clicked(link);
+  });
+}
+
+/**
+ * The same without a listener in the frame: each link sets the fragment of this page's address to its own number.
+ * @type {(page: Document, clicked: (link: string) => void) => void}
+ */
+function watchAddress(page, clicked) {
+  const [address] = location.href.split('#');
+  const links = new Map();
+  for (const anchor of page.querySelectorAll('a[href]')) {
+    const fragment = `#link-${links.size}`;
+    links.set(fragment, anchor.getAttribute('href'));
+    anchor.setAttribute('href', address + fragment);
+    anchor.setAttribute('target', '_top');
+    anchor.removeAttribute('download');
+  }
+  window.onhashchange = () => {
+    const link = links.get(location.hash);
+    if (!link) return;
+    history.replaceState(null, '', address);
+    clicked(link);
+  };
+}
+
 /** @type {(section: HTMLElement, files: Map<string, Uint8Array<ArrayBuffer>>) => void} */
 export function showPack(section, files) {
   const frame = document.createElement('iframe');
   frame.title = 'The page of the evidence pack';
-  frame.setAttribute('sandbox', 'allow-same-origin');
+  frame.setAttribute('sandbox', 'allow-same-origin allow-top-navigation-by-user-activation');
   frame.srcdoc = new TextDecoder().decode(files.get('evidence.html'));
   frame.addEventListener('load', () => {
     const page = /** @type {Document} */ (frame.contentDocument);
-    page.addEventListener('click', (event) => {
-      const link = /** @type {Element} */ (event.target).closest('a')?.getAttribute('href');
-      if (!link) return;
-      event.preventDefault();
-      follow(page, link, files);
-    });
+    const watch = callsListeners(page) ? watchClicks : watchAddress;
+    watch(page, (link) => follow(page, link, files));
   });
   section.querySelector('iframe')?.replaceWith(frame);
   section.hidden = false;

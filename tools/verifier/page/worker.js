@@ -7,7 +7,8 @@ import { MemoryFile, folderOf } from './system.js';
 /**
  * @typedef {import('./choice.js').Choice} Choice
  * @typedef {import('./system.js').Source} Source
- * @typedef {{module: WebAssembly.Module, choice: Choice, question: import('./examine.js').Options}} Job
+ * @typedef {import('./examine.js').Options} Options
+ * @typedef {{module: WebAssembly.Module | Uint8Array<ArrayBuffer>, choice: Choice, question: Options}} Job
  */
 
 const WINDOW_SIZE = 4 << 20; // bytes; each read from the browser has a fixed cost
@@ -76,7 +77,7 @@ const contentsOf = (folder, prefix = '') =>
 async function perform({ module, choice, question }) {
   const { trust, evidence, model } = choice;
   const files = await filesOf(choice);
-  const command = commandOf(module, files);
+  const command = commandOf(module instanceof Uint8Array ? await WebAssembly.compile(module) : module, files);
   postMessage({ trust: resultOf(await command(['trust', `trust/${trust?.name}`])) });
   if (!evidence) return {};
   const verify = verifyWith(command, { trust: `trust/${trust?.name}`, proof: `evidence/${evidence.name}` });
