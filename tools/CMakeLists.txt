@@ -99,6 +99,10 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
   add_dependencies(tally tally_ledger tally_http_server)
   target_link_libraries(tally PRIVATE tally_build_id tally_cli ${archives} tally_static_lib ${static} Threads::Threads m)
   install(TARGETS tally RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+  # The console offers the page that cluster/verifier builds, and looks for it where a package installs it.
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/share/tally)
+  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/build/verifier/tally-verify.html ${CMAKE_BINARY_DIR}/share/tally/tally-verify.html
+    SYMBOLIC RESULT ignored)
 
   # tally-static contains glibc too; see cluster/static. The linker warns about glibc's loadable modules, which static.c
   # switches off. tally-relinkable is an object file with everything but glibc, whose licence requires one.

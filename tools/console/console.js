@@ -21,6 +21,7 @@ import { searchPage } from './pages/search.js';
 import { subjectPage } from './pages/subject.js';
 import { showTrust } from './ui/trust.js';
 import { button, callout, pageHeader } from './ui/ui.js';
+import { verifierPage } from './pages/verifier.js';
 import { versionPage } from './pages/version.js';
 
 const pages = {
@@ -37,6 +38,7 @@ const pages = {
   cosign: cosignPage,
   enrol: enrolPage,
   passkeys: passkeysPage,
+  verifier: verifierPage,
   ledger: ledgerPage,
   record: (index) => recordPage({ index }),
   event: (event) => recordPage({ event }),

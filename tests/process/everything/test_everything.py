@@ -76,6 +76,7 @@ def the_tables_are_complete():
         routes |= set(re.findall(r'"(/api/[a-z/-]+)",', source.read_text(encoding="utf-8")))
     check("/api/status" in routes, "the console's table of routes was not found")
     prefixes = {"/api/", "/v1/", "/v1/documents", "/v1/purges/"}
+    routes.remove("/api/verifier/file")  # it reads no ledger, and an installation may lack its file
     require("routes", routes - prefixes, {read.name for read in reads.ROUTES})
 
 

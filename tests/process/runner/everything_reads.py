@@ -171,6 +171,7 @@ ROUTES = [
     Read("/api/subject", f"?subject={CHAT_VERSION}", "{root}"),
     Read("/api/trust", "", "n2"),
     Read("/api/undone-releases", "", "indexes"),
+    Read("/api/verifier", "", "available"),
     Read("/api/version", f"?version={CHAT_VERSION}", "base/mini " + CHAT),
     Read("/api/pack/start", "?subject=zoo/mail", "id"),
     Read("/api/pack/state", "?id={pack}", "ready"),

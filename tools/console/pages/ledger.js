@@ -154,7 +154,7 @@ function verified(result) {
       'Receipt',
       h.p(
         'You can ',
-        h.a({ href: 'verify.html' }, 'verify a saved receipt'),
+        h.a({ href: '#/verifier' }, 'verify a saved receipt'),
         ' at any time, without access to the ledger.',
       ),
       button('Save the receipt', () => save(`record-${result.index}.tlog-proof`, result.text)),

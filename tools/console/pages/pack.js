@@ -72,7 +72,14 @@ async function download(subject) {
             'For a complete pack, ask for a link with a wider scope.',
           ),
       ),
-      h.p({ class: 'quiet' }, 'An auditor verifies it with ', h.code(`tally verify --trust=ledger.trust ${name}`), '.'),
+      h.p(
+        { class: 'quiet' },
+        'An auditor verifies it with ',
+        h.a({ href: '#/verifier', onclick: () => box.close() }, 'the verifier for browsers'),
+        ', or with ',
+        h.code(`tally verify --trust=ledger.trust ${name}`),
+        '.',
+      ),
     );
     link.click();
   } catch (error) {

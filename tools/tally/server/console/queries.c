@@ -24,6 +24,7 @@
 #include "server/api/reads.h"
 #include "server/console/downloads.h"
 #include "server/console/models.h"
+#include "server/console/verifier_copy.h"
 #include "status/answer.h"
 #include "status/deadlines.h"
 
@@ -324,6 +325,8 @@ const struct route console_queries[] = {
     OF_NODES("/api/subject", answer_subject, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/trust", answer_trust),
     OF_NODES("/api/undone-releases", models_undone_releases, WITH(MAY_TEXT("subject"))),
+    QUERY("/api/verifier", verifier_copy_state),
+    QUERY("/api/verifier/file", verifier_copy_file),
     OF_NODES("/api/version", models_version, WITH(NEEDS("version", API_TEXT))),
     {0},
 };
