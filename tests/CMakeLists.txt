@@ -255,10 +255,13 @@ tally_test(released/test_services 900 COMMAND ${here}/released/test_services.py)
 tally_test(released/test_ledger 1800 THOROUGH FIRST COMMAND ${here}/released/test_ledger.py)
 tally_test(released/test_shared 1800 THOROUGH FIRST COMMAND ${here}/released/test_shared.sh)
 
-# tally-verify.html, which cluster/verifier builds, in Node.js and in Chromium.
+# tally-verify.html, which cluster/verifier builds, in Node.js and in browsers. WebKit is used only where it starts.
 tally_test(peers/verifier_module 600 THOROUGH RELEASE COMMAND ${here}/conformance/verifiers/test_suite.py module)
 tally_test(peers/verifier_page 1800 THOROUGH FIRST RELEASE
   COMMAND ${here}/peers/verifier_page.py --browser=chromium --alterations=60 --released-packs=8)
+foreach(browser chromium webkit)
+  tally_test(peers/verifier_files_${browser} 900 THOROUGH RELEASE COMMAND ${here}/peers/verifier_files.py ${browser})
+endforeach()
 
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
 tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)

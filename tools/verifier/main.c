@@ -1,13 +1,16 @@
-/* The entry point of the WebAssembly module, which has two commands:
+/* The entry point of the WebAssembly module, which has three commands:
  *
  *     verify [--OPTION[=VALUE]...] [ARGUMENT...]   'tally verify', with its output and status
  *     trust FILE                                   prints {fingerprint, ledger} of a trust file
+ *     files model|whole DIR                        prints the {files} of a folder's manifest,
+ *                                                  without or with leftovers, and reads none
  *
  * Only the page writes these command lines, so they are split here without popt. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "artifact/manifest.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
@@ -31,6 +34,30 @@ static enum tally_err describe_trust(struct cli *cli, const char *path)
     return out_json(cli->output,
                     json_pack("{s:s, s:s}", "fingerprint", trust_fingerprint(text, fingerprint),
                               "ledger", trust.logs[0].key.name));
+}
+
+/* It is called before any file is read, and ends the program so that none is. */
+static const struct manifest_reader *print_files(void *output, const struct manifest_hash *how,
+                                                 const struct tally_manifest_file *files,
+                                                 size_t count)
+{
+    json_t *paths = json_array();
+
+    (void)how;
+    for (size_t i = 0; i < count; i++) out_push(paths, json_string(files[i].path));
+    exit((int)out_json(output, json_pack("{s:o}", "files", paths)));
+}
+
+/* Returns only if the folder has no manifest. */
+static enum tally_err list_files(struct cli *cli, const char *directory, bool whole)
+{
+    const struct manifest_reader reader = {.begin = print_files, .context = cli->output};
+    const struct manifest_options options = {.how = {.directory = directory, .reader = &reader},
+                                             .whole = whole};
+    struct tally_manifest manifest;
+    struct tally_diag diag = {""};
+
+    return cli_fail(cli, manifest_read(&options, &manifest, &diag), &diag);
 }
 
 /* Returns false if the command has no such option, or no space for another argument. */
@@ -69,6 +96,8 @@ int main(int argc, char **argv)
     if (arena_open(command_verify.arena_size_max, &cli.arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
+    if (argc == 4 && strcmp(argv[1], "files") == 0)
+        return (int)list_files(&cli, argv[3], strcmp(argv[2], "whole") == 0);
     return argc >= 2 && strcmp(argv[1], "verify") == 0 ? (int)verify(&cli, argv + 2)
                                                        : CLI_USAGE;
 }

@@ -48,7 +48,8 @@ class WebKit(Browser):
     def __enter__(self) -> "WebKit":
         """Start a display, the driver and the browser, with a new home folder."""
         with contextlib.ExitStack() as stack:
-            self.home = stack.enter_context(tempfile.TemporaryDirectory(prefix="tally-webkit-", ignore_cleanup_errors=True))
+            self.home = tempfile.mkdtemp(prefix="tally-webkit-")
+            stack.callback(shutil.rmtree, self.home, ignore_errors=True)
             # The display has only an abstract socket, which belongs to the network namespace.
             display = self.start(stack, "Xvfb", "-displayfd", "1", "-nolisten", "tcp", "-nolisten", "unix")
             number = display.stdout.readline().strip() if display.stdout else ""
@@ -108,3 +109,9 @@ class WebKit(Browser):
         """Open an address in a new document, even if only its fragment differs."""
         for address in "about:blank", url:
             self.call("url", url=address)
+
+    def click_at(self, x: int, y: int) -> None:
+        """Click a point of the window with the mouse."""
+        move = {"type": "pointerMove", "x": x, "y": y}
+        steps = [move, {"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0}]
+        self.call("actions", actions=[{"type": "pointer", "id": "mouse", "actions": steps}])

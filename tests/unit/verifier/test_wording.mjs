@@ -45,6 +45,7 @@ const pack = (verdicts, more) => ({
   complete: [],
   documents: [],
   recoveries: [],
+  omitted: [],
   ...more,
 });
 
@@ -52,6 +53,7 @@ const pack = (verdicts, more) => ({
 const proof = (answer) => async (options) =>
   options.environment ? answer(options) : result(receipt({ questions: [{ environment: 'production', root: 'aa' }] }));
 const shown = async (verify, given = {}, dir = undefined) => verdictOf(await examine(verify, given, dir));
+const ofPack = (verdicts, more) => shown(async () => result(pack(verdicts, more)));
 
 test('a proven yes for the given files is green', async () => {
   const { tone, sentence } = await shown(
@@ -62,7 +64,7 @@ test('a proven yes for the given files is green', async () => {
   assert.equal(tone, 'good');
   assert.match(
     sentence,
-    /version 1 of the model m may run in production, approved by ann; your files are the recorded/,
+    /version 1 of the model m may run in production, approved after ann voted for it; your files are the recorded/,
   );
 });
 
@@ -76,10 +78,10 @@ test('a yes that the proof does not cover for the files is not green', async () 
 
 test('a warning about the folder is not green', async () => {
   const notes = ['warning: Python may run a.pyc instead of the source files beside it; remove it'];
-  const ofPack = async () => result(pack([entry()], { matches: [ANSWER.version] }), 0, notes);
-  for (const verify of [proof(() => result(status(), 0, notes)), ofPack]) {
+  const packed = async () => result(pack([entry()], { matches: [ANSWER.version] }), 0, notes);
+  for (const verify of [proof(() => result(status(), 0, notes)), packed]) {
     const verdict = await shown(verify, {}, 'model');
-    assert.deepEqual([verdict.tone, verdict.label, verdict.notes], ['warn', 'Yes, but', notes]);
+    assert.deepEqual([verdict.tone, verdict.label, verdict.notes.at(-1)], ['warn', 'Yes, but', notes[0]]);
   }
 });
 
@@ -112,9 +114,9 @@ test('a yes that ends while the files are read is out of date', async () => {
 
 test('an expired yes is not counted as a no', async () => {
   const verdicts = [entry(), entry({ version: 'model/m/version/2', reason: 'verdict_expired' })];
-  const { label, sentence } = await shown(async () => result(pack(verdicts, { subject: 'environment/production' })));
+  const { label, statements } = await ofPack(verdicts, { subject: 'environment/production' });
   assert.equal(label, 'Out of date');
-  assert.match(sentence, /proves that 1 version may run in the environment production, and has 1 answer that expired;/);
+  assert.match(statements[2].text, /proves that 1 version may run in .*, and has 1 answer that expired/);
 });
 
 test('a record without a type is described without one', async () => {
@@ -125,5 +127,62 @@ test('a record without a type is described without one', async () => {
     const { tone, sentence } = await shown(async () => result(receipt({ verdict }), 16));
     assert.equal(tone, 'bad');
     assert.match(sentence, words);
+  }
+});
+
+test('a pack has three statements, and does not count the records of the ledger', async () => {
+  const more = { complete: [ANSWER.version], records: 32, size: 322 };
+  const verdict = await ofPack([entry({ valid_until: '2025-03-01T23:30:00Z' })], more);
+  assert.equal(verdict.statements.map(({ term }) => term).join(), 'Unaltered,Complete,May run');
+  assert.match(verdict.statements[2].text, /^As of 1 January 2025, 00:00 UTC, .* until 1 March 2025, 23:30 UTC\.$/);
+  assert.doesNotMatch(JSON.stringify(verdict), /322/);
+});
+
+test('a pack is called complete only for what it proves', async () => {
+  const service = (...flags) => ({ endpoints: flags.map((complete, i) => ({ endpoint: `endpoint/e${i}`, complete })) });
+  const subject = 'environment/production';
+  for (const [more, term, words] of [
+    [{}, 'Not proved complete', /does not prove/],
+    [{ complete: ['base/b'] }, 'Partly complete', /may lack other records about version 1/],
+    [{ complete: [ANSWER.version], service: service(false) }, 'Complete', /of the model m\.$/],
+    [{ complete: [ANSWER.version], service: service(true, false) }, 'Complete', /at 1 of the 2 listed endpoints/],
+    [{ subject, complete: [subject], service: { ...service(true), from: TIME } }, 'Partly complete', /e0 from 1 Jan/],
+  ]) {
+    const { statements } = await ofPack([entry()], more);
+    assert.equal(statements[1].term, term);
+    assert.match(statements[1].text, words);
+  }
+});
+
+test('an open incident is in the headline, whatever the answers are', async () => {
+  const reasons = ['', 'not_approved', 'verdict_expired'];
+  for (const reason of reasons)
+    for (const others of [[], ...reasons.map((other) => [entry({ environment: 'staging', reason: other })])]) {
+      const warned = entry({ reason, warnings: ['incident'], warning_texts: ['incident/7 is open'] });
+      const verdict = await ofPack([...others, warned]);
+      assert.match(verdict.label, /an incident is open$/);
+      assert.match(verdict.tone, /warn|bad/);
+      assert.match(JSON.stringify(verdict), /warning: incident\/7 is open/);
+      assert.doesNotMatch((await ofPack([...others, entry({ reason })])).label, /incident/);
+    }
+  const { label } = await shown(proof(() => result(status({ warnings: [{ type: 'incident', text: 'open' }] }))));
+  assert.equal(label, 'Yes, but an incident is open');
+});
+
+test('only a person whose vote is known to have counted is called an approver', async () => {
+  assert.deepEqual((await ofPack([entry({ votes_counted: true })])).notes, ['approved by ann']);
+  assert.deepEqual((await ofPack([entry({ votes_counted: false })])).notes, ['approved after ann voted for it']);
+});
+
+test('transport is blamed only if it explains every fault, whatever a fault quotes', async () => {
+  for (const [causes, tone, words] of [
+    [['line_ends'], 'warn', /transport/],
+    [['beside_pack'], 'warn', /beside/],
+    [['line_ends', null], 'bad', /was altered/],
+  ]) {
+    const faults = causes.map((cause) => ({ file: 'evidence.html', cause }));
+    const verdict = await shown(async () => result({ ok: false, faults }, 15, ['is an archive of another program']));
+    assert.equal(verdict.tone, tone);
+    assert.match(verdict.sentence, words);
   }
 });

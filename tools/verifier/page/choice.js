@@ -82,25 +82,17 @@ export function itemsOfDrop(transfer) {
 }
 
 /**
- * Returns the pack that a folder is, or the only pack in it, as extracting an archive often leaves it; or null.
- * @type {(item: Item) => Item | null}
+ * The module gets the whole folder, finds the pack in it, and accounts for every other file.
+ * @type {(item: Item) => boolean}
  */
-function packIn({ name, files }) {
-  const tops = new Set(files.map(({ path }) => /^(.*)\/(evidence\.html|receipts\/\d+\.tlog-proof)$/.exec(path)?.[1]));
-  if (tops.has(name)) return { name, files };
-  const [top, other] = [...tops].filter((each) => each && !each.includes('/__MACOSX'));
-  if (!top || other) return null;
-  const inside = files.filter(({ path }) => path.startsWith(`${top}/`));
-  return { name, files: inside.map(({ path, file }) => ({ path: name + path.slice(top.length), file })) };
-}
+const hasPack = ({ files }) => files.some(({ path }) => /\/(evidence\.html|receipts\/\d+\.tlog-proof)$/.test(path));
 
 /** @type {(item: Item) => boolean} */
-const isFolder = ({ name, files }) => files[0].path !== name;
+export const isFolder = ({ name, files }) => files[0].path !== name;
 
 /** @type {(item: Item) => Item} */
 export function evidenceOf(item) {
-  const found = isFolder(item) ? packIn(item) : item;
-  if (found && found.name !== 'evidence.html') return found;
+  if (isFolder(item) ? hasPack(item) : item.name !== 'evidence.html') return item;
   throw new Unusable(`${item.name} is not an evidence pack. Choose the whole folder that contains evidence.html.`);
 }
 
@@ -112,9 +104,9 @@ async function roleOf(item) {
   const { name, files } = item;
   // A pack inside a model's folder is one of the model's files.
   const hasWeights = files.some(({ path }) => /\.(safetensors|gguf|onnx|pt|pth)$/.test(path));
-  if (isFolder(item)) return !hasWeights && packIn(item) ? 'evidence' : 'model';
+  if (isFolder(item)) return !hasWeights && hasPack(item) ? 'evidence' : 'model';
   const start = await files[0].file.slice(0, 4096).text();
-  if (/\.(tlog-proof|status|zip)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start))
+  if (/\.(tlog-proof|status|zip|7z|rar|tar|tgz|tar\.\w+)$/i.test(name) || /^(c2sp\.org\/tlog-proof@|tally-fork )/.test(start))
     return 'evidence';
   if (/\.trust$/i.test(name) || /^(# tally ledger |log \S+\+[0-9a-f]{8}\+)/m.test(start)) return 'trust';
   if (/\.files$/i.test(name)) return 'list';

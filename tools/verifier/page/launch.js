@@ -63,7 +63,9 @@ function launchInFrame(request, receive, signal) {
  */
 export async function launch(request, receive, signal) {
   /** @type {Receiver} */
-  const receiveIfWanted = (message) => signal.aborted || receive(message);
+  const receiveIfWanted = (message) => {
+    if (!signal.aborted) receive(message);
+  };
   try {
     if (await (probed ??= workersCanRead())) await launchHere(request, receiveIfWanted, signal);
     else launchInFrame(request, receiveIfWanted, signal);

@@ -3,14 +3,15 @@
 import { Unusable, checkLimits, choiceOf, evidenceOf, itemOfInput, itemsOfDrop } from './choice.js';
 import { launch } from './launch.js';
 import { showPack } from './reader.js';
-import { timeOf, verdictOf } from './verdict.js';
+import { verdictOf } from './verdict.js';
+import { counted, timeOf, visible } from './words.js';
 
 /**
  * @typedef {import('./choice.js').Choice} Choice
  * @typedef {import('./verdict.js').Verdict} Verdict
  */
 
-const NOTES_SHOWN = 10;
+const ITEMS_SHOWN = 10;
 const ROLES = /** @type {const} */ (['trust', 'evidence', 'model']);
 
 /** @type {(id: string) => HTMLElement} */
@@ -33,15 +34,42 @@ let present = new AbortController();
 
 /** @type {(texts: string[]) => HTMLElement[]} */
 function bullets(texts) {
-  const more = texts.length > NOTES_SHOWN ? [`and ${texts.length - NOTES_SHOWN} more`] : [];
-  const items = [...texts.slice(0, NOTES_SHOWN), ...more].map((text) => element('li', '', text));
-  return items.length > 0 ? [element('ul', '', ...items)] : [];
+  const list = element('ul', '');
+  for (const text of texts) list.append(element('li', text.startsWith('warning:') ? 'warning' : '', text));
+  return texts.length > 0 ? [list] : [];
 }
 
-/** @type {(verdict: Verdict, status?: number) => void} */
-function showVerdict({ tone, label, sentence, lines = [], notes, unverified = [], identity }, status) {
-  const box = element('div', `verdict ${tone}`, element('h2', '', label), element('p', 'sentence', sentence));
-  box.append(...bullets(notes));
+/**
+ * A list whose later items are shown on demand.
+ * @type {(texts: string[]) => HTMLElement[]}
+ */
+function foldedBullets(texts) {
+  const rest = texts.slice(ITEMS_SHOWN);
+  const more = element('details', '', element('summary', '', `${rest.length} more`), ...bullets(rest));
+  return [...bullets(texts.slice(0, ITEMS_SHOWN)), ...(rest.length > 0 ? [more] : [])];
+}
+
+/** @type {(paths: string[]) => HTMLElement[]} */
+function skippedBox(paths) {
+  if (paths.length === 0) return [];
+  // The files that a file manager shows come first, because a reader might open them.
+  const isHidden = (/** @type {string} */ path) => Number(path.includes('/.'));
+  const names = [...paths].sort().sort((a, b) => isHidden(a) - isHidden(b));
+  const title = element('h3', '', `This verdict does not cover ${counted(paths.length, 'file')} that you chose`);
+  return [element('div', 'skipped', title, ...foldedBullets(names.map(visible)))];
+}
+
+/** @type {(statements: import('./verdict.js').Statement[]) => HTMLElement} */
+const statementList = (statements) =>
+  element('dl', '', ...statements.flatMap(({ term, text }) => [element('dt', '', term), element('dd', '', text)]));
+
+/** @type {(verdict: Verdict, status?: number, skipped?: string[]) => void} */
+function showVerdict(verdict, status, skipped = []) {
+  const { tone, label, sentence = '', statements, lines = [], notes, unverified = [], identity } = verdict;
+  const hasWarning = notes.some((note) => note.startsWith('warning:'));
+  const box = element('div', `verdict ${tone}`, element('h2', '', label));
+  box.append(statements ? statementList(statements) : element('p', 'sentence', sentence));
+  box.append(...(hasWarning ? bullets(notes) : foldedBullets(notes)), ...skippedBox(skipped));
   if (status !== undefined) box.dataset.status = String(status);
   const rows = lines.map((line) =>
     element(
@@ -56,7 +84,9 @@ function showVerdict({ tone, label, sentence, lines = [], notes, unverified = []
   byId('verified-at').textContent = `Checked on ${timeOf(Date.now())}, by this computer’s clock.`;
   byId('progress').hidden = true;
   byId('result').hidden = false;
-  byId('result').focus();
+  byId('result').focus({ preventScroll: true });
+  box.scrollIntoView({ block: 'nearest' });
+  byId('identity').scrollIntoView({ block: 'nearest' }); // the fingerprint stays in view
 }
 
 /** @type {(sentence: string, notes?: string[]) => void} */
@@ -93,13 +123,13 @@ function showProgress(text, share) {
 // ---- verifying ----
 
 /** @type {(message: any) => void} */
-function receive({ trust, progress, findings, files, error }) {
+function receive({ trust, progress, findings, files, skipped, error }) {
   if (trust) showTrust(trust);
   if (progress)
     showProgress(`Reading ${progress.name}; ${(progress.done / 1e9).toFixed(1)} GB read so far`, progress.share);
   if (error) showProblem('The verification stopped before it had a result; choose the files again.', [error]);
   if (!findings) return;
-  showVerdict(verdictOf(findings), findings.status);
+  showVerdict(verdictOf(findings), findings.status, skipped);
   if (['unasked', 'unanswered'].includes(findings.kind) || findings.stale) byId('asking').setAttribute('open', '');
   if (findings.kind === 'pack') showPack(byId('pack'), files);
 }
@@ -172,6 +202,9 @@ form.addEventListener('submit', (event) => {
   update(() => ({}));
 });
 byId('print').addEventListener('click', () => print());
+addEventListener('beforeprint', () => {
+  for (const more of byId('verdict').querySelectorAll('details')) more.open = true;
+});
 addEventListener('dragover', (event) => {
   event.preventDefault();
   document.body.classList.add('dragging');

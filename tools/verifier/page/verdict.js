@@ -1,72 +1,26 @@
 // Puts the findings into words. Only a proven, current yes without a warning is green, and only if the files matched.
 // A receipt is never green, because it may record a revocation, and does not show what happened later.
+import { filesClause, generalLimits, headlineOf, lineOf, predicateOf } from './answers.js';
 import { STATUS } from './examine.js';
+import { ofPack } from './pack.js';
+import { nameOf, personOf, timeOf } from './words.js';
 
 /**
  * @typedef {import('./examine.js').Findings} Findings
  * @typedef {'good' | 'plain' | 'warn' | 'bad'} Tone
  * @typedef {{tone: Tone, label: string, text: string, notes: string[]}} Line
+ * @typedef {{term: string, text: string}} Statement
  *
  * @typedef {object} Verdict
  * @property {Tone} tone
  * @property {string} label A few words.
- * @property {string} sentence
+ * @property {string} [sentence]
+ * @property {Statement[]} [statements] A verified pack has three of them instead of the sentence.
  * @property {Line[]} [lines] The single answers of a pack that has several.
  * @property {string[]} notes Reasons and warnings, in the words of `tally verify`.
  * @property {string[]} [unverified] What the verdict does not cover.
  * @property {string} [identity] What identifies the evidence on a printout.
- *
- * The answer for a version in an environment, from a status proof or a pack.
- * @typedef {{version: string, environment: string, yes: boolean, reason: string, why: string, recipe: string,
- *   approvers: string[], warnings: string[], until: string | null}} Answer
  */
-
-// ---- words ----
-
-/** @type {(words: string[]) => string} */
-const listOf = (words) => new Intl.ListFormat('en-GB').format(words);
-/** @type {(count: number, noun: string) => string} */
-const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
-/** @type {(text: string) => string} */
-const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-
-/** @type {(time: string | number) => string} */
-export function timeOf(time) {
-  const date = new Date(time);
-  return `${date.toLocaleDateString('en-GB', { dateStyle: 'long', timeZone: 'UTC' })}, ${date.toISOString().slice(11, 16)} UTC`;
-}
-
-/** @type {(subject: string) => string} */
-const personOf = (subject) => subject.replace(/^principal\//, '');
-
-/** @type {(subject: string) => string} */
-function nameOf(subject) {
-  const [kind, name, part, number] = subject.split('/');
-  const noun = { base: 'base model', dataset: 'data set', principal: 'user' }[kind] ?? kind;
-  if (!name) return subject === '' ? 'this artifact' : `the ${noun}`;
-  return part && number ? `${part} ${number} of the ${noun} ${name}` : `the ${noun} ${name}`;
-}
-
-/** @type {Record<string, string>} */
-const REASONS = {
-  unknown: 'it was never registered as a version',
-  revoked: 'it is revoked',
-  quarantined: 'it is in quarantine',
-  input_revoked: 'something that it was built from is revoked',
-  input_quarantined: 'a model that it was built from is in quarantine',
-  data_quarantined: 'its training data are in quarantine',
-  data_withdrawn: 'its training data were withdrawn',
-  evaluation_failed: 'it, or something that it was built from, failed a test',
-  retired: 'it is retired or was revoked',
-  not_approved: 'it has no approval there',
-  approval_expired: 'its approval has expired',
-  key_compromised: 'its approval depends on a compromised key',
-  evidence_retracted: 'a test result that its approval needed no longer counts',
-  model_archived: 'the model is archived',
-  other_base: 'it was approved on another base model',
-  wrong_behaviour: 'its registration misdescribes its files',
-  warning: 'it has a warning, and you asked for none',
-};
 
 /** @type {Record<string, string>} */
 const DEEDS = {
@@ -97,56 +51,7 @@ const REJECTIONS = {
   31: 'The ledger lost this record in a disaster; ask for new evidence.',
 };
 
-// ---- answers ----
-
-/** @type {(answer: Answer) => string} */
-function approvalOf({ recipe, approvers }) {
-  const people = listOf(approvers.map(personOf));
-  if (recipe) return `approved automatically under ${nameOf(recipe)}${people && `, which ${people} approved`}`;
-  return people ? `approved by ${people}` : 'approved without a vote that this evidence names';
-}
-
-/**
- * The words that follow the version's name.
- * @type {(answer: Answer) => string}
- */
-function predicateOf(answer) {
-  const { environment, yes, reason, warnings, until } = answer;
-  if (reason === 'verdict_expired')
-    return `could run in ${environment}, but that answer has expired${until ? ` (it held until ${timeOf(until)} at most)` : ''}`;
-  if (!yes) return `may not run in ${environment}${REASONS[reason] ? `, because ${REASONS[reason]}` : ''}`;
-  const warned = warnings.length > 0 ? `, but with ${counted(warnings.length, 'warning')}` : '';
-  return `may run in ${environment}, ${approvalOf(answer)}${warned}`;
-}
-
-/** @type {(answer: Answer) => Line} */
-function lineOf(answer) {
-  const text = `${capital(nameOf(answer.version))} ${predicateOf(answer)}.`;
-  const { yes, reason, why, warnings, until } = answer;
-  if (reason === 'verdict_expired') return { tone: 'warn', label: 'Out of date', text, notes: [] };
-  if (!yes) return { tone: 'bad', label: 'No', text, notes: [why] };
-  const notes = [
-    ...warnings.map((warning) => `warning: ${warning}`),
-    ...(until ? [`this answer ends on ${timeOf(until)}`] : []),
-  ];
-  return warnings.length > 0
-    ? { tone: 'warn', label: 'Yes, but', text, notes }
-    : { tone: 'good', label: 'Yes', text, notes };
-}
-
-/** @type {(findings: Findings) => string} */
-function filesClause({ model }) {
-  if (!model) return 'no model files were compared';
-  if (!model.matches) return 'this record names no files, so yours were not compared';
-  return model.json.version === '' ? 'this answer is about your files' : 'your files are the recorded ones';
-}
-
-/** @type {(findings: Findings, time: string) => string[]} */
-const generalLimits = ({ model }, time) => [
-  `Anything that happened after ${timeOf(time)}, such as a revocation.`,
-  ...(model ? [] : ['That any particular files are the recorded ones. Add the model’s folder to compare it.']),
-  'That the trust file is the ledger’s. Confirm its fingerprint with the operator.',
-];
+// ---- status proofs ----
 
 /** @type {(findings: Findings) => Verdict} */
 function ofStatus(findings) {
@@ -155,7 +60,8 @@ function ofStatus(findings) {
   const environment = findings.endpoint
     ? `${json.environment}, for ${nameOf(`endpoint/${findings.endpoint.replace(/^endpoint\//, '')}`)}`
     : json.environment;
-  const answer = { ...json, environment, yes: json.approved, warnings, until: json.valid_until };
+  const incident = json.warnings.some((/** @type {{type: string}} */ { type }) => type === 'incident');
+  const answer = { ...json, environment, yes: json.approved, warnings, incident, until: json.valid_until };
   const { tone, label, notes } = lineOf(answer);
   const predicate = predicateOf(answer).replace(/^may/, findings.stale ? 'could' : 'may');
   const said = `As of ${timeOf(json.as_of)}, ${nameOf(json.version)} ${predicate}`;
@@ -175,97 +81,16 @@ function ofStatus(findings) {
       unverified,
     };
   }
-  if (!findings.stale) return { tone, label, sentence: `${said}; ${filesClause(findings)}.`, notes, unverified };
+  if (!findings.stale)
+    return { tone, label: headlineOf(label, [answer]), sentence: `${said}; ${filesClause(findings)}.`, notes, unverified };
   const sentence = `${said}; this proof is too old to show what holds today.`;
   return {
     tone: tone === 'bad' ? tone : 'warn',
-    label: 'Out of date',
+    label: headlineOf('Out of date', [answer]),
     sentence,
     notes: [...notes, ...findings.stale],
     unverified,
   };
-}
-
-/** @type {(answer: Answer) => boolean} */
-const isRefusal = ({ yes, reason }) => !yes && reason !== 'verdict_expired';
-
-/**
- * The sender chooses which answers a pack has, so they are not presented as all the versions of the environment.
- * @type {(environment: string, answers: Answer[]) => string}
- */
-function countsOf(environment, answers) {
-  const [yes, no] = [answers.filter((answer) => answer.yes).length, answers.filter(isRefusal).length];
-  const expired = answers.length - yes - no;
-  const proven = `this pack proves that ${counted(yes, 'version')} may run in ${nameOf(environment)}`;
-  return `${proven}${no > 0 ? ` and ${no} may not` : ''}${expired > 0 ? `, and has ${counted(expired, 'answer')} that expired` : ''}`;
-}
-
-/**
- * Summarises the answers of a pack, which share either their version or their environment.
- * @type {(subject: string, answers: Answer[]) => string}
- */
-function summaryOf(subject, answers) {
-  if (answers.length === 1) return `${nameOf(answers[0].version)} ${predicateOf(answers[0])}`;
-  if (answers.some(({ version }) => version !== answers[0].version)) return countsOf(subject, answers);
-  const places = answers.filter(isRefusal).map(({ environment }) => environment);
-  const anywhere = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(places);
-  const reason = answers.every((answer) => answer.reason === answers[0].reason) && REASONS[answers[0].reason];
-  const parts = answers.filter((answer) => !isRefusal(answer)).map(predicateOf);
-  if (places.length > 0) parts.push(`may not run in ${anywhere}${reason ? `, because ${reason}` : ''}`);
-  return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
-}
-
-/** @type {(json: any) => string[]} */
-function packLimits({ subject, complete, documents, recoveries }) {
-  const count = (/** @type {string} */ wanted) =>
-    documents.filter((/** @type {any} */ { state }) => state === wanted).length;
-  const [absent, erased] = [count('absent'), count('erased')];
-  return [
-    'Any version or environment that this verdict does not name.',
-    'The files of the base model and of the training data, and any weights that a provider hosts.',
-    ...(complete.includes(subject) ? [] : [`That the pack has every record about ${nameOf(subject)}.`]),
-    ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
-    ...(erased > 0 ? [`${capital(counted(erased, 'document'))} that the ledger has erased.`] : []),
-    ...recoveries.map(
-      (/** @type {any} */ { time }) => `Records that were lost before the ledger was recovered on ${timeOf(time)}.`,
-    ),
-  ];
-}
-
-/** @type {(findings: Findings) => Verdict} */
-function ofPack(findings) {
-  const { json } = findings.model ?? findings.evidence; // the later run, because a yes can end in between
-  /** @type {string[] | undefined} */
-  const matches = findings.model?.json.matches;
-  /** @type {Answer[]} */
-  const answers = json.verdicts
-    .filter((/** @type {any} */ { version }) => matches?.includes(version) ?? true)
-    .map((/** @type {any} */ each) => ({
-      ...each,
-      yes: each.may_run,
-      warnings: each.warning_texts,
-      until: each.valid_until,
-    }));
-  const unverified = [...generalLimits(findings, json.as_of), ...packLimits(json)];
-  if (answers.length === 0) {
-    const about = matches
-      ? nameOf(matches[0])
-      : json.subject.startsWith('model/')
-        ? nameOf(json.subject)
-        : 'any version';
-    const sentence = `This pack of ${timeOf(json.as_of)} is unchanged, but it does not prove whether ${about} may run; ${filesClause(findings)}.`;
-    return { tone: 'plain', label: 'Records only', sentence, notes: [], unverified };
-  }
-  const lines = answers.map(lineOf);
-  const sentence = `As of ${timeOf(json.as_of)}, ${summaryOf(json.subject, answers)}; ${filesClause(findings)}.`;
-  if (lines.length === 1) return { ...lines[0], sentence, unverified };
-  const worst = lines.find(({ tone }) => tone === 'bad') ?? lines.find(({ tone }) => tone === 'warn') ?? lines[0];
-  const mixed = answers.some(({ yes }) => yes) && answers.some(isRefusal);
-  if (!mixed) return { tone: worst.tone, label: worst.label, sentence, lines, notes: [], unverified };
-  // A version's pack answers for every environment, also where nobody asked for an approval.
-  const places = answers.filter(({ yes }) => yes).map(({ environment }) => environment);
-  const label = json.subject.startsWith('model/') ? `Only in ${listOf(places)}` : 'Yes and no';
-  return { tone: 'plain', label, sentence, lines, notes: [], unverified };
 }
 
 // ---- the other kinds ----
@@ -311,18 +136,38 @@ const MISTAKES = [
   ],
   [/^malformed data: proof file: line 1:/, 'This file is not a proof; check that you chose the right file.'],
   [
-    /is not a zip file as the console writes it/,
-    'This zip file is not as Tally wrote it; extract it, and drop the folder here.',
+    /: another program made it; |is an archive of another program/,
+    'Another program made this archive; extract it, and drop the folder here.',
+  ],
+  [/is not a zip file as Tally writes it/, 'This zip file is not as Tally wrote it, so it could not be verified.'],
+  [/^the folder '.*' has \d+ evidence packs/, 'This folder has several evidence packs; choose one of them.'],
+  [
+    /is not an evidence pack; |is only the page of an evidence pack/,
+    'This is not an evidence pack; choose its zip file, or the folder that contains evidence.html.',
   ],
   [/^the status proof was made for a different/, 'This status proof was made for other files or another question.'],
 ];
+
+/**
+ * Returns a sentence if every fault of a pack has a known cause. Such damage could also conceal an alteration.
+ * @type {(faults: {cause: string | null}[]) => string | undefined}
+ */
+function damageOf(faults) {
+  if (faults.length === 0 || faults.some(({ cause }) => !cause)) return undefined;
+  if (faults.every(({ cause }) => cause === 'beside_pack'))
+    return 'This folder has other files beside the evidence pack; choose only the pack’s own folder.';
+  return 'This pack has changes of a kind that transport causes. Do not rely on it until an exact copy is verified.';
+}
 
 /** @type {(findings: Findings) => Verdict} */
 function ofRejection({ evidence: { status, notes, json } }) {
   if (status === STATUS.INVALID || status === STATUS.USAGE)
     return { tone: 'warn', label: 'Not verified', sentence: 'These files or this question cannot be used.', notes };
-  const mistake = MISTAKES.find(([message]) => message.test(notes[0] ?? ''));
-  if (mistake) return { tone: 'warn', label: 'Not verified', sentence: mistake[1], notes };
+  // A fault quotes the pack, whose text must not select a milder verdict.
+  const mistake = json?.faults?.some((/** @type {any} */ { file }) => file !== 'trust file')
+    ? damageOf(json.faults)
+    : MISTAKES.find(([message]) => message.test(notes[0] ?? ''))?.[1];
+  if (mistake) return { tone: 'warn', label: 'Not verified', sentence: mistake, notes };
   const altered = json?.faults && status === STATUS.MISMATCH ? 'This evidence pack was altered.' : null;
   const sentence = altered ?? REJECTIONS[status] ?? 'This evidence could not be verified.';
   return { tone: 'bad', label: 'Do not rely on this', sentence, notes };
@@ -375,7 +220,7 @@ const KINDS = {
 /** @type {(findings: Findings) => string} */
 function identityOf({ kind, evidence: { json } }) {
   if (kind === 'status') return `The artifact has the manifest root ${json.manifest_root}.`;
-  if (kind === 'pack') return `The pack has ${json.records} of the ledger’s first ${json.size} records.`;
+  if (kind === 'pack') return `Each of the pack’s ${json.records} records has a valid receipt.`;
   return kind === 'receipt' ? `The receipt is for record ${json.index} of the ledger.` : '';
 }
 
@@ -385,9 +230,9 @@ export function verdictOf(findings) {
   const namesNoFiles = kind === 'receipt' && model?.notes.some((note) => note.endsWith('cannot be compared with it'));
   if (!model || model.matches || namesNoFiles) {
     const verdict = { ...KINDS[kind](findings), identity: identityOf(findings) };
-    const ignored = (model?.notes ?? []).filter((note) => /^(ignoring|warning:|an older release)/.test(note));
-    const warned = verdict.tone === 'good' && ignored.some((note) => note.startsWith('warning:'));
-    const notes = [...new Set([...verdict.notes, ...ignored])];
+    const remarks = (model?.notes ?? []).filter((note) => /^(warning:|an older release)/.test(note));
+    const warned = verdict.tone === 'good' && remarks.some((note) => note.startsWith('warning:'));
+    const notes = [...new Set([...verdict.notes, ...remarks])];
     return warned ? { ...verdict, tone: 'warn', label: 'Yes, but', notes } : { ...verdict, notes };
   }
   if (model.status !== STATUS.MISMATCH && !model.json?.manifest_root)

@@ -1,12 +1,14 @@
 // The worker that runs the module, so that the page stays usable and can cancel it. It takes one Job, and posts
-// {trust}, any number of {progress}, and then {findings, files} or {error}.
+// {trust}, any number of {progress}, and then {findings, files, skipped} or {error}.
 import { commandOf } from './command.js';
 import { examine, resultOf, verifyWith } from './examine.js';
+import { skippedFiles } from './skipped.js';
 import { MemoryFile, folderOf } from './system.js';
 
 /**
  * @typedef {import('./choice.js').Choice} Choice
  * @typedef {import('./system.js').Source} Source
+ * @typedef {import('./system.js').Folder} Folder
  * @typedef {import('./examine.js').Options} Options
  * @typedef {{module: WebAssembly.Module | Uint8Array<ArrayBuffer>, choice: Choice, question: Options}} Job
  */
@@ -66,12 +68,21 @@ async function filesOf({ trust, evidence, list, model }) {
 
 /**
  * Lists the files of a verified pack, which the module has extracted if it was an archive.
- * @type {(folder: import('./system.js').Folder, prefix?: string) => [string, Uint8Array][]}
+ * @type {(folder: Folder, prefix?: string) => [string, Uint8Array][]}
  */
 const contentsOf = (folder, prefix = '') =>
   [...folder].flatMap(([name, entry]) =>
     entry instanceof Map ? contentsOf(entry, `${prefix}${name}/`) : [[prefix + name, entry.read(0, entry.size)]],
   );
+
+/**
+ * Returns the folder that the module has verified as a pack. `path` is the one that it reports.
+ * @type {(files: Folder, scratch: Folder | undefined, path: string) => Folder}
+ */
+function packFolder(files, scratch, path) {
+  const extracted = [...(scratch?.values() ?? [])].find((entry) => entry instanceof Map);
+  return extracted ?? path.split('/').reduce((folder, name) => /** @type {Folder} */ (folder.get(name)), files);
+}
 
 /** @param {Job} job */
 async function perform({ module, choice, question }) {
@@ -82,13 +93,11 @@ async function perform({ module, choice, question }) {
   if (!evidence) return {};
   const verify = verifyWith(command, { trust: `trust/${trust?.name}`, proof: `evidence/${evidence.name}` });
   const findings = await examine(verify, question, model && `model/${model.name}`);
-  const given = /** @type {import('./system.js').Folder} */ (files.get('evidence'));
-  const pack = [...given.values(), ...(findings.evidence.scratch?.values() ?? [])].find(
-    (entry) => entry instanceof Map,
-  );
+  const { json, scratch } = findings.evidence;
+  const contents = findings.kind === 'pack' ? contentsOf(packFolder(files, scratch, json.pack)) : [];
   delete findings.evidence.scratch;
   delete findings.model?.scratch;
-  return { findings, files: new Map(findings.kind === 'pack' && pack ? contentsOf(pack) : []) };
+  return { findings, files: new Map(contents), skipped: await skippedFiles(command, choice, findings) };
 }
 
 addEventListener('message', ({ data }) =>

@@ -1,0 +1,169 @@
+// The verdict on a verified pack: three statements, which say that it is unaltered, for what it is complete, and what
+// may run. The single answers follow if there are several.
+import { REASONS, approvalOf, filesClause, generalLimits, headlineOf, lineOf } from './answers.js';
+import { capital, counted, listOf, nameOf, timeOf } from './words.js';
+
+/**
+ * @typedef {import('./answers.js').Answer} Answer
+ * @typedef {import('./verdict.js').Statement} Statement
+ * @typedef {import('./verdict.js').Verdict} Verdict
+ */
+
+const ENDPOINTS_NAMED = 3;
+
+// ---- for what it is complete ----
+
+/**
+ * Returns the words for the service periods that are proved complete, or ''. Editions before 5 have no periods.
+ * @type {(service: any) => string}
+ */
+function provedPeriods(service) {
+  /** @type {{endpoint: string, complete: boolean}[]} */
+  const endpoints = service?.endpoints ?? [];
+  const names = endpoints.filter(({ complete }) => complete).map(({ endpoint }) => endpoint.replace('endpoint/', ''));
+  if (names.length === 0) return '';
+  const places =
+    names.length === endpoints.length && names.length <= ENDPOINTS_NAMED
+      ? `the endpoint${names.length > 1 ? 's' : ''} ${listOf(names)}`
+      : `${names.length} of the ${endpoints.length} listed endpoints`;
+  const from = service.from ? ` from ${timeOf(service.from)}` : '';
+  const until = service.until ? ` until ${timeOf(service.until)}` : '';
+  return `every service period at ${places}${from}${until}`;
+}
+
+/** @type {(json: any) => Statement} */
+function completenessOf({ subject, complete, service }) {
+  const periods = provedPeriods(service);
+  const records = `every record about ${nameOf(subject)}`;
+  // An environment's events are about its endpoints, and nothing proves that the pack has all endpoints.
+  if (subject.startsWith('model/') && complete.includes(subject))
+    return { term: 'Complete', text: `It has ${records}${periods && `, and ${periods}`}.` };
+  const proved = periods || (complete.length > 0 && `every record about ${complete.length} of its subjects`);
+  if (!proved) return { term: 'Not proved complete', text: `It does not prove that it has ${records}.` };
+  return { term: 'Partly complete', text: `It has ${proved}, but may lack other records about ${nameOf(subject)}.` };
+}
+
+// ---- what may run ----
+
+/** @type {(answer: Answer) => boolean} */
+const isRefusal = ({ yes, reason }) => !yes && reason !== 'verdict_expired';
+
+/**
+ * The sender chooses which answers a pack has, so they are not presented as all the versions of the environment.
+ * @type {(environment: string, answers: Answer[]) => string}
+ */
+function countsOf(environment, answers) {
+  const permitted = answers.filter(({ yes }) => yes);
+  const no = answers.filter(isRefusal).length;
+  const expired = answers.length - permitted.length - no;
+  const [end] = permitted.flatMap(({ until }) => until ?? []).sort();
+  return [
+    `this pack proves that ${counted(permitted.length, 'version')} may run in ${nameOf(environment)}`,
+    permitted.length > 0 && !end ? ' with no end date' : '',
+    no > 0 ? ` and ${no} may not` : '',
+    expired > 0 ? `, and has ${counted(expired, 'answer')} that expired` : '',
+    end ? `; the first yes ends on ${timeOf(end)}` : '',
+  ].join('');
+}
+
+/** @type {(answer: Answer) => string} */
+function permissionOf({ yes, environment, until }) {
+  if (yes) return `may run in ${environment} ${until ? `until ${timeOf(until)}` : 'with no end date'}`;
+  return `could run in ${environment}${until ? ` until ${timeOf(until)} at most` : ''}, but that answer has expired`;
+}
+
+/**
+ * Summarises the answers of a pack, which share either their version or their environment.
+ * @type {(subject: string, answers: Answer[]) => string}
+ */
+function summaryOf(subject, answers) {
+  if (answers.some(({ version }) => version !== answers[0].version)) return countsOf(subject, answers);
+  const places = answers.filter(isRefusal).map(({ environment }) => environment);
+  const anywhere = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(places);
+  const reason = answers.every((answer) => answer.reason === answers[0].reason) && REASONS[answers[0].reason];
+  const parts = answers.filter((answer) => !isRefusal(answer)).map(permissionOf);
+  if (places.length > 0) parts.push(`may not run in ${anywhere}${reason ? `, because ${reason}` : ''}`);
+  return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
+}
+
+/** @type {(json: any, answers: Answer[]) => Statement} */
+function eligibilityOf({ subject, as_of: time, matches }, answers) {
+  if (answers.length === 0) {
+    const version = matches?.[0] ?? subject;
+    const about = /^environment\//.test(version) ? 'any version' : nameOf(version);
+    return { term: 'No answer', text: `This pack of ${timeOf(time)} does not prove whether ${about} may run.` };
+  }
+  const text = `As of ${timeOf(time)}, ${summaryOf(subject, answers)}.`;
+  if (answers.some(({ yes }) => yes)) return { term: 'May run', text };
+  return { term: answers.every(isRefusal) ? 'May not run' : 'Expired', text };
+}
+
+// ---- the whole verdict ----
+
+/** @type {(subject: string, answers: Answer[]) => Pick<Verdict, 'tone' | 'label'>} */
+function gradeOf(subject, answers) {
+  if (answers.length === 0) return { tone: 'plain', label: 'Records only' };
+  const places = answers.filter(({ yes }) => yes).map(({ environment }) => environment);
+  if (places.length === 0 || !answers.some(isRefusal)) {
+    const lines = answers.map(lineOf);
+    return lines.find(({ tone }) => tone === 'bad') ?? lines.find(({ tone }) => tone === 'warn') ?? lines[0];
+  }
+  // A version's pack answers for every environment, also where nobody asked for an approval.
+  const label = subject.startsWith('model/') ? `Only in ${listOf(places)}` : 'Yes and no';
+  if (answers.some(({ incident }) => incident)) return { tone: 'warn', label };
+  if (answers.some(({ warnings }) => warnings.length > 0)) return { tone: 'warn', label: `${label}, with a warning` };
+  return { tone: 'plain', label };
+}
+
+/** @type {(answers: Answer[]) => Pick<Verdict, 'notes' | 'lines'>} */
+function detailsOf(answers) {
+  if (answers.length !== 1) return { notes: [], lines: answers.map(lineOf) };
+  const [answer] = answers;
+  const { notes } = lineOf({ ...answer, until: null }); // the third statement gives the end
+  return { notes: answer.yes ? [...notes, approvalOf(answer)] : notes };
+}
+
+/** @type {(json: any) => string[]} */
+function packLimits({ documents, recoveries, omitted, service }) {
+  const count = (/** @type {string} */ wanted) =>
+    documents.filter((/** @type {any} */ { state }) => state === wanted).length;
+  const [absent, erased] = [count('absent'), count('erased')];
+  const left = omitted.reduce((/** @type {number} */ sum, /** @type {any} */ { records }) => sum + records, 0);
+  return [
+    'Any version or environment that this verdict does not name.',
+    service
+      ? 'Service at an endpoint that the pack does not list, or that its page marks as unproved.'
+      : 'Where and when a version was in service. A pack of this edition has no service periods; ask for a new one.',
+    'The files of the base model and of the training data, and any weights that a provider hosts.',
+    ...(left > 0 ? [`At least ${counted(left, 'record')} about the pack’s subjects that it omits.`] : []),
+    ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
+    ...(erased > 0 ? [`${capital(counted(erased, 'document'))} that the ledger has erased.`] : []),
+    ...recoveries.map(
+      (/** @type {any} */ { time }) => `Records that were lost before the ledger was recovered on ${timeOf(time)}.`,
+    ),
+  ];
+}
+
+/** @type {(findings: import('./examine.js').Findings) => Verdict} */
+export function ofPack(findings) {
+  const { json } = findings.model ?? findings.evidence; // the later run, because a yes can end in between
+  /** @type {Answer[]} */
+  const answers = json.verdicts
+    .filter((/** @type {any} */ { version }) => !findings.model || json.matches.includes(version))
+    .map((/** @type {any} */ each) => ({
+      ...each,
+      yes: each.may_run,
+      warnings: each.warning_texts,
+      incident: each.warnings.includes('incident'),
+      until: each.valid_until,
+    }));
+  const { tone, label } = gradeOf(json.subject, answers);
+  const unaltered = { term: 'Unaltered', text: `The pack matches the signed records; ${filesClause(findings)}.` };
+  return {
+    tone,
+    label: headlineOf(label, answers),
+    statements: [unaltered, completenessOf(json), eligibilityOf(json, answers)],
+    ...detailsOf(answers),
+    unverified: [...generalLimits(findings, json.as_of), ...packLimits(json)],
+  };
+}
