@@ -10,8 +10,11 @@
 
 #include "base/count.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "evidence/pack/pack_hunks.h"
 #include "evidence/pack/pack_service.h"
+#include "governance/state/serving.h"
+#include "ledger/storage/entries.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -164,6 +167,7 @@ START_TEST(a_rollback_gives_its_cause)
 {
     make("pack", "--version=a/2");
     says(A2 "\n2023-11-26 22:13:20\n2023-12-06 22:13:20\nrolled back (cause: safety)");
+    says("This version may run in production. An incident is open.");
     says("That record cites incident/i.");
     says("activated " A2 " at endpoint/e, as deployment d-a2, replacing " A1 ".");
     says("the approval compared it with 0.91");
@@ -253,6 +257,23 @@ START_TEST(an_omitted_end_is_unproven)
 }
 END_TEST
 
+/* The rollback restores a/3 beside a/1, which has the same files and stays live. */
+START_TEST(an_artifact_that_may_still_serve_is_unproven)
+{
+    AS("author", 0, "register --model=a --version=3 --base=base/b a1");
+    cli_fleet_approve("a/3");
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_deploy("a/2", "--add");
+    (void)record("deploy rollback --endpoint=e --from=a/2 --to=a/3 --cause=health");
+    cli_fleet_wait(1);
+    (void)record("deploy retire --endpoint=e --version=a/3");
+    cli_fleet_wait(1);
+    make("pack", "--version=a/1");
+    says("It is recorded as live at 1 endpoint there.");
+    says("until 2023-12-27 22:13:20. Unproven at other times");
+}
+END_TEST
+
 /* The proof covers the version's own period, and the pack does not grow with later ones. */
 START_TEST(a_long_history_stays_out)
 {
@@ -270,6 +291,23 @@ END_TEST
 /* ---- random deployments ------------------------------------------------------------------ */
 
 enum { STEPS = 16, SUBSETS = 300, DAY_MS = 86400000 };
+
+/* What the rules had at the endpoint, half a day after each step. */
+static struct moment {
+    uint64_t time_ms;
+    struct endpoint state;
+} moments[STEPS];
+
+static struct moment take_moment(void)
+{
+    struct ledger_run *run = &ledger_cluster.run;
+    const struct entries entries = entries_stored(run->store, region_arena(region), NULL);
+    struct moment moment = {.time_ms = run->chain.time_ms + DAY_MS / 2};
+
+    ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
+    ck_assert_int_eq(endpoint_get(&entries, "endpoint/e", &moment.state), TALLY_OK);
+    return moment;
+}
 
 /* Each step takes a day, and the rules refuse some. a/1 and a/3 have the same artifact. */
 static void deploy_randomly(uint64_t *seed)
@@ -299,6 +337,7 @@ static void deploy_randomly(uint64_t *seed)
         else
             (void)cli_run("deploy rollback %s --from=a/%d --to=a/%d --cause=health", common,
                           version, 3 - files);
+        moments[i] = take_moment();
     }
     cli_fleet_wait(1);
     cli_fleet_register("c/1", 3, "");
@@ -330,17 +369,40 @@ static void check_claims(const struct pack_endpoint *claimed, const struct servi
         ck_assert_int_eq(shown->recorded->end, real->end);
         ck_assert_uint_eq(shown->recorded->until.index, real->until.index);
     }
+}
+
+static bool covers(const struct pack_endpoint *claimed, uint64_t from_ms, uint64_t to_ms)
+{
     for (uint32_t i = 0; i < claimed->spans_count; i++)
-        for (uint64_t at = claimed->spans[i].from_ms + DAY_MS / 2;
-             at < claimed->spans[i].until_ms; at += DAY_MS)
-            if (is_live(real, at) != (shown != NULL && is_live(shown->recorded, at)))
-                ck_abort_msg("a span misstates the period of record %llu",
-                             (unsigned long long)real->from.index);
+        if (claimed->spans[i].from_ms < from_ms && to_ms <= claimed->spans[i].until_ms)
+            return true;
+    return false;
+}
+
+/* Within a span, the pack and the rules must agree on whether this artifact was live. */
+static void check_moment(const struct pack_endpoint *claimed, const struct moment *moment,
+                         const struct tally_hash *root)
+{
+    bool is_shown = false;
+
+    if (!covers(claimed, moment->time_ms, moment->time_ms)) return;
+    for (uint32_t i = 0; i < claimed->periods_count; i++) {
+        const struct service_period *period = claimed->periods[i].recorded;
+
+        is_shown |=
+            hash_equal(&period->manifest_root, root) && is_live(period, moment->time_ms);
+    }
+    if (is_shown != (endpoint_find(&moment->state, SERVED_LIVE, root) != NULL))
+        ck_abort_msg("a span misstates what was live after step %td", moment - moments);
 }
 
 static void check_endpoint(const struct pack_endpoint *claimed, struct service_list real)
 {
-    for (uint32_t i = 0; i < real.count; i++) check_claims(claimed, real.items[i]);
+    for (uint32_t i = 0; i < real.count; i++) {
+        check_claims(claimed, real.items[i]);
+        for (size_t k = 0; k < STEPS; k++)
+            check_moment(claimed, &moments[k], &real.items[i]->manifest_root);
+    }
 }
 
 /* Returns the periods of a pack that is proven to have every record about endpoint/e. */
@@ -381,25 +443,26 @@ static void check_omission(struct pack pack, struct service_list real, uint32_t 
     }
     const struct pack_service *service = pack_service_find(&pack);
 
-    ck_assert_uint_eq(service->complete_count, lacks_link ? 0 : 1);
+    ck_assert_uint_eq(service->complete_count, lacks_link ? 0 : whole.service->complete_count);
     if (service->endpoints_count > 0) check_endpoint(service->endpoints, real);
 }
 
-/* An honest pack of one day in November proves every period of that day. */
-static void check_day(struct service_list real, uint32_t day, const char *source)
+/* An honest pack of one day in November proves as much of it as the whole pack does. */
+static void check_day(const struct pack *whole, struct service_list real, uint32_t day,
+                      const char *source)
 {
     const uint64_t from_ms = UINT64_C(1698710400000) + (uint64_t)day * DAY_MS;
     const char *folder = region_printf(region, "day%u", day);
 
     make(folder, region_printf(region, PRODUCTION " --from=2023-11-%u --to=2023-11-%u%s", day,
                                day + 1, source));
-    omits("Unproven");
     omits("This pack does not show it");
     const struct pack pack =
         read_pack(folder, (struct pack_question){"environment/production", true, true, from_ms,
                                                  from_ms + DAY_MS});
 
-    ck_assert_uint_eq(pack.service->complete_count, 1);
+    ck_assert_uint_eq(pack.service->complete_count,
+                      covers(whole->service->endpoints, from_ms, from_ms + DAY_MS));
     check_endpoint(pack.service->endpoints, real);
 }
 
@@ -419,8 +482,8 @@ START_TEST(what_is_called_proven_is_true)
     ck_assert(has_rollback);
     for (uint32_t round = 0; round < pack.count + SUBSETS; round++)
         check_omission(pack, real, round, &seed);
-    check_day(real, 21, "");
-    check_day(real, 27, " --state=mirror");
+    check_day(&pack, real, 21, "");
+    check_day(&pack, real, 27, " --state=mirror");
 }
 END_TEST
 
@@ -435,6 +498,7 @@ int main(void)
     tcase_add_loop_test(story, a_day_without_records_has_a_pack, 0, 2);
     tcase_add_test(story, only_proven_votes_are_said_to_count);
     tcase_add_test(story, an_omitted_end_is_unproven);
+    tcase_add_test(story, an_artifact_that_may_still_serve_is_unproven);
     tcase_add_test(story, a_long_history_stays_out);
     suite_add_tcase(suite, story);
     tcase_add_checked_fixture(random, setup, teardown);

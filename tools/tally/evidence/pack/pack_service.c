@@ -4,7 +4,11 @@
  *
  * Invariant: a proven period is the same as in the view of the whole log. The view takes a
  * period's version from the newest rollout of its artifact, so a span ends at a period whose
- * rollout may precede the chain. write/pack_periods.c selects records by the same rules. */
+ * rollout may precede the chain. write/pack_periods.c selects records by the same rules.
+ *
+ * A rollback does not say which version it restores. If that artifact is made live a second
+ * time, the records do not tell whether one or two versions serve it. A span therefore also
+ * ends when such an artifact is taken down, because it may still be live. */
 #include "evidence/pack/pack_service.h"
 
 #include <string.h>
@@ -23,6 +27,8 @@ struct history {
     bool is_unbroken;                            /* that record is the registration */
     struct pack_span *span;                      /* the one that has not ended, or NULL */
     MAP_OF(const struct replay_item *) rollouts; /* the newest one of each manifest root */
+    uint64_t replaced_index;  /* the newest record that replaced everything */
+    MAP_OF(uint64_t) doubled; /* root -> the record since which two may serve it */
     struct pack_period **periods, **live;
     struct pack_span **spans;
     uint32_t periods_count, live_count, spans_count;
@@ -39,11 +45,11 @@ struct reader {
 static void begin_span(struct region *region, struct history *endpoint)
 {
     const uint64_t time_ms = endpoint->head->record.time_ms;
+    const bool registers = endpoint->head->event.type == EVENT_ENDPOINT_REGISTERED;
 
     endpoint->span = region_alloc(region, sizeof *endpoint->span);
-    *endpoint->span = (struct pack_span){.from_ms = time_ms,
-                                         .until_ms = time_ms,
-                                         .begins_at_registration = endpoint->is_unbroken};
+    *endpoint->span = (struct pack_span){
+        .from_ms = time_ms, .until_ms = time_ms, .begins_at_registration = registers};
     /* NOLINTNEXTLINE(bugprone-sizeof-expression): the items are pointers */
     REGION_APPEND(region, endpoint->spans, endpoint->spans_count, endpoint->span);
 }
@@ -159,12 +165,38 @@ static void end_periods(struct region *region, struct history *endpoint,
     endpoint->live_count = kept;
 }
 
+/* Call it for a new period, before those that it ends leave endpoint->live. */
+static void note_doubled(struct region *region, struct history *endpoint,
+                         const struct service_period *began)
+{
+    const struct tally_hash *root = &began->manifest_root;
+
+    for (uint32_t i = 0; i < endpoint->live_count; i++) {
+        const struct service_period *live = endpoint->live[i]->recorded;
+
+        if (!hash_equal(&live->manifest_root, root)) continue;
+        if (live->is_inferred || began->is_inferred)
+            *REGION_MAP_PUT(region, &endpoint->doubled, OUT_HEX(root->bytes)) =
+                began->from.index;
+    }
+}
+
+static bool takes_down_doubled(const struct history *endpoint, const struct event *event)
+{
+    if (event->type != EVENT_DEPLOYMENT_ROLLED_BACK && event->type != EVENT_DEPLOYMENT_RETIRED)
+        return false;
+    const uint64_t *since =
+        MAP_GET(&endpoint->doubled, OUT_HEX(event->deployment.manifest_root.bytes));
+
+    return since != NULL && *since > endpoint->replaced_index;
+}
+
 /* Adds the period that the view has just begun. */
 static void begin_period(struct reader *reader, struct history *endpoint,
                          const struct pack_change *change)
 {
     struct region *region = reader->pack->region;
-    const struct service_period *recorded = reader->view.all.items[reader->view.all.count - 1];
+    const struct service_period *recorded = reader->view.last.began;
     const struct replay_item *rollout = rollout_of(endpoint, &recorded->manifest_root);
     struct pack_period *period = region_alloc(region, sizeof *period);
 
@@ -205,6 +237,10 @@ static struct pack_change read_record(struct reader *reader, const struct replay
         *REGION_MAP_PUT(region, &endpoint->rollouts,
                         OUT_HEX(event->deployment.manifest_root.bytes)) = item;
     ALLOCATED(service_periods_add(&reader->view, record, event) == TALLY_OK);
+    if (service_replaces_all(event)) endpoint->replaced_index = record.index;
+    if (service_made_live(event) != NULL)
+        note_doubled(region, endpoint, reader->view.last.began);
+    if (takes_down_doubled(endpoint, event)) endpoint->span = NULL;
     end_periods(region, endpoint, &change);
     if (service_made_live(event) != NULL) begin_period(reader, endpoint, &change);
     return change;
@@ -212,8 +248,7 @@ static struct pack_change read_record(struct reader *reader, const struct replay
 
 bool pack_service_is_link(const struct event *event)
 {
-    return event_type_info(event->type)->head != HEAD_STAYS &&
-           event_subject_kind(event->subject, NULL) == SUBJECT_ENDPOINT;
+    return event->type == EVENT_ENDPOINT_REGISTERED || service_is_deployment(event->type);
 }
 
 /* ---- what the pack was asked for --------------------------------------------------------- */

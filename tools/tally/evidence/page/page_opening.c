@@ -94,6 +94,7 @@ static void put_identifier(FILE *to, const char *const (*table)[2], const char *
     (void)fputc('.', to);
 }
 
+/* The caller ends the paragraph. */
 static void put_headline(struct page *page, const char *class, const char *version,
                          const char *verdict, const char *environment, uint64_t until_ms)
 {
@@ -105,7 +106,14 @@ static void put_headline(struct page *page, const char *class, const char *versi
     page_put(page, " %s in ", verdict);
     html_word(page->to, environment);
     if (until_ms != 0) page_put(page, " until %s UTC", PAGE_TIME(until_ms));
-    page_put(page, ".</b></p>\n");
+    page_put(page, ".</b>");
+}
+
+static bool has_incident(const struct pack_verdict *verdict)
+{
+    for (size_t i = 0; i < verdict->answer->warnings_count; i++)
+        if (strcmp(verdict->answer->warnings[i].type, "incident") == 0) return true;
+    return false;
 }
 
 /* An approval from below feature level 7 also lists the votes that had lapsed. */
@@ -166,6 +174,9 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
     put_headline(page, yes ? "yes" : no, verdict->version, yes ? "may run" : "may not run",
                  verdict->environment,
                  page->pack->edition >= 3 ? verdict->answer->valid_until_ms : 0);
+    if (page->pack->edition >= 5 && has_incident(verdict))
+        page_put(page, " <b class=incident>An incident is open.</b>");
+    page_put(page, "</p>\n");
     if (yes) {
         put_approval(page, verdict);
     } else {
@@ -224,12 +235,13 @@ static void put_totals(struct page *page)
 {
     const struct pack *pack = page->pack;
     uint64_t first_ms = 0;
-    uint32_t yes = 0;
+    uint32_t yes = 0, incidents = 0;
 
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
         const uint64_t until_ms = pack->verdicts[i].answer->valid_until_ms;
 
         yes += pack->verdicts[i].reason[0] == '\0';
+        incidents += has_incident(&pack->verdicts[i]);
         if (until_ms != 0 && (first_ms == 0 || until_ms < first_ms)) first_ms = until_ms;
     }
     page_put(page, "<p class=lead>This pack has a proof for ");
@@ -237,6 +249,9 @@ static void put_totals(struct page *page)
     page_put(page, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
     if (pack->edition >= 3 && first_ms != 0)
         page_put(page, " The first permission ends on %s UTC.", PAGE_TIME(first_ms));
+    if (pack->edition >= 5 && incidents > 0)
+        page_put(page, " <b class=incident>An incident is open for at least %u of them.</b>",
+                 incidents);
     page_put(page, "</p>\n");
 }
 
@@ -256,7 +271,8 @@ static void page_verdict(struct page *page)
         if (!lacks_proof(page, event)) continue;
         put_headline(page, "open", event->subject, "has no proven status", event->environment,
                      0);
-        page_put(page, "<p>The pack has an approval, but no proof that it still applies.");
+        page_put(page,
+                 "</p>\n<p>The pack has an approval, but no proof that it still applies.");
         page_mark(page, event->index);
         page_put(page, "</p></li>\n");
     }

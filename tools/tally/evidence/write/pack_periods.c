@@ -46,7 +46,7 @@ enum tally_err pack_learn_link(struct pack_work *work, const struct replay_item 
         *REGION_MAP_PUT(region, &chain->rollouts,
                         OUT_HEX(event->deployment.manifest_root.bytes)) = chain->count;
     if (made_live != NULL) {
-        link.period = work->service.all.items[work->service.all.count - 1];
+        link.period = work->service.last.began;
         link.rollout = *REGION_MAP_PUT(region, &chain->rollouts, OUT_HEX(made_live->bytes));
     }
     REGION_APPEND(region, chain->links, chain->count, link);
