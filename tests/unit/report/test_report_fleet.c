@@ -213,8 +213,8 @@ START_TEST(pack_tells_starts_from_stops)
     AS("everyone", 0, "observe --endpoint=e --replica=x --stopped");
     const char *page = pack_text("--environment=production");
 
-    expect_text(page, "that replica x of endpoint/e serves an artifact");
-    expect_text(page, "that replica x of endpoint/e stopped serving an artifact.");
+    expect_text(page, "that replica x of endpoint/e serves the artifact ");
+    expect_text(page, "that replica x of endpoint/e stopped serving the artifact ");
     expect_text(page, "that replica x of endpoint/e stopped.");
 }
 END_TEST
@@ -229,7 +229,7 @@ START_TEST(pack_tells_what_records_mean)
     AS("everyone", 0, OVERRIDE "dataset/d");
     AS("everyone", 0, OVERRIDE "dataset/d --for=a/1");
     AS("everyone", 0, OVERRIDE "dataset/d --entirely");
-    const char *page = pack_text("--subject=model/a/version/1");
+    const char *page = strstr(pack_text("--subject=model/a/version/1"), "\nSummary\n");
     const char *withdrawal =
         strstr(page, "approver withdrew the approval of model/a/version/1 in production.");
 
@@ -237,7 +237,7 @@ START_TEST(pack_tells_what_records_mean)
     ck_assert(strstr(page, "renewed the approval of model/a/version/1 in production") <
               withdrawal);
     expect_text(page, "renewed the approval");
-    expect_text(page, "at endpoint/e, in addition to the deployments already live there");
+    expect_text(page, "d-a1, in addition to the deployments already live there");
     expect_text(page,
                 "overrode the withdrawal of dataset/d for artifacts that had already served");
     expect_text(page, "overrode a record about dataset/d, only for model/a/version/1.");
