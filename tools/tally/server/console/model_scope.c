@@ -342,6 +342,8 @@ const char *model_scope_find(struct model_scope *scope, const struct event *even
     case EVENT_DEPLOYMENT_RETIRED:
     case EVENT_DEPLOYMENT_OBSERVED:
         return version_within(scope, &event->deployment.manifest_root);
+    case EVENT_MONITORING_REPORTED:
+        return version_within(scope, &event->monitoring.manifest_root);
     default:
         return NULL;
     }

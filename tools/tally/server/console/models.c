@@ -131,7 +131,7 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
 static void add_filter(struct listing *listing, uint32_t type, bool related,
                        struct newest_query *query)
 {
-    bool outside = false;
+    bool outside = related && type == EVENT_MONITORING_REPORTED;
 
     for (size_t i = 0; i < COUNT(related_types); i++)
         outside |= related && related_types[i] == type;

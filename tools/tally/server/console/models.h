@@ -12,7 +12,8 @@ enum { MODELS_PAGE_MAX = 200 };
 
 /* {records: [{record, concerns, from, to}], next}, newest first. The parameters are:
  *   subject  lists this subject and those below it
- *   related  if set, adds the deployments and incidents of that model or version
+ *   related  if set, adds the deployments and incidents of that model or version, and its
+ *            monitoring reports if `type` names them
  *   type     event types, separated by commas
  *   name     a text that the subject must contain
  *   kind     only events about exactly `subject` whose payload has this `kind`

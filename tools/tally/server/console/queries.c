@@ -1,8 +1,9 @@
 /* The dispatcher of the API checks the caller and the parameters of each query, and maps its
  * errors to statuses, so a refusal by the nodes is status 502 here too.
  *
- * Apart from /api/explain, the results are unverified responses of a node. The browser verifies
- * what it shows with the proofs of the last section. A no of /api/check has the status 200. */
+ * Apart from /api/adverse and /api/explain, the results are unverified responses of a node. The
+ * browser verifies what it shows with the proofs of the last section. A no of /api/check
+ * has the status 200. */
 #include "server/console/queries.h"
 
 #include <jansson.h>
@@ -24,6 +25,8 @@
 #include "server/api/reads.h"
 #include "server/console/downloads.h"
 #include "server/console/models.h"
+#include "server/console/operation.h"
+#include "server/console/policy_page.h"
 #include "server/console/verifier_copy.h"
 #include "status/answer.h"
 #include "status/deadlines.h"
@@ -283,6 +286,7 @@ static enum tally_err answer_trust(struct call *call)
 #define FILTERS                MAY_TEXT("subject"), MAY_TEXT("type")
 
 const struct route console_queries[] = {
+    OF_NODES("/api/adverse", operation_adverse, WITH(MAY("from", API_NUMBER))),
     OF_NODES("/api/check", answer_check,
              WITH(MAY("root", API_HASH), MAY_TEXT("environment"), MAY_TEXT("version"))),
     OF_NODES("/api/deadlines", answer_deadlines),
@@ -306,6 +310,7 @@ const struct route console_queries[] = {
     QUERY("/api/pack/start", downloads_start, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/pack/state", downloads_state, WITH(NEEDS("id", API_TEXT))),
     OF_NODES("/api/pending", answer_pending, WITH(MAY_TEXT("principal"))),
+    OF_NODES("/api/policy", policy_page_describe),
     OF_NODES(
         "/api/receipt", answer_receipt,
         WITH(RECORD, {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS})),
@@ -317,6 +322,7 @@ const struct route console_queries[] = {
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/review", reads_pending,
              WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
+    OF_NODES("/api/service-change", operation_change, WITH(NEEDS("index", API_NUMBER))),
     OF_NODES("/api/states", models_states,
              WITH(NEEDS("version", API_TEXT), MAY_TEXT("environments"))),
     OF_NODES("/api/status", reads_status, WITH(MAY_TEXT("environment"))),
