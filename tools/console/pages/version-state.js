@@ -32,8 +32,9 @@ export const placeText = (place) => SERVING[place.how] + placeName(place);
  * @param {any} answer @param {string} version @param {Setbacks} setbacks @param {boolean} serving
  */
 export function versionBadge(answer, version, { incidents, rollbacks }, serving) {
+  const tookItDown = (/** @type {any} */ row) => row.from === version || row.payload.from_root === answer.manifest_root;
   const earlier = [
-    ...rollbacks.filter((row) => row.from === version).map(() => 'rolled_back'),
+    ...rollbacks.filter(tookItDown).map(() => 'rolled_back'),
     ...incidents
       .filter(({ opened }) => opened.concerns === version)
       .filter(({ closed }) => closed?.payload.resolution !== 'INCIDENT_RESOLUTION_UNFOUNDED')
