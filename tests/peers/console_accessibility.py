@@ -43,6 +43,8 @@ PAGES = [
     "subject/principal%2Frisk-officer",
     "search",
     "search/credit",
+    "policy",
+    "model/fraud-detector/monitoring",
     "ledger",
     "record/0",
     "passkeys",

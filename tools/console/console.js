@@ -14,6 +14,7 @@ import { modelPage } from './pages/model.js';
 import { forgetInputs, loadPeople, person } from './ui/names.js';
 import { overviewPage } from './pages/overview.js';
 import { passkeysPage } from './pages/passkeys.js';
+import { policyPage } from './pages/policy.js';
 import { forgetMarks, startReceipts } from './receipts.js';
 import { reviewPage } from './pages/review.js';
 import { isVersion } from './pages/registry.js';
@@ -39,6 +40,7 @@ const pages = {
   enrol: enrolPage,
   passkeys: passkeysPage,
   verifier: verifierPage,
+  policy: policyPage,
   ledger: ledgerPage,
   record: (index) => recordPage({ index }),
   event: (event) => recordPage({ event }),

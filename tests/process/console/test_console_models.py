@@ -271,7 +271,7 @@ def versions(pages):
     pages.browser.click("#versions .paged button")
     pages.settle()
     check(len(set(pages.texts("#versions tbody th"))) == OLD_VERSIONS + 6, "a version is missing")
-    pages.open("model/scorer/incidents", "Incident slow", "from version 3 to version 2", HTML.format("50% a/b"))
+    pages.open("model/scorer/incidents", "Incident slow", "scorer 2 was restored", HTML.format("50% a/b"))
     check(pages.texts("main h2") == ["Incident slow", "Rollbacks"], "an incident of another model is listed")
     pages.open("model/missing", "no model with this name")
 
@@ -341,7 +341,8 @@ def history(pages):
         return pages.texts(".history > li > div > span:first-child")
 
     check(len(listed("kind=deployments")) == 7, "three deployments and a rollback are not listed")
-    check(listed("kind=deployments/version=1")[0] == "deployer activated version 1 at north.", "the activation")
+    check(len(listed("kind=deployments/version=1")) == 2, "version 1 has a rollout and an activation")
+    pages.settle("deployer activated a deployment at north: scorer 1 went live.")
     (denied,) = listed("outcome=denied")
     check(denied.startswith("author tried to approve version 5 for production. The ledger denied it"), denied)
     check(len(listed("person=tester")) == 4, "the tester has four records")

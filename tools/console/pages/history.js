@@ -1,5 +1,6 @@
 // The history of a model as a list of sentences, with a filter that is kept in the address:
 // #/model/scorer/history/kind=approvals/person=p7f3
+import { isChange, readChange } from '../ui/deployments.js';
 import { documentOf, loadDocument, showDocument } from '../ui/documents.js';
 import { filterAddress, filterControls, filtered } from '../ui/filters.js';
 import { deferred, pagedList } from '../ui/paging.js';
@@ -41,9 +42,10 @@ const OUTCOMES = [
   ['adverse', 'Failures and rejections'],
 ];
 
-/** @param {Row} row */
-const isAdverse = ({ allowed, type, payload }) =>
+/** A rollback is not held against the version that it restored. @param {Row} row */
+const isAdverse = ({ allowed, type, payload, to, concerns }) =>
   allowed &&
+  !(to && to === concerns) &&
   (/\.(failed|rejected|rolled_back|quarantined|revoked|opened)$/.test(type) ||
     /_FAILED$/.test(payload.result ?? payload.verdict ?? ''));
 
@@ -101,6 +103,7 @@ async function matches(row, { person: id, outcome, text }) {
   const contains = (/** @type {string | null | undefined} */ whole) =>
     whole?.toLowerCase().includes(text.toLowerCase());
   if (!text || contains(sentence(row).textContent)) return true;
+  if (isChange(row) && contains((await readChange(row)).textContent)) return true;
   const named = remarkOf(row);
   const loaded = named && (await loadDocument(named));
   if (loaded?.state === 'failed') throw new Error(`a comment could not be searched: ${loaded.error}`);

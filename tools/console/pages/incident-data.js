@@ -1,7 +1,7 @@
 // Reads what was done about an incident, and which versions it affects. The results are unverified responses; the
 // page gives each record that it shows a mark.
 import { every } from '../api.js';
-import { deployedAs } from '../sign/containment.js';
+import { deployedAs } from '../ui/deployments.js';
 import { affectedVersions, namesIncident, usersOf, versionsAbout } from './incident-links.js';
 
 /** @typedef {any} Row A record as rowOf() returns it. A rollback also has the versions `from` and `to`. */
@@ -47,7 +47,7 @@ async function nameRollbacks(rows) {
   const rollbacks = rows.filter((row) => row.type === 'deployment.rolled_back');
   const name = async (/** @type {Row} */ row) => {
     const roots = [row.payload.from_root, row.payload.to_root];
-    [row.from, row.to] = await Promise.all(roots.map((root) => deployedAs(row.subject, root)));
+    [row.from, row.to] = await Promise.all(roots.map((root) => deployedAs(row.subject, root, row.index)));
   };
   await Promise.all(rollbacks.map(name));
 }

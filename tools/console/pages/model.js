@@ -1,10 +1,12 @@
-// The page of a model: its purpose and owner, and tabs for its versions, its incidents and its history.
+// The page of a model: its purpose and owner, and tabs for its versions, incidents, monitoring and history.
 import { compareForm } from './compare.js';
 import { filteredHistory } from './history.js';
 import { inputsCard } from './impact.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { deferred, once, pagedTable } from '../ui/paging.js';
+import { monitoringCard } from './monitoring.js';
+import { periodsCard } from './periods.js';
 import { findPurpose, purposeView } from './purpose.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
@@ -80,6 +82,7 @@ function versionsTab(context) {
   const aside = numbers.length > 1 && compareForm(subject, numbers, numbers[1], numbers[0]);
   return [
     card({ title: 'Versions', id: 'versions', aside }, versionTable(context)),
+    periodsCard({ model: subject }),
     newest.length > 0 &&
       inputsCard(
         newest.length > DRAWN ? `Lineage of the newest ${DRAWN} versions` : 'Lineage',
@@ -126,6 +129,7 @@ export async function modelPage(name, tab = '', ...rest) {
       view: () =>
         count > 0 ? setbackCards(setbacks) : card('', h.p('No incident was about this model, and it had no rollback.')),
     },
+    { key: 'monitoring', text: 'Monitoring', view: () => monitoringCard(subject) },
     { key: 'history', text: 'History', view: () => card('', filteredHistory(subject, rest)) },
   ];
   const current = views.find(({ key }) => key === tab) ?? views[0];

@@ -1,6 +1,7 @@
 // The card about a version's last approval in the environment, and what was recorded since. A node selects the records
 // about other subjects, and says which version is in use. The browser verifies the approval and each listed record.
 import { historyItem } from './history.js';
+import { changeView, isChange } from '../ui/deployments.js';
 import { inert } from '../ui/inert.js';
 import { unverifiedNote } from '../ui/mirrored.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
@@ -63,12 +64,14 @@ function monitoringSentence({ actor, subject, payload }, breach) {
 }
 
 /** @param {Row} row */
-function sentenceAboutOther({ actor, type, subject, payload }) {
+function sentenceAboutOther(row) {
+  const { actor, type, subject, payload } = row;
   const values = [payload.kind, payload.result, payload.status, payload.cause].filter(Boolean);
   const details = [payload.suite, ...values.map((value) => valueWord(value))];
   const rest = details.filter(Boolean).join(', ');
   const [did, what] = DEEDS[type] ?? ['recorded', `"${word(type)}" for`];
-  return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, '.');
+  const change = isChange(row) && [': ', changeView(row)];
+  return h.span(personLink(actor), ' ', h.b(did), ` ${what} `, subjectLink(subject), rest && ` (${rest})`, change, '.');
 }
 
 /**

@@ -1,4 +1,5 @@
-// Writes the records of a model as sentences: "Model risk officer approved version 5 for production."
+// Writes the records of a model as sentences: "Model risk officer voted to approve version 5 for production."
+import { changeView, isChange } from '../ui/deployments.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { isVersion, numberOf } from './registry.js';
@@ -41,7 +42,15 @@ const withCause = (row) => [it(row), cause(row)];
 /** @param {Row} row */
 const forEnvironment = (row) => [it(row), ' for ', row.payload.environment];
 /** @param {Row} row */
-const atEndpoint = (row) => [it(row), ' at ', subjectLink(row.subject), cause(row)];
+const atEndpoint = (row) => [' at ', subjectLink(row.subject), cause(row)];
+/**
+ * An allowed record says what happened to each version. A denied one changed nothing, and names what was tried.
+ * @param {string} what @param {(row: Row) => unknown} tried
+ */
+const deployment = (what, tried) => (/** @type {Row} */ row) =>
+  isChange(row) ? [what, atEndpoint(row), ': ', changeView(row)] : [what, ' of ', tried(row), atEndpoint(row)];
+/** @param {Row} row */
+const fromAndTo = (row) => [versionLink(row.from), ' to ', versionLink(row.to)];
 /** @param {Row} row */
 const incident = (row) => ['the incident ', subjectLink(row.subject)];
 /** @param {Row} row */
@@ -97,15 +106,11 @@ const SENTENCES = {
   ],
   'alias.set': ['pointed', 'point', (row) => [alias(row), ' at ', nameOf(row.payload.version)]],
   'alias.removed': ['removed', 'remove', alias],
-  'deployment.started': ['started', 'start', (row) => ['a rollout of ', atEndpoint(row)]],
-  'deployment.activated': ['activated', 'activate', atEndpoint],
-  'deployment.failed': ['reported', 'report', (row) => ['a failed rollout of ', atEndpoint(row)]],
-  'deployment.retired': ['stopped serving', 'stop serving', atEndpoint],
-  'deployment.rolled_back': [
-    'rolled back',
-    'roll back',
-    (row) => [subjectLink(row.subject), ' from ', versionLink(row.from), ' to ', versionLink(row.to), cause(row)],
-  ],
+  'deployment.started': ['started', 'start', (row) => ['a rollout of ', it(row), atEndpoint(row)]],
+  'deployment.activated': ['activated', 'activate', deployment('a deployment', it)],
+  'deployment.failed': ['reported', 'report', deployment('a failed deployment', it)],
+  'deployment.retired': ['retired', 'retire', deployment('a deployment', it)],
+  'deployment.rolled_back': ['rolled back', 'roll back', deployment('a deployment', fromAndTo)],
   'incident.opened': [
     'opened',
     'open',

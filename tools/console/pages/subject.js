@@ -8,6 +8,8 @@ import { hasUsers, impactCards } from './impact.js';
 import { incidentPage } from './incident.js';
 import { abridgedNote, readAbridged } from './long-history.js';
 import { openIncidentsOf } from './open-incidents.js';
+import { monitoringCard } from './monitoring.js';
+import { periodsCard } from './periods.js';
 import { personSummary } from './person.js';
 import { recipeSummary } from './recipe.js';
 import { recordList } from '../ui/records.js';
@@ -86,6 +88,7 @@ export async function subjectPage(address) {
     header,
     incidents,
     cards,
+    subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     hasUsers(subject) && isRegistered(rows) && impactCards(subject),
     card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),
   ];

@@ -13,6 +13,7 @@ import { evaluationSection } from './metrics.js';
 import { personLink } from '../ui/names.js';
 import { packButton } from './pack.js';
 import { deferred } from '../ui/paging.js';
+import { periodsCard } from './periods.js';
 import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
@@ -164,7 +165,7 @@ export async function versionPage(subject) {
     withSidebar(
       [
         [stateCard(states), setbackCards(setbacks), evidenceCard(version), modelCard(version)],
-        [impactCards(subject), historyCard(version)],
+        [periodsCard({ version: subject }), impactCards(subject), historyCard(version)],
       ],
       [
         card({ title: 'Artifact', id: 'artifact' }, fields([['Registered by', registration(version)], ...facts])),

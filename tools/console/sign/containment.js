@@ -2,6 +2,7 @@
 // that has no field for the incident names the incident's opening as its cause.
 import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { askJson, newestFirst } from '../api.js';
+import { deployedAs } from '../ui/deployments.js';
 import { equal, hex } from '../verify/bytes.js';
 import { incidentBox } from './incident-box.js';
 import { finding } from './intents.js';
@@ -50,16 +51,6 @@ function quarantineData(subject, incident) {
     };
     return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
   });
-}
-
-/**
- * The version as which an artifact was last deployed at an endpoint.
- * @param {string} subject @param {string} root @returns {Promise<string | undefined>}
- */
-export async function deployedAs(subject, root) {
-  for await (const { allowed, payload } of newestFirst({ subject, type: 'deployment.started', root, limit: 10 }))
-    if (allowed && payload.manifest_root === root) return payload.version;
-  return undefined;
 }
 
 /**

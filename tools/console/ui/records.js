@@ -1,4 +1,5 @@
 // Lists of records, and lists that go on.
+import { versionsView } from './deployments.js';
 import { h, tableOf } from './dom.js';
 import { personLink, subjectAddress, subjectLink } from './names.js';
 import { mark } from '../receipts.js';
@@ -39,9 +40,14 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
   return [text, allowed === false && [text && ' ', h.span({ class: 'no' }, `denied: ${why}`)]];
 }
 
+function versionsLine(row) {
+  const versions = versionsView(row);
+  return versions && h.div(versions);
+}
+
 export { subjectAddress };
 
-// All that a row shows is compared with the record.
+// The row's event, verdict and time are compared with the record.
 export const rowMark = ({ index, event, leaf, allowed, time }) => mark({ index }, { event, leaf, allowed, time });
 
 const line = (row) =>
@@ -49,7 +55,7 @@ const line = (row) =>
     { class: row.allowed === false ? 'denied' : null },
     h.td({ class: 'when' }, h.a({ class: 'plain quiet', href: `#/record/${row.index}` }, moment(row.time))),
     h.td(capitalised(word(row.type)), ' ', row.subject && subjectLink(row.subject)),
-    h.td(detail(row), undoneNote(row)),
+    h.td(versionsLine(row), detail(row), undoneNote(row)),
     h.td(row.event && personLink(row.actor)),
     h.td({ class: 'proof' }, rowMark(row)),
   );

@@ -1,0 +1,115 @@
+// The service periods of a model, a version or an endpoint, as a table whose rows share a timeline. The server derives
+// them (GET /v1/service-periods); the browser verifies the records that began and ended each one.
+import { askRoute } from '../api.js';
+import { mark } from '../receipts.js';
+import { growingList } from '../ui/growing.js';
+import { unverifiedNote } from '../ui/mirrored.js';
+import { rootLink, subjectLink } from '../ui/names.js';
+import { badge, capitalised, card, dataTable, h } from '../ui/ui.js';
+import { moment } from '../ui/words.js';
+
+/** @typedef {any} Period An item of that route. */
+/** @typedef {{model?: string, version?: string, endpoint?: string}} Scope */
+/** @typedef {{start: number, end: number}} Interval In milliseconds. */
+
+const PAGE = 10;
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+/** @param {Period} period */
+function servedName({ version, version_inferred: inferred, manifest_root: root }) {
+  if (!version) return ['The artifact ', rootLink(root)];
+  return [inferred && 'The artifact of ', subjectLink(version)];
+}
+
+/** @param {Period} period @param {number} index @param {string} time @param {object} said What else it must say. */
+const recordedAt = ({ endpoint }, index, time, said) => [
+  h.span({ class: 'when' }, moment(time)),
+  ' ',
+  mark({ index }, { subject: endpoint, allowed: true, time: Date.parse(time), ...said }),
+];
+
+/** @param {Period} period */
+function fromCell(period) {
+  const restored = period.began === 'restored';
+  const payload = { [restored ? 'to_root' : 'manifest_root']: period.manifest_root };
+  return [
+    recordedAt(period, period.from_index, period.from, { payload }),
+    restored && h.div({ class: 'note' }, 'Restored by a rollback'),
+  ];
+}
+
+/** @param {Period} period */
+function untilCell(period) {
+  if (!period.ended) return badge('info', 'Still live', { icon: 'clock' });
+  const payload = period.ended === 'rolled_back' ? { from_root: period.manifest_root } : {};
+  const why = capitalised(period.why.replaceAll('/', ' ')); // the console writes scorer/2 as "scorer 2"
+  return [recordedAt(period, period.until_index, period.until, { payload }), h.div({ class: 'note why' }, why)];
+}
+
+/** A live period is not green, because it may not be allowed to run. @param {Period} period */
+function toneOf({ ended }) {
+  if (!ended) return 'info';
+  return ended === 'rolled_back' ? 'danger' : 'neutral';
+}
+
+/** It repeats the row's text, and is therefore hidden from screen readers. @param {Period} period @param {Interval} axis */
+function bar(period, { start, end }) {
+  const share = (/** @type {string} */ time) =>
+    Math.min(1, Math.max(0, (Date.parse(time) - start) / (end - start || 1)));
+  const [left, right] = [share(period.from), period.until ? share(period.until) : 1];
+  const span = h.span({ class: toneOf(period) });
+  span.style.left = `${100 * left}%`;
+  span.style.width = `${100 * (right - left)}%`;
+  return h.div({ class: 'period-bar', 'aria-hidden': 'true' }, span);
+}
+
+/** @param {Period[]} periods @param {Scope} scope @param {Interval} axis */
+function periodTable(periods, scope, axis) {
+  /** @param {Period} period */
+  const place = ({ endpoint, environment }) =>
+    h.div({ class: 'note' }, 'at ', subjectLink(endpoint), ` in ${environment}`);
+  const rows = periods.map((period) => [
+    [servedName(period), !scope.endpoint && place(period)],
+    fromCell(period),
+    untilCell(period),
+    bar(period, axis),
+  ]);
+  return [
+    dataTable(['Version', 'From (UTC)', 'Until (UTC)', 'Timeline'], rows),
+    h.div({ class: 'time-axis note', 'aria-hidden': 'true' }, moment(axis.start), moment(axis.end)),
+  ];
+}
+
+/** @param {Scope} scope @param {string} day A date such as 2026-03-01, or "" for all periods. */
+function periodList(scope, day) {
+  const end = day ? Date.parse(day) + DAY_MS : Infinity;
+  const interval = day ? { from: day, to: new Date(end).toISOString() } : {};
+
+  /** @param {import('../ui/growing.js').Page} all */
+  function view({ items, time = '' }) {
+    const now = Date.parse(time);
+    if (Date.parse(day) > now) return h.p({ class: 'quiet' }, `${day} is in the future.`);
+    if (items.length === 0) return h.p({ class: 'quiet' }, `No service period is recorded${day && ` for ${day}`}.`);
+    return periodTable(items, scope, { start: Date.parse(day || items.at(-1).from), end: Math.min(now, end) });
+  }
+  return growingList('The service periods', {
+    load: (cursor) => askRoute('service-periods', { ...scope, ...interval, limit: PAGE, cursor }),
+    view,
+    more: 'Show earlier periods',
+  });
+}
+
+/** @param {Scope} scope */
+export function periodsCard(scope) {
+  const results = h.div(periodList(scope, ''));
+  const day = h.input({ type: 'date', name: 'day', min: '1970-01-01', max: '9998-12-31' });
+  day.addEventListener('change', () => results.replaceChildren(periodList(scope, day.validity.valid ? day.value : '')));
+  return card(
+    { title: 'Service periods', id: 'periods', aside: h.label({ class: 'row note' }, 'Live on', day) },
+    results,
+    unverifiedNote(
+      'The server derived these periods from what deployers recorded. They do not say whether a version was allowed ',
+      ['to run; ', h.code('tally report live --periods'), ' does.'],
+    ),
+  );
+}
