@@ -428,11 +428,12 @@ static void print_page(struct output *output, const struct review_request *reque
 {
     const bool has_documents = request->documents != NULL;
     const bool has_table = request->metrics.count > 0;
+    const bool is_requested = !hash_is_zero(&request->heading.act.event);
 
     print_heading(output, &request->heading);
     print_warnings(output, request);
     if (request->last_approval != NULL) print_renewal(output, request);
-    if (has_documents) print_purpose(output, request);
+    if (has_documents && is_requested) print_purpose(output, request);
     if (!review_is_unchanged(request)) print_comparison(output, request);
 
     if (has_documents) print_card(output, request);
