@@ -115,6 +115,7 @@ START_TEST(sentences_name_the_versions)
     cli_fleet_deploy("a/1", "");
     cli_fleet_deploy("c/1", "");
     DO("deploy rollback --endpoint=e --cause=health --to=a/2"); /* it had no rollout */
+    cli_must_print("restored   model/a/version/2 at endpoint/e");
     cli_fleet_export();
     (void)rows_of("bundle --version=a/1");
     cli_must_print("c/1 went live and replaced a/1");

@@ -345,6 +345,29 @@ static void fill_next(struct workflow_run *run)
     }
 }
 
+/* A rollback names only an artifact, so this reads the version that the rules restored. The
+ * event is recorded by now, and a failure only omits the line. */
+static void print_restored(struct cli *cli, const struct workflow_run *run, uint64_t index)
+{
+    enum { WAIT_MS = 2000 };
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+    const struct client_terms terms = cluster_terms(run->cluster);
+    struct pages pages = {.cluster = run->cluster};
+
+    if (run->row->type != EVENT_DEPLOYMENT_ROLLED_BACK || cli_flag(cli, "json")) return;
+    cluster_set_terms(run->cluster, (struct client_terms){WAIT_MS, terms.fresh});
+    while (pages_serving(&pages, query)) {
+        for (size_t i = 0; i < pages.serving->items_count; i++) {
+            const struct tally_serving *item = &pages.serving->items[i];
+
+            if (item->index == index)
+                cli_line(cli, "restored", "%s at %s", item->version, item->subject);
+        }
+    }
+    cluster_set_terms(run->cluster, terms);
+}
+
 static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
 {
     struct submit *submit = &made->submit;
@@ -360,7 +383,9 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
     submit->extra =
         cli_keep(cli, json_pack("{s:s, s:s}", "event", type, "subject", run->subject));
     submit->next = run->next;
-    return submit_send(submit);
+    err = submit_send(submit);
+    if (err == TALLY_OK && submit->index != 0) print_restored(cli, run, submit->index);
+    return err;
 }
 
 /* Will this command neither print a draft nor wait for an absent signer? */
