@@ -3,9 +3,12 @@
  *
  * The word "proven" stands only for the periods. What the section adds to a period comes from
  * the other records of the pack, which are a selection. */
+#include <string.h>
+
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
+#include "governance/state/subject.h"
 
 enum {
     OTHERS_MAX = 10,  /* periods of other versions at an endpoint; with more, none is listed */
@@ -161,6 +164,21 @@ static const struct page_event *ending_of(const struct page *page,
     return page_record(page, period->recorded->until.index);
 }
 
+/* As page_artifact(), but a narrow column can break the name before "version/". */
+static void put_name(struct page *page, const struct pack_artifact *artifact)
+{
+    const char *version = page_version_of(page, artifact);
+
+    if (version == NULL || event_subject_kind(version, NULL) != SUBJECT_VERSION) {
+        page_artifact(page, artifact);
+        return;
+    }
+    const char *model = SUBJECT_TOP(version);
+
+    html_between(page->to, artifact->is_stated ? "" : "the files of ", model, "/<wbr>");
+    html_word(page->to, version + strlen(model) + 1);
+}
+
 static void put_moment(struct page *page, struct service_record record)
 {
     page_put(page, "<time>%s</time>", PAGE_TIME(record.time_ms));
@@ -187,7 +205,7 @@ static void put_until(struct page *page, const struct pack_period *period)
 static void put_cause(struct page *page, const struct pack_period *period)
 {
     static const char *const causes[] = {
-        [SERVICE_REPLACED] = "replaced by {@named}",
+        [SERVICE_REPLACED] = "replaced by ",
         [SERVICE_REDEPLOYED] = "continued as a new period",
         [SERVICE_ROLLED_BACK] = "rolled back (cause: {cause})",
         [SERVICE_RETIRED] = "taken out of service",
@@ -199,6 +217,8 @@ static void put_cause(struct page *page, const struct pack_period *period)
         page_phrase(page, ending->item, causes[period->recorded->end]);
     else
         page_put(page, "%s", period->is_proven ? "not ended" : "not shown by this pack");
+    if (ending != NULL && period->recorded->end == SERVICE_REPLACED)
+        put_name(page, &page->pack->service->changes[ending - page->events].named);
 }
 
 static void put_ending(struct page *page, const struct page_event *ending)
@@ -242,7 +262,7 @@ static void put_period(struct section *section, const struct pack_endpoint *endp
     struct page *page = section->page;
 
     page_put(page, "<tbody%s>\n<tr><th scope=row>", period->is_asked ? "" : " class=other");
-    page_artifact(page, &period->artifact);
+    put_name(page, &period->artifact);
     if (period->recorded->start == SERVICE_RESTORED)
         page_put(page, " <p class=details>restored by a rollback</p>");
     page_put(page, "</th>\n<td data-label=From>");
