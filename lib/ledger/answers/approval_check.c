@@ -354,7 +354,12 @@ static enum tally_err judge_votes(struct approval_check *checker,
             *ret_voted = true;
         if (given[i].lapse == POLICY_LAPSE_EVIDENCE && !view_evidence_stands(checker->facts))
             approval->stuck = evidence_fallen;
-        if (counts_for_a_clause(checker, &given[i], &clause) || clause == NULL) continue;
+        if (counts_for_a_clause(checker, &given[i], &clause)) continue;
+        if (clause == NULL) {
+            if (votes_has_lapsed(&checker->facts->view.view, &given[i]))
+                votes[i].lost = "the vote has lapsed";
+            continue;
+        }
         (void)policy_text_approval(clause, &checker->facts->view.view, &given[i], text);
         votes[i].lost = arena_strdup(checker->govern.entries.arena, text);
         if (votes[i].lost == NULL) err = TALLY_E_NO_MEMORY;

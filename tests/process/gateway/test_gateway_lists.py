@@ -136,6 +136,8 @@ def items_have_their_state(api: Api) -> None:
     [open_request] = api.all("requests?state=open")
     check([(one["by"], one["counts"]) for one in open_request["approvals"]] == [("principal/bob", True)], open_request)
     check(open_request["event"] in json.dumps(api.get("pending")), "`pending` lacks the open request")
+    [promoted] = api.all("requests?model=scorer&state=promoted")
+    check([one["counts"] for one in promoted["approvals"]] == [True], promoted)
 
 
 def answers_agree_with_check(api: Api) -> None:

@@ -181,7 +181,12 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
     return err;
 }
 
-/* Does the promotion list the vote in record `index`, and does the policy accept it? A vote that no clause asks for must still not have lapsed. */
+bool votes_has_lapsed(const struct policy_view *view, const struct policy_approval *vote)
+{
+    return vote->stale || !view->persons[vote->person].active;
+}
+
+/* Does the promotion list the vote in record `index`, and does the policy accept it? */
 static bool is_counted(const struct facts *facts, uint64_t index)
 {
     const struct policy *policy = facts->facts.governed.policy;
@@ -195,8 +200,7 @@ static bool is_counted(const struct facts *facts, uint64_t index)
         const struct policy_approval *vote = &view->approvals[first + i];
 
         if (facts->approvals[i].index != index) continue;
-        if (vote->stale || !view->persons[vote->person].active) return false;
-        return policy_vote_counts(policy, view, vote);
+        return !votes_has_lapsed(view, vote) && policy_vote_counts(policy, view, vote);
     }
     return false;
 }

@@ -72,6 +72,8 @@ TALLY_NODISCARD enum tally_err votes_roles_kept(struct view_maker *maker,
 TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
                                           const struct approval *approval, uint8_t position,
                                           bool *ret_kept);
+/* Has this vote of the view lapsed, even if no clause asks for it? */
+bool votes_has_lapsed(const struct policy_view *view, const struct policy_approval *vote);
 /* An allowed stage.transitioned that names a request: set facts->request.counted. */
 TALLY_NODISCARD enum tally_err votes_mark_counted(struct facts *facts);
 
