@@ -8,6 +8,7 @@
 
 #include "crypto/hash.h"
 #include "governance/eligibility/eligibility.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/state/duty.h"
 #include "governance/state/recipe.h"
 #include "governance/state/subject.h"
@@ -25,6 +26,24 @@ bool deadline_is_set_by(enum event_type type)
     return false;
 }
 
+/* An approval from below feature level 7 does not store the lifetime that it gains when its policy turns out to be forged. */
+static enum tally_err apply_honest_lifetime(const struct entries *entries,
+                                            const struct eligibility_question *question,
+                                            struct terms *terms)
+{
+    struct inquiry inquiry;
+    struct verdict verdict;
+
+    if (terms->of_level_7) return TALLY_OK;
+    enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
+
+    if (err != TALLY_OK || !inquiry_at_level_7(&inquiry)) return err;
+    if (inquiry.compromises.from == 0) return TALLY_OK;
+    err = verdict_find(&inquiry, question->version, question->environment, &verdict);
+    if (err == TALLY_OK) terms->expires_ms = verdict.terms.expires_ms;
+    return err;
+}
+
 /* The eligibility answer knows whether the expiry or a grace period ends the approval first. */
 static enum tally_err find_approval(const struct entries *entries, const struct event *event,
                                     uint64_t index, uint64_t now_ms, struct deadline *deadline)
@@ -37,6 +56,8 @@ static enum tally_err find_approval(const struct entries *entries, const struct 
     struct terms terms;
     enum tally_err err = terms_get(entries, event->subject, question.environment, &terms);
 
+    if (err == TALLY_OK && terms.changed_index == index)
+        err = apply_honest_lifetime(entries, &question, &terms);
     if (err != TALLY_OK) return err;
     *deadline = deadline_at(DEADLINE_NONE, terms.expires_ms, terms.changed_index != index);
     if (deadline->over) return TALLY_OK;

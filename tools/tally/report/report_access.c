@@ -5,6 +5,7 @@
 #include "base/text/out_values.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
+#include "governance/state/people.h"
 #include "ledger/views/delegations.h"
 #include "report/report.h"
 
@@ -333,6 +334,25 @@ static enum tally_err note_compromise(struct report *report, struct span *span)
     return err;
 }
 
+/* A suspension stays in force while the principal's newest reinstatement depends on a compromised key. */
+static enum tally_err note_void_reinstatement(struct report *report, struct span *span)
+{
+    struct principal principal;
+    bool compromised = false, found = false;
+
+    if (span->holding.what != HELD_SUSPENSION || !span->until.index.present) return TALLY_OK;
+    const uint64_t index = span->until.index.value;
+    enum tally_err err =
+        replay_compromised(report->replay, index, &compromised, &report->refusal);
+
+    if (err != TALLY_OK || !compromised) return err;
+    span->note = "its reinstatement depends on a compromised key";
+    err = principal_get(report_entries(report), span->holding.principal, &found, &principal);
+    if (err == TALLY_OK && found && principal.reinstated_index == index)
+        span->until = (struct bound){.actor = NULL};
+    return err;
+}
+
 /* Marks the spans that do not count: lapsed delegations, and whatever depends on a compromised
  * key until it is confirmed. */
 static enum tally_err access_state(struct report *report)
@@ -343,6 +363,7 @@ static enum tally_err access_state(struct report *report)
     for (struct span *span = access->first; span != NULL && err == TALLY_OK;
          span = span->next) {
         if (span->holding.what == HELD_DELEGATION) err = note_lapse(report, span);
+        if (err == TALLY_OK) err = note_void_reinstatement(report, span);
         if (err == TALLY_OK) err = note_compromise(report, span);
     }
     return err;

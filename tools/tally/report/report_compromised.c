@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/state/auth_chain.h"
 #include "governance/state/governance.h"
 #include "governance/state/people.h"
@@ -20,6 +21,7 @@ enum cause {
     CAUSE_REVOCATION,
     CAUSE_KEY,
     CAUSE_POLICY,
+    CAUSE_RESULT,
     CAUSE_UNJUDGED
 };
 static const char *const cause_words[] = {
@@ -27,6 +29,7 @@ static const char *const cause_words[] = {
     [CAUSE_REVOCATION] = "the revocation",
     [CAUSE_KEY] = "rests on what a stolen key signed",
     [CAUSE_POLICY] = "allowed only by a forged policy",
+    [CAUSE_RESULT] = "relies on a result that depends on a compromised key",
     [CAUSE_UNJUDGED] = "recorded under a forged policy; review it",
 };
 
@@ -47,7 +50,7 @@ static const struct row_column columns[] = {
 static const struct row_layout layout = {ROW_LAYOUT(struct compromised_row, columns),
                                          .head_count = EVENT_ROW_HEAD_COUNT};
 
-struct compromises {
+struct affected {
     struct compromised *keys;
     uint32_t count;
     const struct compromised *current; /* the key whose rows are being added */
@@ -77,7 +80,7 @@ static void compromised_needs(struct report *report, struct needs *needs)
 
 static enum tally_err compromised(struct report *report, const struct replay_item *item)
 {
-    struct compromises *all = report->state;
+    struct affected *all = report->state;
     const struct event *event = &item->event;
 
     if (item->record.kind != RECORD_EVENT) return TALLY_OK;
@@ -135,7 +138,7 @@ static enum tally_err check_condition(const struct entries *entries, uint64_t in
 static enum tally_err check_unjudged(struct report *report, const struct replay_item *item,
                                      bool *ret_unjudged, struct tally_diag *diag)
 {
-    const struct compromises *all = report->state;
+    const struct affected *all = report->state;
     const struct entries *entries = replay_entries(report->replay, diag);
     const uint64_t policy = item->record.event.decision.policy_version;
     struct auth_chain chain;
@@ -154,9 +157,33 @@ static enum tally_err check_unjudged(struct report *report, const struct replay_
     return replay_compromised(report->replay, note.index, ret_unjudged, diag);
 }
 
+/* A compromise can end an approval whose own record does not depend on the key. Sets `cause` if the record is such an approval, and is still the newest one. */
+static enum tally_err check_approval(struct report *report, const struct replay_item *item,
+                                     uint8_t *cause)
+{
+    const struct event *event = &item->event;
+    struct inquiry inquiry;
+    struct verdict verdict;
+    bool is_compromised = false;
+
+    if (!report_allowed(item) || event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
+    enum tally_err err = inquiry_open(report_entries(report), report_now(report), &inquiry);
+
+    if (err != TALLY_OK || inquiry.governance.level < LEVEL_ELIGIBILITY) return err;
+    if (item->record.index < inquiry.compromises.from) return TALLY_OK;
+    err = verdict_find(&inquiry, event->subject, text_bytes(event->environment), &verdict);
+    if (err != TALLY_OK || verdict.stage.index != item->record.index) return err;
+    if (verdict.lost_ground != NULL)
+        err = compromise_check_record(inquiry.entries, &inquiry.compromises,
+                                      verdict.lost_ground->index, &is_compromised);
+    if (is_compromised) *cause = CAUSE_RESULT;
+    if ((verdict.reasons & REASON(KEY_COMPROMISED)) != 0) *cause = CAUSE_POLICY;
+    return err;
+}
+
 static enum tally_err find_compromise(struct report *report, const struct replay_item *item)
 {
-    const struct compromises *all = report->state;
+    const struct affected *all = report->state;
     const uint64_t index = item->record.index;
     struct tally_diag diag;
     bool depends = false, by_policy = false;
@@ -174,6 +201,7 @@ static enum tally_err find_compromise(struct report *report, const struct replay
     } else {
         err = check_unjudged(report, item, &by_policy, &diag);
         all->causes[index] = by_policy ? CAUSE_UNJUDGED : CAUSE_NONE;
+        if (err == TALLY_OK) err = check_approval(report, item, &all->causes[index]);
     }
     return err;
 }
@@ -182,7 +210,7 @@ static enum tally_err find_compromise(struct report *report, const struct replay
  * compromised. */
 static enum tally_err find_compromises(struct report *report)
 {
-    struct compromises *all = report->state;
+    struct affected *all = report->state;
 
     all->causes = arena_zalloc(report->arena, all->size + 1, 1);
     if (all->causes == NULL) return TALLY_E_NO_MEMORY;
@@ -198,7 +226,7 @@ static bool signed_by(const struct record *record, const struct tally_hash *key_
 
 static enum tally_err add_in_window(struct report *report, const struct replay_item *item)
 {
-    const struct compromises *all = report->state;
+    const struct affected *all = report->state;
     const struct compromised *compromised = all->current;
     const uint64_t index = item->record.index;
     const bool revocation = index == compromised->revoked;
@@ -217,7 +245,7 @@ static enum tally_err add_in_window(struct report *report, const struct replay_i
 /* Add an event that depends on a compromised key but was not signed by one. */
 static enum tally_err add_dependent(struct report *report, const struct replay_item *item)
 {
-    const struct compromises *all = report->state;
+    const struct affected *all = report->state;
     const enum cause cause = all->causes[item->record.index];
 
     if (cause == CAUSE_NONE) return TALLY_OK;
@@ -230,7 +258,7 @@ static enum tally_err add_dependent(struct report *report, const struct replay_i
  * them. */
 static enum tally_err compromised_end(struct report *report)
 {
-    struct compromises *all = report->state;
+    struct affected *all = report->state;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
@@ -242,7 +270,7 @@ static enum tally_err compromised_end(struct report *report)
 
 const struct report_kind report_compromised = {.command = "report compromised",
                                                .layout = &layout,
-                                               .state_size = sizeof(struct compromises),
+                                               .state_size = sizeof(struct affected),
                                                .needs = compromised_needs,
                                                .record = compromised,
                                                .state = find_compromises,

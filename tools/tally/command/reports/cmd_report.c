@@ -558,9 +558,11 @@ REPORT(command_report_overdue, "overdue", overdue_options,
        "days before until 14 days after its expiry, and an approved recipe for 14 days after "
        "its expiry.",
        " --max-age=30d");
-REPORT(command_report_breakglass, "breakglass", breakglass_options,
-       "list every emergency, the actions taken and whether it was reviewed in time",
-       "Prints one row for each breakglass.opened event in the interval, including what "
-       "happened after the interval ended. The 'done' column lists the actions that bypassed "
-       "the policy, as record:event:subject." INTERVAL,
-       "");
+REPORT(
+    command_report_breakglass, "breakglass", breakglass_options,
+    "list every emergency, the actions taken and whether it was reviewed in time",
+    "Prints one row for each breakglass.opened event in the interval, including what "
+    "happened after the interval ended. The 'done' column lists the responder's actions "
+    "that named the open emergency and are of a kind that it allows, as record:event:subject. "
+    "'tally policy explain --index' tells whether such an action bypassed the policy." INTERVAL,
+    "");

@@ -173,7 +173,8 @@ static const struct api_field parameters[] = {
 READ_ROUTE(route_impact, get_impact, "/v1/impact", "getImpact",
            "List the versions that use an input",
            "The list has every other version whose answer a finding against the subject can "
-           "change. The serving versions come first, and each group is ordered newest first.",
+           "change through its inputs, which do not include test data. The serving versions "
+           "come first, and each group is ordered newest first.",
            ROUTE_PARAMETERS(parameters), .response = &impact_schema,
            ROUTE_ERRORS({404, .text = "The subject is not registered."},
                         {409, .text = "A recovery dropped records that the cursor covers."}));
