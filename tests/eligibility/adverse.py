@@ -34,9 +34,7 @@ class Adverse(CandidateLists):
             step = promotion.step
             if promotion.level < 6 or not step.target or step.environment != rejection.step.environment:
                 continue
-            request, rejecter = self.records[step.target], rejection.step.by[0]
-            votes = [each for each in self.all("approve") if self.records[each.step.target] is request]
-            vote = next((each for each in votes[::-1] if each.step.by[0] == rejecter), None)
+            vote = next((each for each in self.stored_votes[step.id] if each.step.by[0] == rejection.step.by[0]), None)
             if vote and vote.step.id > rejection.step.id and self.trusted(vote):
                 if promotion.subject and are_twins(promotion.subject, rejection.subject):
                     return True

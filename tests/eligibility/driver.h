@@ -16,6 +16,7 @@
  *   try STEP NAME,... JSON         as `dry`, but reply "refused" if no node would record it
  *   effects STEP NAME,... JSON     the same, but list the immediate effects as `status` does
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
+ *   approvers Q                    the approvers in the answer, each followed by a space
  *   entries Q                      the number of entries in the status proof for a question
  *   results VERSION                the steps of the results in its list, in any order
  *   lineage SUBJECT                its inputs, licences, tier, class and open findings

@@ -84,7 +84,30 @@ class Generator(ApplicationRegistrations):
                     (self.wait, self.change_approver, self.rotate_key, self.retract, lambda: self.late_result(version))
                 )()
         listed = tuple(filter(None, votes))
-        return bool(self.do("promote", version.name, environment=environment, target=request, listed=listed))
+        if listed and self.model.level > 5 and self.chance(0.08):
+            self.interrupt_voter(self.model.records[self.pick(listed)].step)
+        if self.do("promote", version.name, environment=environment, target=request, listed=listed):
+            return True
+        return self.model.level > 5 and self.replace_lapsed_votes(self.session.history.steps[-1])
+
+    def interrupt_voter(self, vote: Step) -> None:
+        """A suspension ends the vote, and the reinstatement does not restore it."""
+        voter = "principal/" + vote.by[0]
+        if suspension := self.do("principal suspend", voter):
+            self.do("principal reinstate", voter, target=suspension)
+
+    def replace_lapsed_votes(self, denied: Step) -> bool:
+        """If a promotion has lost a vote, let the other approvers vote. Mostly list the lost vote again."""
+        if denied.command != "promote":
+            return False
+        voted = {self.model.records[each].step.by[0]: each for each in denied.listed}
+        counting = self.model.voters(denied)
+        if counting == voted.keys():
+            return False
+        do = partial(self.do, subject=denied.subject, environment=denied.environment, target=denied.target)
+        votes = [vote for person, vote in voted.items() if person in counting or self.chance(0.7)]
+        votes += [do("approve", by=(person,)) for person in ("val", "vic", "viv") if person not in voted]
+        return bool(do("promote", listed=tuple(filter(None, votes))))
 
     def late_result(self, version: Subject) -> None:
         self.evaluate(version, TESTS[0], self.pick(("passed", "passed", "inconclusive", "failed")))

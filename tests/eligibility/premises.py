@@ -7,6 +7,7 @@ these.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from evidence import is_about, is_alike, is_for, is_under, suite_of
@@ -59,6 +60,8 @@ class Premises(Retractions):
             self.reviewed[step.id] = self.tier(self.lineage.subjects[step.subject]), self.facts(step)
         if self.level > 5 and step.command == "promote":
             self.note_circumstances(step)
+            if step.target:
+                self.stored_votes[step.id] = self.votes_to_store(step)
         super().apply(step)
         self.by_recipe = False
 
@@ -75,6 +78,22 @@ class Premises(Retractions):
             if tier < self.tier(self.lineage.subjects[vote.subject]) or facts != self.facts(vote):
                 return True
         return super().is_outdated(vote)
+
+    def has_counted(self, vote: Record, promotion: Step) -> bool:
+        """A promotion that lists an older vote of the same person stands for the newest one."""
+        voter = vote.step.by[0]
+        listed = {self.records[each].step.by[0] for each in promotion.listed}
+        if not self.reach("promotion lists the vote", voter in listed):
+            return False
+        if self.is_production(promotion.environment):
+            return self.reach("listed vote counted", bool(self.voters(replace(promotion, listed=(vote.step.id,)))))
+        return not (self.has_lost_key(vote) or self.is_outdated(vote.step) or self.is_suspended(voter))
+
+    def votes_to_store(self, promotion: Step) -> list[Record]:
+        """Return each person's newest vote. From level 7 on, it must have counted."""
+        request = self.records[promotion.target]
+        newest = {each.step.by[0]: each for each in self.all("approve") if self.records[each.step.target] is request}
+        return [each for each in newest.values() if self.level < 7 or self.has_counted(each, promotion)]
 
     def consenting(self, step: Step) -> set[str]:
         if step.other:

@@ -21,6 +21,7 @@ from properties_judgement import has_failure, judgement
 from properties_ledger import LEVEL, Trial, Violation
 from properties_limits import limits
 from properties_premises import premises
+from properties_reports import has_past, past, reports
 from properties_results import form, order, packaging
 from properties_retraction import is_local_registration, persistence, reversal
 from properties_surfaces import agreement, disclosure
@@ -56,6 +57,8 @@ PROPERTIES = {
     "Hosting": Property(hosting, is_local_base, 0.7),
     "Agreement": Property(agreement, lambda trace, position: trace[position].answers, 0.08),
     "Inventory": Property(inventory, lambda trace, position: trace[position].answers, 0.06),
+    "Reports": Property(reports, lambda trace, position: position >= len(trace) - TRIES, 0.05),
+    "Past": Property(past, has_past, 0.07),
     "Impact": Property(impact, lambda trace, position: position >= len(trace) - TRIES, 0.06),
     "Reversal": Property(reversal, is_local_registration, 0.15),
     "Persistence": Property(persistence, lambda trace, position: position >= len(trace) - TRIES, 0.15),

@@ -37,7 +37,7 @@ def compare_overdue(trial: Trial, use: Json, overdue: list[Json]) -> Iterator[st
     """A suite that is overdue for another cause than its age has no pass."""
     for row in overdue:
         same = (row["subject"], row["environment"]) == (use["version"], use["environment"])
-        if not same or not row["suite"] or row["note"] == "the newest evaluation is too old":
+        if not same or not row["suite"] or row["limit"]:
             continue
         if shown_as(use, row["suite"]) <= set(GOOD):
             raise trial.violation("the inventory shows an overdue suite as passed", f"{row}\n  {use}")

@@ -1,14 +1,17 @@
-"""Votes: every interface agrees with the rules on whether a vote still counts."""
+"""Votes: every interface agrees with the rules on whether a vote still counts, and on who approved."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from random import Random
 
+import events
+from commands import short
 from generator_registrations import ADMINS
 from history import Step
 from properties_ledger import Trial
-from properties_surfaces import Json, run
+from properties_surfaces import Json, report, run
 from session import Played
 
 SETBACKS = (
@@ -69,6 +72,45 @@ def compare(trial: Trial, given: dict[int, Step]) -> bool:
     return len(counting) < len(given)
 
 
+def approvers_shown(trial: Trial, promotion: Step) -> Iterator[tuple[str, list[str]]]:
+    """Yield each interface with the approvers that it names."""
+    version, environment = promotion.subject, promotion.environment
+    root, name = events.digest(trial.subjects[version].root), short(version)
+    answer = run(trial, f"tally check --cluster=unused --root={root} --version={name} --environment={environment}")
+    yield "check", answer["approvers"]
+    for use in (use for row in report(trial, "inventory") for use in row["uses"]):
+        if (use["checked_version"], use["environment"]) == (version, environment):
+            yield "inventory", use["approvers"]
+
+
+def compare_approvers(trial: Trial, given: dict[int, Step], vote: Step, commands: tuple[str, ...]) -> None:
+    """Let others replace a vote after its setback. The approvers are those whose votes were shown as counting."""
+    promotion, voted = trial.at.step, {each.by[0] for each in given.values()}
+    others = [
+        trial.new_step("approve", (each,), vote.subject, environment=vote.environment, target=vote.target)
+        for each in ("val", "vic", "viv")
+        if each not in voted
+    ]
+
+    def prepare() -> tuple[int, ...]:
+        trial.notes.clear()
+        trial.open(trial.before, signed=True)
+        record_setback(trial, vote, commands)
+        return (*given, *(each.id for each in others if trial.decide("event", each, trial.at) == "allowed"))
+
+    prepare()
+    trial.driver.send("export")
+    shown = listed_request(trial, "http GET /v1/pending", promotion)
+    if not shown or trial.decide("event", replace(promotion, listed=prepare()), trial.at) != "allowed":
+        return
+    expected = ["principal/" + voter for voter, lost in shown["lost"].items() if not lost or trial.at.level < 7]
+    trial.driver.send("export")
+    for surface, approvers in approvers_shown(trial, promotion):
+        if approvers != expected:
+            raise trial.violation(f"the {surface} names other approvers", f"{approvers}\n  {shown}")
+    trial.count("approvers")
+
+
 def votes(trial: Trial) -> bool | None:
     """Put each setback of one voter before a promotion that was allowed."""
     promotion = trial.at.step
@@ -83,4 +125,5 @@ def votes(trial: Trial) -> bool | None:
         record_setback(trial, vote, commands)
         trial.driver.send("export")
         lost |= compare(trial, given)
+    compare_approvers(trial, given, vote, Random(promotion.id).choice(SETBACKS[:-1]))
     return lost

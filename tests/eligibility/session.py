@@ -231,10 +231,24 @@ class Session:
                 self.check_classes(step)
         if step.command == "promote":
             root = model.lineage.subjects[step.subject].root
-            self.watched[Question(root, step.environment, version=step.subject)] = None
+            question = Question(root, step.environment, version=step.subject)
+            self.watched[question] = None
+            if step.id in model.stored_votes:
+                self.check_approvers(step, question)
         if model.level >= 4 and (self.watched or step.command == "register"):
             self.check(step)
         return True
+
+    def check_approvers(self, step: Step, question: Question) -> None:
+        """Compare the approvers in the answer for a new approval."""
+        votes = filter(self.model.trusted, self.model.stored_votes[step.id])
+        expected = ["principal/" + each.step.by[0] for each in votes]
+
+        def compare(reply: str) -> None:
+            if reply.split() != expected:
+                self.fail(step, "approvers: other people", f"{reply.split()}, but the model has {expected}")
+
+        self.driver.send("approvers " + words_of(question), compare)
 
     def check_results(self, step: Step) -> None:
         """Compare the list to which the step has added a result."""

@@ -117,6 +117,7 @@ class State:
         self.tiers: dict[str, int] = {}  # of the models
         self.ended: set[str] = set()  # archived models, retired versions, closed incidents
         self.approvals: dict[tuple[str, str], Approval] = {}  # in the order of the first approval
+        self.stored_votes: dict[int, list[Record]] = {}  # of each promotion of a request
         self.serving: list[Served] = []
         self.turnovers: list[tuple[int, str, set[str]]] = []  # at level 6: a time, an endpoint, its roots until then
         self.ever_deployed: set[str] = set()  # the endpoints at which a deployment was started

@@ -96,6 +96,16 @@ static void ask_function(struct driver *driver, const struct asked *asked)
     printf(" %" PRIu64, eligibility.changes_ms);
 }
 
+static void list_approvers(struct driver *driver, const struct asked *asked)
+{
+    struct tally_answer answer;
+
+    driver_must(driver, ledger_check(driver->run.store, driver->scratch, &asked->public,
+                                     asked->internal.time_ms, &answer, NULL, &driver->diag));
+    for (size_t i = 0; i < answer.check.approvers_count; i++)
+        printf("%s ", answer.check.approvers[i]);
+}
+
 /* What a node answers to `tally check`. */
 static void ask_node(struct driver *driver, const struct asked *asked)
 {
@@ -238,8 +248,10 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
     static const struct {
         const char *verb;
         void (*ask)(struct driver *driver, const struct asked *asked);
-    } surfaces[] = {{"answer", ask_function},   {"check", ask_node},    {"proof", ask_verifier},
-                    {"entries", count_entries}, {"bytes", count_bytes}, {"replay", ask_replay}};
+    } surfaces[] = {{"answer", ask_function},     {"check", ask_node},
+                    {"proof", ask_verifier},      {"entries", count_entries},
+                    {"bytes", count_bytes},       {"replay", ask_replay},
+                    {"approvers", list_approvers}};
     struct asked asked;
 
     if (strcmp(verb, "status") == 0 || strcmp(verb, "preview") == 0) {
