@@ -241,6 +241,26 @@ def states_and_effects(person):
     person.browser.shows("Quarantined", within=copy)
 
 
+def a_closed_incident_affects_no_later_version(person):
+    record("incident open --key=bob --incident=there --severity=low --kind=harm --about=environment/production")
+    record("incident close --key=bob --with=carol --incident=there --resolution=fixed --report=cause.txt")
+    serve_version(6, "west", inputs="--trained-on=loans")
+    record("model create --key=alice --model=twin --owner=alice --risk-tier=low")
+    record("register --key=alice --model=twin --version=1 --base=tiny-llama v6")
+    for incident, earlier in ("all", 3), ("there", 3), ("inc-2026-0042", 0):
+        person.visit("subject/incident%2F" + incident, f"[data-version='model/scorer/version/{earlier}']")
+        listed = person.browser.ask("[...document.querySelectorAll('[data-version]')].map((row) => row.dataset.version)")
+        check("model/scorer/version/6" not in listed, f"{incident} affects {listed}")
+
+
+def an_attributed_input_gives_no_warning(person):
+    """The model twin has the weights of version 6, but does not declare its data."""
+    row = "[data-version='model/twin/version/1']"
+    person.visit("subject/incident%2Fcase-2", row)
+    person.browser.shows("gives it no warning", within=row)
+    look(person, "attributed")
+
+
 def a_stop_survives_its_incident_id():
     record("incident open --key=bob --incident=incident/INC-7 --severity=low --kind=harm")
     opening = newest("incident.opened")["event_hash"]
@@ -297,7 +317,9 @@ def main():
         close(person)
         states_and_effects(person)
         record("incident close --key=bob --with=carol --incident=all --resolution=fixed --report=cause.txt")
+        a_closed_incident_affects_no_later_version(person)
         every_subject_shows_its_incidents(person)
+        an_attributed_input_gives_no_warning(person)
         an_edition_shows_the_incident_of_a_far_source(person)
         a_stop_survives_its_incident_id()
         an_overridden_quarantine_can_be_repeated(person)

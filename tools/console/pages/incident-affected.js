@@ -76,6 +76,16 @@ function versionTable(incident, versions, serving) {
 }
 
 /**
+ * A check warns of an incident about a declared input, or about the code of an ancestor.
+ * @param {{use: string, link: string}} user @param {string} about
+ */
+function useText({ use, link }, about) {
+  const isWarned = about.startsWith('code/') ? link !== 'by_others' : link === 'declared';
+  const caveat = isWarned ? '' : ' The version does not declare this input, so the incident gives it no warning.';
+  return prose(`${capitalised(use)}.${caveat}`);
+}
+
+/**
  * The versions that use the incident's subject come from the server's copy of the log. The others do not wait for it.
  * @param {Incident} incident @param {any[]} serving
  */
@@ -85,7 +95,10 @@ export function versionsCard(incident, serving) {
   /** @param {any} page */
   function addUsers(page) {
     const all = new Map(/** @type {Map<string, unknown>} */ (versions));
-    for (const { version, use } of page.items) if (version !== about) all.set(version, prose(`${capitalised(use)}.`));
+    for (const user of page.items) {
+      const isLater = closed && user.index > closed.index;
+      if (user.version !== about && !isLater) all.set(user.version, useText(user, about));
+    }
     list.replaceChildren(versionTable(incident, all, serving));
     return [page.next && h.p('Further versions are listed on the page of ', subjectLink(about), '.'), sourceNote(page)];
   }

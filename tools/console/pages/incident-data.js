@@ -60,7 +60,7 @@ export async function readIncident(subject, rows, serving) {
   const own = rows.filter((row) => row.allowed && row.subject === subject);
   const [opened, closed] = ['opened', 'closed'].map((what) => own.find((row) => row.type === `incident.${what}`));
   const about = opened.payload.about ?? '';
-  const [direct, stops] = await Promise.all([versionsAbout(opened, serving), readStops()]);
+  const [direct, stops] = await Promise.all([versionsAbout(opened, closed, serving), readStops()]);
 
   const named = new Set(stops.filter((row) => namesIncident(row, own)));
   const meanwhile = stops.filter((row) => !named.has(row) && !row.payload.incident && isDuring(row, opened, closed));

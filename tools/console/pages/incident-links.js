@@ -10,6 +10,7 @@ import { isVersion, modelOf, newestVersions } from './registry.js';
 /** @typedef {any} Place A row of `tally status`. */
 
 const MODEL_VERSIONS = 20; // the newest ones, for an incident about a model
+const PERIODS_MAX = 100; // the newest ones, for a closed incident
 const LOOK_UPS_MAX = 4; // each takes two requests in turn, so a long chain is read as one list
 
 /** @param {Place} place @param {string} incident */
@@ -43,23 +44,42 @@ async function liveThen(endpoint, opened) {
 }
 
 /**
- * The versions that the subject of an incident stands for, and the reason.
- * @param {Row} opened @param {Place[]} serving @returns {Promise<{versions: string[], reason: string}>}
+ * The versions that were live while a closed incident was open; none while the server's copy of the log is not ready.
+ * @param {{environment?: string, model?: string}} where @param {Row} opened @param {Row} closed
+ * @returns {Promise<string[]>}
  */
-export async function versionsAbout(opened, serving) {
+async function liveMeanwhile(where, opened, closed) {
+  const [from, to] = [Number(opened.time), Number(closed.time) + 1].map((time) => new Date(time).toISOString());
+  const page = await askRoute('service-periods', { ...where, from, to, limit: PERIODS_MAX }).catch(() => null);
+  return page ? page.items.flatMap((/** @type {any} */ period) => period.version ?? []) : [];
+}
+
+/**
+ * The versions that the subject of an incident stands for, and the reason. A closed incident does not affect what was
+ * registered or deployed after its closure.
+ * @param {Row} opened @param {Row | undefined} closed @param {Place[]} serving
+ * @returns {Promise<{versions: string[], reason: string}>}
+ */
+export async function versionsAbout(opened, closed, serving) {
   const about = opened.payload.about ?? '';
   if (isVersion(about)) return { versions: [about], reason: 'The incident is about this version.' };
   if (/^endpoint\/[^/]+$/.test(about)) {
     const versions = await liveThen(about, opened);
     return { versions, reason: 'It was live at the endpoint at the time of the incident.' };
   }
+  if (about.startsWith('environment/') && closed) {
+    const versions = await liveMeanwhile({ environment: about.replace('environment/', '') }, opened, closed);
+    return { versions, reason: 'It was live in the environment while the incident was open.' };
+  }
   if (about.startsWith('environment/')) {
     const versions = serving.filter((place) => isAt(place, about)).map((place) => place.version);
     return { versions, reason: 'It is serving in the environment.' };
   }
   if (/^model\/[^/]+$/.test(about)) {
-    const served = serving.map((place) => place.version).filter((version) => modelOf(version) === about);
-    const newest = (await newestVersions(about, MODEL_VERSIONS)).map((row) => row.subject);
+    const served = closed
+      ? await liveMeanwhile({ model: about.replace('model/', '') }, opened, closed)
+      : serving.map((place) => place.version).filter((version) => modelOf(version) === about);
+    const newest = (await newestVersions(about, MODEL_VERSIONS, closed?.index)).map((row) => row.subject);
     return { versions: [...served, ...newest], reason: 'The incident is about its model.' };
   }
   return { versions: [], reason: '' };

@@ -70,11 +70,12 @@ export async function versionsPage(model, limit, to) {
 
 /**
  * The newest registrations of a model's versions: at least `count`, unless it has fewer.
- * @param {string} subject @param {number} count @returns {Promise<Row[]>}
+ * @param {string} subject @param {number} count @param {number} [before] Only those before this record.
+ * @returns {Promise<Row[]>}
  */
-export async function newestVersions(subject, count) {
+export async function newestVersions(subject, count, before) {
   const found = [];
-  for (let to; to !== 0 && found.length < count;) {
+  for (let to = before; to !== 0 && found.length < count;) {
     const { rows, next } = await versionsPage(subject, count, to);
     found.push(...rows.filter((row) => row.allowed));
     to = next;
