@@ -152,6 +152,10 @@ def differences(question, old):
     # The release listed only the newest of the suites that are too old, and no data set whose files another contains.
     if " report overdue " in question or " report bundle " in question:
         rows = answer(question)[1][0]["rows"]
+        by_policy = {row["event_hash"] for row in rows if row.get("limit") == "policy"}
+        for row in old[1][0]["rows"]:
+            if row["event_hash"] in by_policy:  # the release took the due date from --max-age
+                del row["due"], row["late_by"]
         return ["no row %s" % row for row in old[1][0]["rows"] if all(any(changed(row, new)) for new in rows)]
     if " report live " in question and "moment" in old[1][0]["covers"]:  # its moment is the clock now, and it has more warnings
         rows = answer("%s --on=%s" % (question, old[1][0]["covers"]["moment"][:10]))[1][0]["rows"]
