@@ -122,7 +122,7 @@ def compare_emergencies(trial: Trial, rows: list[Json]) -> None:
 
 
 def compare_counts(trial: Trial, steps: list[Step]) -> None:
-    """The remaining reports invent nothing. No history has an export or a claimed time."""
+    """The remaining reports invent nothing. No history has an export or a wrong clock."""
     runs = Counter(each.subject.partition("/run/")[0] for each in steps if each.command == "run complete")
     for row in mirrored(trial, "compute"):
         if row["runs_completed"] > runs[row["model"]]:

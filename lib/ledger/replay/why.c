@@ -5,9 +5,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
-#include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
-#include "governance/state/in_use.h"
 #include "ledger/answers/check.h"
 #include "ledger/replay/replay_internal.h"
 #include "ledger/views/recipes.h"
@@ -160,35 +158,6 @@ enum tally_err replay_eligibility(struct ledger_replay *replay,
 
     if (now.time_ms < newest_ms) now.time_ms = newest_ms;
     return check_trapped(replay_entries(replay, diag), &now, ret_eligibility);
-}
-
-enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
-                             bool *ret_failed, struct tally_diag *diag)
-{
-    struct inquiry inquiry;
-    struct registration registration;
-    struct approved_artifacts approved = {.environments.count = 0};
-    enum tally_err err =
-        inquiry_open(replay_entries(replay, diag), ledger_time_ms(replay->ledger), &inquiry);
-
-    *ret_failed = false;
-    if (err != TALLY_OK) return err;
-    if (inquiry_at_level_5(&inquiry)) {
-        err = registration_get(inquiry.entries, version, &registration);
-        if (err == TALLY_OK)
-            err = approved_with_results(inquiry.entries, &registration, &approved);
-    }
-    /* Without an approval every failure counts, but the clauses of an approval can refuse the
-     * pass that would clear one. */
-    for (uint32_t i = 0; i <= approved.environments.count && err == TALLY_OK && !*ret_failed;
-         i++) {
-        const char *environment = i == 0 ? "" : approved.environments.items[i - 1];
-        struct verdict verdict;
-
-        err = verdict_find(&inquiry, version, text_bytes(environment), &verdict);
-        *ret_failed = err == TALLY_OK && (verdict.reasons & REASON(EVALUATION_FAILED)) != 0;
-    }
-    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
 enum tally_err replay_waits_for(struct ledger_replay *replay, const struct event *request,

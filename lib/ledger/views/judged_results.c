@@ -20,6 +20,7 @@
 #include "governance/policy/policy_text.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/state/in_use.h"
 #include "governance/state/result_marks.h"
 #include "ledger/views/serving.h"
 
@@ -317,6 +318,33 @@ enum tally_err judged_suites_find(struct inquiry *inquiry, const struct verdict 
         if (suite.shown != NULL) ret_suites->items[ret_suites->count++] = suite;
     }
     return err == TALLY_OK && inquiry->out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+enum tally_err judged_failure_is_open(const struct entries *entries, const char *version,
+                                      uint64_t time_ms, bool *ret_failed)
+{
+    struct inquiry inquiry;
+    struct registration registration;
+    struct approved_artifacts approved = {.environments.count = 0};
+    enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
+
+    *ret_failed = false;
+    if (err != TALLY_OK) return err;
+    if (inquiry_at_level_5(&inquiry)) {
+        err = registration_get(entries, version, &registration);
+        if (err == TALLY_OK) err = approved_with_results(entries, &registration, &approved);
+    }
+    /* Without an approval every failure counts, but the clauses of an approval can refuse the
+     * pass that would clear one. */
+    for (uint32_t i = 0; i <= approved.environments.count && err == TALLY_OK && !*ret_failed;
+         i++) {
+        const char *environment = i == 0 ? "" : approved.environments.items[i - 1];
+        struct verdict verdict;
+
+        err = verdict_find(&inquiry, version, text_bytes(environment), &verdict);
+        *ret_failed = err == TALLY_OK && (verdict.reasons & REASON(EVALUATION_FAILED)) != 0;
+    }
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
 /* ---- the results for a new approval ---------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <string.h>
 
+#include "ledger/views/judged_results.h"
 #include "report/impact/impact.h"
 #include "report/report.h"
 
@@ -167,7 +168,7 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
         impact_describe(&derived->impact, user, time_ms, report->of_row, &version);
 
     if (err == TALLY_OK)
-        err = replay_failed(report->replay, user->version, &failed, &report->refusal);
+        err = judged_failure_is_open(report_entries(report), user->version, time_ms, &failed);
     if (err != TALLY_OK) return err;
     struct derived_row row = {
         .event = event_row_of(report, item),
