@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from datetime import UTC, datetime, timedelta
+from itertools import pairwise
 from random import Random
 
 import commands
@@ -160,6 +161,27 @@ def time_text(time: int) -> str:
     return (datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=time)).isoformat(timespec="milliseconds")
 
 
+def contains(interval: Json, time: int) -> bool:
+    return milliseconds(interval["from"]) <= time and (not interval["until"] or time < milliseconds(interval["until"]))
+
+
+def compare_periods(trial: Trial) -> None:
+    """Just after and just before each step of the clock, the service periods agree with the live report."""
+    periods = mirrored(trial, "live --periods")
+    times = sorted({each.time for each in trial.session.trace})
+    between = {time for start, end in pairwise(times) for time in (start + 1, end - 1) if start < time < end}
+    for time in sorted(between):
+        rows = mirrored(trial, f"live --at={time_text(time)}")
+        live = {(row["endpoint"], row["checked_root"], row["reason"]) for row in rows if row["serving"] == "live"}
+        found = set()
+        for period in (each for each in periods if contains(each, time)):
+            reason = next((each["reason"] for each in period["not_allowed"] if contains(each, time)), "")
+            found.add((period["endpoint"], period["manifest_root"], reason))
+            trial.count("refused periods" if reason else "allowed periods")
+        if found != live:
+            raise trial.violation("the periods differ from the live report", f"{time_text(time)}: {found}\n  {live}")
+
+
 def past(trial: Trial) -> bool | None:
     """A report about a past date has the rows that it had on that date, when they agreed with the checks."""
     random = Random(trial.at.step.id)
@@ -178,4 +200,5 @@ def past(trial: Trial) -> bool | None:
         if rows != then[kind]:
             old, new = [row for row in then[kind] if row not in rows], [row for row in rows if row not in then[kind]]
             raise trial.violation(f"later records change {kind.split()[0]}", f"then: {old[:1]}\n  now: {new[:1]}")
+    compare_periods(trial)
     return mirrored(trial, "live") != then["live"]
