@@ -50,7 +50,8 @@ struct age_limits {
     uint32_t count;
     struct age_limit *items;
 };
-/* List the limits that warnings_of_terms() applies to an approved version, whether or not they have passed. A clause that would not hold at any age has none. */
+/* List the limits that warnings_of_terms() applies to an approved version, whether or not they
+ * have passed. A clause that would not hold at any age has none. */
 TALLY_NODISCARD enum tally_err warnings_age_limits(struct inquiry *inquiry,
                                                    const struct verdict *verdict,
                                                    struct age_limits *ret_limits);

@@ -26,7 +26,8 @@ bool deadline_is_set_by(enum event_type type)
     return false;
 }
 
-/* An approval from below feature level 7 does not store the lifetime that it gains when its policy turns out to be forged. */
+/* An approval from below feature level 7 does not store the lifetime that it gains when its
+ * policy turns out to be forged. */
 static enum tally_err apply_honest_lifetime(const struct entries *entries,
                                             const struct eligibility_question *question,
                                             struct terms *terms)

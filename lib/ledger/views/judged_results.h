@@ -54,7 +54,9 @@ struct judged_suites {
 TALLY_NODISCARD enum tally_err judged_suites_find(struct inquiry *inquiry,
                                                   const struct verdict *verdict,
                                                   struct judged_suites *ret_suites);
-/* Has an evaluation of a registered version's weights, or of a source, failed without being cleared? The time matters, because a pass stops clearing a failure when a withdrawal of its test data takes effect. */
+/* Has an evaluation of a registered version's weights, or of a source, failed without being
+ * cleared? The time matters, because a pass stops clearing a failure when a withdrawal of its
+ * test data takes effect. */
 TALLY_NODISCARD enum tally_err judged_failure_is_open(const struct entries *entries,
                                                       const char *version, uint64_t time_ms,
                                                       bool *ret_failed);

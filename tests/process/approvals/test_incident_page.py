@@ -249,8 +249,8 @@ def a_closed_incident_affects_no_later_version(person):
     record("register --key=alice --model=twin --version=1 --base=tiny-llama v6")
     for incident, earlier in ("all", 3), ("there", 3), ("inc-2026-0042", 0):
         person.visit("subject/incident%2F" + incident, f"[data-version='model/scorer/version/{earlier}']")
-        listed = person.browser.ask("[...document.querySelectorAll('[data-version]')].map((row) => row.dataset.version)")
-        check("model/scorer/version/6" not in listed, f"{incident} affects {listed}")
+        shown = person.browser.ask("[...document.querySelectorAll('[data-version]')].map((row) => row.dataset.version)")
+        check("model/scorer/version/6" not in shown, f"{incident} affects {shown}")
 
 
 def an_attributed_input_gives_no_warning(person):

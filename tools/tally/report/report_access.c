@@ -334,7 +334,8 @@ static enum tally_err note_compromise(struct report *report, struct span *span)
     return err;
 }
 
-/* A suspension stays in force while the principal's newest reinstatement depends on a compromised key. */
+/* A suspension stays in force while the principal's newest reinstatement depends on a
+ * compromised key. */
 static enum tally_err note_void_reinstatement(struct report *report, struct span *span)
 {
     struct principal principal;

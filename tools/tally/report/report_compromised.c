@@ -157,7 +157,8 @@ static enum tally_err check_unjudged(struct report *report, const struct replay_
     return replay_compromised(report->replay, note.index, ret_unjudged, diag);
 }
 
-/* A compromise can end an approval whose own record does not depend on the key. Sets `cause` if the record is such an approval, and is still the newest one. */
+/* A compromise can end an approval whose own record does not depend on the key. Sets `cause` if
+ * the record is such an approval, and is still the newest one. */
 static enum tally_err check_approval(struct report *report, const struct replay_item *item,
                                      uint8_t *cause)
 {

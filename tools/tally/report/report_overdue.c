@@ -2,9 +2,9 @@
  * passed.
  *
  * The pass over the log only keeps candidate records. Each row is decided afterwards, from the
- * state at the report's moment: deadlines by ledger/views/deadlines.h, and results, their age limits and breaches
- * by the ledger's own judgement. Whatever the replay returns is valid only until it is used
- * again, so the texts of a row are copied first. */
+ * state at the report's moment: deadlines by ledger/views/deadlines.h, and results, their age
+ * limits and breaches by the ledger's own judgement. Whatever the replay returns is valid only
+ * until it is used again, so the texts of a row are copied first. */
 #include <stdio.h>
 #include <string.h>
 
@@ -125,7 +125,8 @@ static enum tally_err add_duty(struct report *report, struct duty duty)
 
 static const char too_old[] = "the newest evaluation is too old";
 
-/* Sets overdue->limits to those of a version, which may be "". There are none without an approval, or if its verdict has one of the reasons in the set `exempt`. */
+/* Sets overdue->limits to those of a version, which may be "". There are none without an
+ * approval, or if its verdict has one of the reasons in the set `exempt`. */
 static enum tally_err read_limits(struct report *report, const char *version,
                                   const char *environment, uint32_t exempt)
 {
@@ -200,7 +201,8 @@ static enum tally_err add_stale_results(struct report *report, struct duty duty)
     return err;
 }
 
-/* A batch job runs a version without a deployment. A version that has served and was replaced needs no further tests, and neither does one that may not run. */
+/* A batch job runs a version without a deployment. A version that has served and was replaced
+ * needs no further tests, and neither does one that may not run. */
 static enum tally_err check_undeployed(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -494,7 +496,8 @@ static const struct open_breach *breach_of(const struct overdue *overdue,
     return NULL;
 }
 
-/* A check also warns of a breach of the same weights in another artifact or at another endpoint, which check_monitoring() does not see. */
+/* A check also warns of a breach of the same weights in another artifact or at another
+ * endpoint, which check_monitoring() does not see. */
 static enum tally_err check_other_breaches(struct report *report,
                                            const struct report_target *target,
                                            const struct served *served,
