@@ -142,9 +142,10 @@ test('a pack is called complete only for what it proves', async () => {
   const service = (...flags) => ({ endpoints: flags.map((complete, i) => ({ endpoint: `endpoint/e${i}`, complete })) });
   const subject = 'environment/production';
   for (const [more, term, words] of [
-    [{}, 'Not proved complete', /does not prove/],
+    [{}, 'Not proven complete', /may lack records/],
     [{ complete: ['base/b'] }, 'Partly complete', /may lack other records about version 1/],
-    [{ complete: [ANSWER.version], service: service(false) }, 'Complete', /of the model m\.$/],
+    [{ complete: [ANSWER.version], service: service(false) }, 'Complete', /this version\.$/],
+    [{ complete: [ANSWER.version], service: { ...service(true), until: '2030-01-01T00:00:00Z' } }, 'Complete', /e0\.$/],
     [{ complete: [ANSWER.version], service: service(true, false) }, 'Complete', /at 1 of the 2 listed endpoints/],
     [{ subject, complete: [subject], service: { ...service(true), from: TIME } }, 'Partly complete', /e0 from 1 Jan/],
   ]) {

@@ -10,7 +10,11 @@ import { startWorker } from './start.js';
  * @typedef {(message: any) => void} Receiver
  */
 
-const PROBE = "new Blob(['x']).text().then(() => postMessage(true), () => postMessage(false));";
+const PROBE = `try {
+  postMessage(new FileReaderSync().readAsText(new Blob(['x'])) === 'x');
+} catch {
+  postMessage(false);
+}`;
 
 /** @type {Promise<boolean> | undefined} */
 let probed;

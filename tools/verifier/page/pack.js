@@ -15,9 +15,9 @@ const ENDPOINTS_NAMED = 3;
 
 /**
  * Returns the words for the service periods that are proved complete, or ''. Editions before 5 have no periods.
- * @type {(service: any) => string}
+ * @type {(service: any, time: string) => string}
  */
-function provedPeriods(service) {
+function provedPeriods(service, time) {
   /** @type {{endpoint: string, complete: boolean}[]} */
   const endpoints = service?.endpoints ?? [];
   const names = endpoints.filter(({ complete }) => complete).map(({ endpoint }) => endpoint.replace('endpoint/', ''));
@@ -27,19 +27,19 @@ function provedPeriods(service) {
       ? `the endpoint${names.length > 1 ? 's' : ''} ${listOf(names)}`
       : `${names.length} of the ${endpoints.length} listed endpoints`;
   const from = service.from ? ` from ${timeOf(service.from)}` : '';
-  const until = service.until ? ` until ${timeOf(service.until)}` : '';
+  // The pack's interval can end after the pack was made, but its proof cannot.
+  const until = service.until && service.until < time ? ` until ${timeOf(service.until)}` : '';
   return `every service period at ${places}${from}${until}`;
 }
 
 /** @type {(json: any) => Statement} */
-function completenessOf({ subject, complete, service }) {
-  const periods = provedPeriods(service);
-  const records = `every record about ${nameOf(subject)}`;
+function completenessOf({ subject, complete, service, as_of: time }) {
+  const periods = provedPeriods(service, time);
   // An environment's events are about its endpoints, and nothing proves that the pack has all endpoints.
   if (subject.startsWith('model/') && complete.includes(subject))
-    return { term: 'Complete', text: `It has ${records}${periods && `, and ${periods}`}.` };
+    return { term: 'Complete', text: `It has every record about this version${periods && `, and ${periods}`}.` };
   const proved = periods || (complete.length > 0 && `every record about ${complete.length} of its subjects`);
-  if (!proved) return { term: 'Not proved complete', text: `It does not prove that it has ${records}.` };
+  if (!proved) return { term: 'Not proven complete', text: `It may lack records about ${nameOf(subject)}.` };
   return { term: 'Partly complete', text: `It has ${proved}, but may lack other records about ${nameOf(subject)}.` };
 }
 
@@ -132,7 +132,7 @@ function packLimits({ documents, recoveries, omitted, service }) {
   return [
     'Any version or environment that this verdict does not name.',
     service
-      ? 'Service at an endpoint that the pack does not list, or that its page marks as unproved.'
+      ? 'Service at an endpoint that the pack does not list, or that its page marks as unproven.'
       : 'Where and when a version was in service. A pack of this edition has no service periods; ask for a new one.',
     'The files of the base model and of the training data, and any weights that a provider hosts.',
     ...(left > 0 ? [`At least ${counted(left, 'record')} about the pack’s subjects that it omits.`] : []),

@@ -63,6 +63,15 @@ function skippedBox(paths) {
 const statementList = (statements) =>
   element('dl', '', ...statements.flatMap(({ term, text }) => [element('dt', '', term), element('dd', '', text)]));
 
+function readingButton() {
+  const button = element('button', '', 'Read what ran, and who approved it');
+  button.addEventListener('click', () => {
+    byId('pack').scrollIntoView();
+    byId('pack').querySelector('iframe')?.focus({ preventScroll: true });
+  });
+  return button;
+}
+
 /** @type {(verdict: Verdict, status?: number, skipped?: string[]) => void} */
 function showVerdict(verdict, status, skipped = []) {
   const { tone, label, sentence = '', statements, lines = [], notes, unverified = [], identity } = verdict;
@@ -70,6 +79,7 @@ function showVerdict(verdict, status, skipped = []) {
   const box = element('div', `verdict ${tone}`, element('h2', '', label));
   box.append(statements ? statementList(statements) : element('p', 'sentence', sentence));
   box.append(...(hasWarning ? bullets(notes) : foldedBullets(notes)), ...skippedBox(skipped));
+  if (statements) box.append(readingButton());
   if (status !== undefined) box.dataset.status = String(status);
   const rows = lines.map((line) =>
     element(
