@@ -378,9 +378,10 @@ TALLY_NODISCARD enum tally_err ledger_approvals(struct store *store, struct aren
                                                 struct tally_approvals_result *ret_result,
                                                 struct tally_diag *diag);
 
-/* List one page of the delegations, recipes, deadlines or releases that match the query, as of `now_ms`
- * or the time of the newest record, whichever is later. The page lives in `arena`. Errors:
- * TALLY_E_INVALID (the type sets no deadline and is no release), and those of consistent_read(). */
+/* List one page of the delegations, recipes, deadlines or releases that match the query, as of
+ * `now_ms` or the time of the newest record, whichever is later. The page lives in `arena`.
+ * Errors: TALLY_E_INVALID (the type sets no deadline and is no release), and those of
+ * consistent_read(). */
 TALLY_NODISCARD enum tally_err ledger_validity(struct store *store, struct arena *arena,
                                                const struct validity_query *query,
                                                uint64_t now_ms, struct validity_page *ret_page,

@@ -78,7 +78,8 @@ struct terms {
     uint32_t voters_count, passes_count;
     /* recipe/<name> if the approval was automatic; the voters then approved that recipe. */
     const char *recipe; /* "" or NULL: none */
-    /* With `of_level_7` or a recipe, the votes that counted. Otherwise all of the request's votes that were not withdrawn. */
+    /* With `of_level_7` or a recipe, the votes that counted. Otherwise all of the request's
+     * votes that were not withdrawn. */
     struct voter {
         const char *principal;
         uint64_t index; /* of the vote */

@@ -184,7 +184,8 @@ struct tally_check_result {
     uint64_t time_ms;
     /* The version of the policy that decided that record, or 0 if no policy was in force. */
     uint64_t policy_version;
-    /* The approvers, each as principal/<id>: those whose votes counted or, for an approval from below feature level 7, all voters. */
+    /* The approvers, each as principal/<id>: those whose votes counted or, for an approval from
+     * below feature level 7, all voters. */
     const char *const *approvers;
     size_t approvers_count;
     /* The number of records that the node has applied. With a proof, the number of records that

@@ -180,11 +180,6 @@ TALLY_NODISCARD enum tally_err replay_eligibility(struct ledger_replay *replay,
                                                   struct eligibility *ret_eligibility,
                                                   struct tally_diag *diag);
 
-/* Check whether an evaluation of a registered version's weights, or of a source, failed and was
- * not cleared. Call it only between batches. */
-TALLY_NODISCARD enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
-                                             bool *ret_failed, struct tally_diag *diag);
-
 /* Check whether an allowed approval.requested or recipe.proposed event waits for the vote of
  * principal/<id>. For a request, votes that were already cast are ignored. Call it only between
  * batches. */
