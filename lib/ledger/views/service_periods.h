@@ -85,9 +85,10 @@ extern const enum event_type service_types[];
 extern const enum event_type service_start_types[];
 
 /* Adds an allowed event. The events of an endpoint must come in the order of the log, except
- * that a rollout need only keep its order among the events about its artifact. An event is ignored
- * unless service_is_deployment() holds. A new period gets the result of
- * service_periods_version(). Errors, here and below: TALLY_E_NO_MEMORY, after which the view must not be used. */
+ * that a rollout need only keep its order among the events about its artifact. An event is
+ * ignored unless service_is_deployment() holds. A new period gets the result of
+ * service_periods_version(). Errors, here and below: TALLY_E_NO_MEMORY, after which the view
+ * must not be used. */
 TALLY_NODISCARD enum tally_err service_periods_add(struct service_periods *periods,
                                                    struct service_record record,
                                                    const struct event *event);
