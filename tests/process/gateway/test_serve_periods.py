@@ -40,7 +40,8 @@ def register(ledger: Ledger) -> None:
     for version, folder in FOLDERS.items():
         model, name = version.split("/")
         ledger.record("author", "register", folder, model=model, version=name, base="small")
-        ledger.record("tester", "evaluate", version=version, result="passed", report=ledger.write("r", version), **suite)
+        report = ledger.write("report", version)
+        ledger.record("tester", "evaluate", version=version, result="passed", report=report, **suite)
         ledger.record("author", "request", version=version, environment="production")
         ledger.record("officer", "approve", version=version)
         ledger.record("deployer", "promote", version=version, environment="production")

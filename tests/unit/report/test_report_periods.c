@@ -118,7 +118,8 @@ START_TEST(sentences_name_the_versions)
     cli_must_print("restored   model/a/version/2 at endpoint/e");
     cli_fleet_export();
     (void)rows_of("bundle --version=a/1");
-    cli_must_print("c/1 went live and replaced a/1");
+    cli_must_print("a/1 went live; this period ended at 2023-11-14");
+    cli_must_print("replaced by c/1");
     (void)rows_of("bundle --version=a/2");
     cli_must_print(rollback);
 }

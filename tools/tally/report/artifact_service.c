@@ -2,19 +2,24 @@
 
 #include <inttypes.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "ledger/views/service_words.h"
 #include "report/service_mirror.h"
 
 enum { KEY_SIZE = 24 };
 
+struct description {
+    const char *sentence; /* what the event did; NULL if it was not read */
+    const char *end;      /* of the artifact's period that it began, or NULL */
+};
+
 struct artifact_service {
     struct report *report;
     struct tally_hash root; /* zeros until it is selected */
-    uint64_t from;          /* with a mirror: the index before which no event is found */
     struct region *scratch; /* for the periods */
     struct service_replay replayed;
-    MAP_OF(const char *) sentences; /* by key_of() their records */
+    MAP_OF(struct description) descriptions; /* by key_of() their records */
 };
 
 struct artifact_service *artifact_service_open(struct report *report)
@@ -43,17 +48,21 @@ static const char *key_of(uint64_t index, char to[KEY_SIZE])
     return to;
 }
 
-static const char *sentence_of(const struct artifact_service *service, uint64_t index)
+static struct description *description_of(struct artifact_service *service, uint64_t index)
 {
     char key[KEY_SIZE];
-    const char **sentence = MAP_GET(&service->sentences, key_of(index, key));
 
-    return sentence == NULL ? NULL : *sentence;
+    return REGION_MAP_PUT(service->report->region, &service->descriptions, key_of(index, key));
 }
 
 const char *artifact_service_text(const struct artifact_service *service, uint64_t index)
 {
-    return index < service->from ? NULL : sentence_of(service, index);
+    char key[KEY_SIZE];
+    const struct description *found = MAP_GET(&service->descriptions, key_of(index, key));
+
+    if (found == NULL || found->sentence == NULL) return NULL;
+    if (found->end == NULL) return found->sentence;
+    return region_printf(service->report->of_row, "%s; %s", found->sentence, found->end);
 }
 
 static bool is_own(void *context, const struct service_period *period)
@@ -63,25 +72,26 @@ static bool is_own(void *context, const struct service_period *period)
     return period != NULL && hash_equal(&period->manifest_root, &service->root);
 }
 
-static bool concerns(struct artifact_service *service, const struct service_change *change)
+static void describe_end(struct artifact_service *service, const struct service_period *period)
 {
-    for (uint32_t i = 0; i < change->ended.count; i++)
-        if (is_own(service, change->ended.items[i])) return true;
-    return is_own(service, change->began) || hash_equal(&change->manifest_root, &service->root);
+    char why[SERVICE_TEXT_SIZE];
+
+    description_of(service, period->from.index)->end = region_printf(
+        service->report->region, "this period ended at %s (record %" PRIu64 "): %s",
+        OUT_TIME_MS(period->until.time_ms), period->until.index, service_end_text(period, why));
 }
 
 static void take_change(void *context, const struct service_change *change)
 {
     struct artifact_service *service = context;
-    struct report *report = service->report;
-    const uint64_t index = change->record.index;
-    char key[KEY_SIZE], text[SERVICE_TEXT_SIZE];
+    char text[SERVICE_TEXT_SIZE];
 
-    if (!concerns(service, change)) return;
-    const char *sentence = region_strdup(report->region, service_change_text(change, text));
-
-    *REGION_MAP_PUT(report->region, &service->sentences, key_of(index, key)) = sentence;
-    if (report->needs != NULL) needs_record(report->needs, index, NULL, NULL);
+    for (uint32_t i = 0; i < change->ended.count; i++)
+        if (is_own(service, change->ended.items[i]))
+            describe_end(service, change->ended.items[i]);
+    if (is_own(service, change->began) || hash_equal(&change->manifest_root, &service->root))
+        description_of(service, change->record.index)->sentence =
+            region_strdup(service->report->region, service_change_text(change, text));
 }
 
 /* ---- in an audit ---- */
@@ -146,16 +156,16 @@ void artifact_service_read(struct artifact_service *service, const struct tally_
                            uint64_t from)
 {
     struct report *report = service->report;
-    const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = root, .allowed = true};
+    const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = root, .allowed = true,
+                                       .from = from};
     const struct mirror_matches matches = needs_find(report->needs, query, report->arena);
 
     service->root = *root;
-    service->from = from;
     for (size_t i = 0; i < matches.count; i++) {
         const struct mirror_match *match = &matches.items[i];
 
         if (!service_is_deployment(match->type)) continue;
-        if (sentence_of(service, match->index) != NULL) continue;
+        if (description_of(service, match->index)->sentence != NULL) continue;
         needs_record(report->needs, match->index, follow_endpoint, service);
     }
 }

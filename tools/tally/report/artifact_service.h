@@ -1,9 +1,9 @@
-/* artifact_service - Finds the events that changed the service of one artifact, for a report,
- * and describes each in a sentence.
+/* artifact_service - Describes the deployment events of one artifact in sentences, for a
+ * report.
  *
- * They include the activations that replaced the artifact, although those do not name it. An
- * audit and a mirror give the same result. Errors are those of the report's pass. One
- * thread. */
+ * The sentence about the beginning of a period also tells its end, because the activation that
+ * replaces an artifact does not name it. An audit and a mirror give the same result. Errors are
+ * those of the report's pass. One thread. */
 #ifndef REPORT_ARTIFACT_SERVICE_H
 #define REPORT_ARTIFACT_SERVICE_H
 
@@ -21,12 +21,11 @@ void artifact_service_select(struct artifact_service *service, const struct tall
 TALLY_NODISCARD enum tally_err artifact_service_before(struct artifact_service *service,
                                                        const struct replay_item *item);
 TALLY_NODISCARD enum tally_err artifact_service_after(struct artifact_service *service);
-/* With a mirror, call only this, with the index of that registration. It also adds the events
- * to report->needs. */
+/* With a mirror, call only this, with the index of that registration. */
 void artifact_service_read(struct artifact_service *service, const struct tally_hash *root,
                            uint64_t from);
 
-/* Returns the sentence about a record, or NULL if it is none of those events. */
+/* Returns the sentence about a record for the present row, or NULL if it has none. */
 const char *artifact_service_text(const struct artifact_service *service, uint64_t index);
 
 #endif

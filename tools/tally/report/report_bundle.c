@@ -281,13 +281,6 @@ static void note_links(struct report *report, const struct event *event, bool is
         add_subject(bundle, mention.incident);
 }
 
-/* Can an event that names neither the version nor an input still belong to the bundle? */
-static bool may_join(const struct bundle *bundle, const struct event *event)
-{
-    if (bundle->service != NULL && service_replaces_all(event)) return true;
-    return may_be_shared(event->type) || text_begins(event->subject, "incident/");
-}
-
 /* Keeps every record that may turn out to belong to the bundle. */
 static enum tally_err keep_candidate(struct report *report, const struct replay_item *item)
 {
@@ -304,7 +297,9 @@ static enum tally_err keep_candidate(struct report *report, const struct replay_
         add_record(bundle, item->record.index);
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0) {
-        return may_join(bundle, event) ? report_keep(report, item) : TALLY_OK;
+        return may_be_shared(event->type) || text_begins(event->subject, "incident/")
+                   ? report_keep(report, item)
+                   : TALLY_OK;
     }
     /* The model is always in the bundle, so a reference to one of its events adds nothing. */
     if (strcmp(event->subject, model) != 0)
@@ -326,12 +321,6 @@ static enum tally_err bundle_record(struct report *report, const struct replay_i
     return err == TALLY_OK && service != NULL ? artifact_service_after(service) : err;
 }
 
-static const char *service_text(const struct bundle *bundle, const struct replay_item *item)
-{
-    if (bundle->service == NULL) return NULL;
-    return artifact_service_text(bundle->service, item->record.index);
-}
-
 /* Returns whether a kept event belongs to the bundle. */
 static bool in_bundle(const struct report *report, const struct replay_item *item)
 {
@@ -341,7 +330,6 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
     if (MAP_GET(&bundle->records, number) != NULL) return true;
-    if (service_text(bundle, item) != NULL) return true;
     /* Of a source version's results, only those that can be failures belong to it. */
     if (may_be_shared(event->type) && !may_fail(event) &&
         event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
@@ -437,7 +425,7 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
         .event = event_row_of(report, item),
         .part = registration_counts(&registration) ? bundle_part(&item->event) : "retracted",
         .missed_threshold = judgement.miss,
-        .service = service_text(report->state, item),
+        .service = artifact_service_text(bundle_open(report)->service, item->record.index),
     };
 
     return report_add(report, &row);

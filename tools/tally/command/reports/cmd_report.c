@@ -470,7 +470,7 @@ REPORT(command_report_bundle, "bundle", bundle_options,
        "list all records about a version, its inputs, evaluations and approvals",
        "Lists, in ledger order, the records about: the model; the version itself (its "
        "registration, evaluations, approvals, attestations and corrections, including denied "
-       "events); the deployments of its artifact, and those that replaced it; its inputs "
+       "events); the deployments of its artifact, with the end of each period; its inputs "
        "(base, data sets, code, run and "
        "merged versions, and their inputs in turn); the data that it was tested on; "
        "the incidents that concern it, and other events that refer to it. For merged versions, "
