@@ -23,6 +23,7 @@ from support import good, run, until
 from test_eligibility import people  # noqa: F401
 from test_gate import false_behaviour_copy, root_only_copy
 from test_import import read, write
+from test_import_plan import retract
 
 import tally_ledger
 
@@ -736,6 +737,25 @@ def test_a_registry_is_imported_by_its_client_and_then_gated(
     events = recorded(f"model/{segment(name)}")
     assert events[0]["model_created"]["risk_tier"] == "RISK_TIER_HIGH"
     assert sum("version_registered" in event for event in events) == 2
+
+
+@pytest.mark.parametrize(("name", "imported"), [("模型", False), ("评分", True)])
+def test_a_name_in_another_script_is_linked_until_it_is_retracted(
+    server, source, ledger, cluster, capsys, monkeypatch, name, imported
+):
+    plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
+    monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)
+    plain.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
+    plain.create_model_version(name, f"runs:/{source.run}/adapter", source.run)
+    model = segment(name) if imported else f"x{segment(name)}"
+    if imported:  # by an earlier release
+        ledger.command("model create", model=model, owner="author", risk_tier="low")
+    link = [f"--registry-store-uri={server.uri}", f"--model={name}", "--user=author"]
+    assert main(link) == 0
+    assert server.store._subject(name) == model
+    retract(cluster, f"model/{model}/version/1")
+    assert main(link) == 0
+    assert f"{name}/1: retracted" in capsys.readouterr().out
 
 
 class Dead(BaseException):

@@ -24,7 +24,7 @@ PACKAGE = pathlib.Path(SOURCE, "lib/python")
 TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
     "calls", "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving",
-    "trainer", "transformers", "truth", "vllm", "watch")]
+    "import_packed", "import_plan", "trainer", "transformers", "truth", "vllm", "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 BUILD = pathlib.Path(BIN).resolve().parent

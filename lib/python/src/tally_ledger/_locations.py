@@ -7,6 +7,7 @@ manifest root does not depend on the kind of location.
 from __future__ import annotations
 
 import contextlib
+import logging
 import os
 import re
 from dataclasses import dataclass
@@ -15,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote
 
 from . import _scratch
+from ._archives import archive_at
 from ._files import without_secret
 from ._folder import Progress
 from ._locations_download import Download, library, needs
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
 
     from ._options import Option
 
+log = logging.getLogger("tally_ledger")
 # A version has no field for its source. RFC 2017 defines this media type for content at a URL.
 EXTERNAL = 'message/external-body; access-type=URL; URL="'
 _CLIENTS = {  # the module and the extra of each scheme that needs more than fsspec
@@ -55,10 +58,12 @@ class Fetched:
     Attributes:
         folder: A local folder, or the file that a path names.
         origin: The location with its commit or digest, and without credentials.
+        model: The files of a ModelKit's model, if the kit also has other files.
     """
 
     folder: Path
     origin: str
+    model: Path | None = None
 
 
 def is_remote(location: object) -> bool:
@@ -97,7 +102,7 @@ def fetched(location: str, progress: Callable[[int, int], None] | None = None) -
             origin = {"hf": _from_hub, "oci": pull}.get(scheme, _from_bucket)(location, download)
             if not any(download.folder.iterdir()):
                 raise NotFoundError("it contains no files")
-        yield Fetched(download.folder, origin)
+        yield Fetched(download.folder, origin, download.model)
 
 
 @contextlib.contextmanager
@@ -209,6 +214,12 @@ def localised(
         if is_remote(folder):
             files = stack.enter_context(fetched(str(folder)))
             folder = files.folder
+            if command in ("register", "base register") and (files.model or archive_at(folder)):
+                log.warning(
+                    "%s is taken as a whole, so the unpacked model will not match it; "
+                    "`tally import` registers the unpacked model",
+                    files.origin,
+                )
             if command.endswith("register"):
                 given["source"] = given.get("source") or files.origin
         if command.endswith("register") and isinstance(source := given.get("source"), str):

@@ -38,12 +38,14 @@ class Download:
     Attributes:
         folder: The folder of the files. It contains no symbolic links.
         staging: A path on the same file system, for a client's own temporary files.
+        model: The files of the model, if the artifact says that it also has other files.
         done: The number of bytes that have arrived.
     """
 
     def __init__(self, scratch: Path, progress: Callable[[int, int], None]) -> None:
         self.folder, self.staging = scratch / "files", scratch / "staging"
         self.folder.mkdir()
+        self.model: Path | None = None
         self.done = self._total = 0
         self._progress = progress
 

@@ -8,18 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import gzip
 import hashlib
 import io
 import json
 import os
 import posixpath
 import re
-import shutil
 import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ._archives import Extraction, decompressed
 from ._locations_download import library
 from .errors import InvalidError, MalformedError, MismatchError, SystemRefusedError
 
@@ -41,6 +40,7 @@ _LOCATION = re.compile(
     rf"oci://(?P<name>[\w.:\[\]-]+/[a-z0-9._/-]+)(:(?P<tag>\w[\w.-]*))?(@(?P<digest>{_DIGEST}))?"
 )
 _LOOPBACK = re.compile(r"(localhost|127(\.\d+){3}|\[::1\])(:\d+)?")
+_KIT_MODEL = re.compile(r"application/vnd\.kitops\.modelkit\.model(part)?\.")
 _ARCHIVE = re.compile(r"[.+]tar([.+](gzip|zstd))?$")
 
 
@@ -142,16 +142,22 @@ def unpack(get: Callable[[str], Any], reference: str, download: Download) -> str
         raise InvalidError("it is an index of several artifacts", "name one by its digest")
     layers = [one for one in manifest["layers"] if not one["mediaType"].endswith("empty.v1+json")]
     download.expect(sum(layer["size"] for layer in layers))
-    links: dict[str, str] = {}
+    extraction = Extraction(download)
+    of_model: list[str] = []
     for layer in layers:
         name, is_archive = _describe(layer)
         blob = _Blob(get(f"blobs/{_checked(layer['digest'])}"), layer, download)
         stream = io.BufferedReader(blob, CHUNK)
+        before = len(extraction.names)
         if is_archive:
-            _extract(stream, download, links)
+            _extract(stream, extraction)
         else:
-            _write(stream, download.place(_relative(name)))
-    _link(links, download)
+            extraction.add_file(name, layer["size"], stream)
+        if _KIT_MODEL.match(layer["mediaType"]):
+            of_model += extraction.names[before:]
+    extraction.finish()
+    if 0 < len(of_model) < len(extraction.names):
+        download.model = _model_of_kit(of_model, download)
     _enter_folder(layers, download)
     return digest
 
@@ -188,52 +194,25 @@ def _describe(layer: dict[str, Any]) -> tuple[str, bool]:
     return name, is_archive
 
 
-def _relative(name: str) -> str:
-    return re.sub(r"^(\./)+", "", name)
-
-
-def _write(stream: Any, path: Path) -> None:
-    with path.open("xb") as file:
-        shutil.copyfileobj(stream, file, CHUNK)
-
-
-def _extract(layer: io.BufferedReader[Any], download: Download, links: dict[str, str]) -> None:
-    """Write an archive's files while it arrives, and add its links with their targets."""
-    stream: Any = layer
-    if layer.peek(4).startswith(b"\x1f\x8b"):
-        stream = gzip.GzipFile(fileobj=layer)
-    elif layer.peek(4).startswith(b"\x28\xb5\x2f\xfd"):
-        decompressor = library("zstandard", "oci").ZstdDecompressor()
-        stream = decompressor.stream_reader(layer, read_across_frames=True, closefd=False)
-    with tarfile.open(fileobj=stream, mode="r|") as archive:
-        for member in archive:
-            name = _relative(member.name)
-            if member.isfile():
-                download.demand_space(member.size)
-                _write(archive.extractfile(member), download.place(name))
-            elif member.issym() or member.islnk():
-                start = posixpath.dirname(name) if member.issym() else ""
-                links[name] = posixpath.normpath(posixpath.join(start, member.linkname))
-            elif not member.isdir():
-                raise MalformedError(f"{name!r} is not a regular file", "remove it at the source")
+def _extract(layer: io.BufferedReader[Any], extraction: Extraction) -> None:
+    """Write an archive's files while it arrives."""
+    with tarfile.open(fileobj=decompressed(layer), mode="r|") as archive:
+        extraction.add_tar(archive)
     while layer.read(CHUNK):  # the digest is compared at the end of the layer
         pass
 
 
-def _link(links: dict[str, str], download: Download) -> None:
-    """Let a link count as the file that it names, as it does in a local folder."""
-    files = {str(path.relative_to(download.folder)): path for path in download.folder.rglob("*")}
-    for name, first in links.items():
-        target, seen = first, set()
-        while target in links and target not in seen:
-            seen.add(target)
-            target = links[target]
-        if target not in files or not files[target].is_file():
-            raise MalformedError(
-                f"{name!r} is a link to {first!r}, which is not a file of the artifact",
-                "push a copy of the folder that `cp -rL` made",
-            )
-        download.place(name).hardlink_to(files[target])
+def _model_of_kit(names: list[str], download: Download) -> Path:
+    """Return what a server loads of an unpacked ModelKit, whose model has these files."""
+    if len(names) == 1 and names[0].lower().endswith(".gguf"):
+        return download.folder / names[0]
+    if folder := posixpath.commonpath([posixpath.dirname(name) for name in names]):
+        return download.folder / folder
+    # At the top, `kit unpack` adds a Kitfile that no layer has, unless it unpacks only the model.
+    for name in names:
+        (download.staging / name).parent.mkdir(parents=True, exist_ok=True)
+        (download.staging / name).hardlink_to(download.folder / name)
+    return download.staging
 
 
 def _enter_folder(layers: list[dict[str, Any]], download: Download) -> None:

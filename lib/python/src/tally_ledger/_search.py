@@ -33,6 +33,7 @@ class Type(IntEnum):
     DEPLOYMENT_STARTED = 190
     DEPLOYMENT_FAILED = 192
     DEPLOYMENT_RETIRED = 194
+    CORRECTION_RECORDED = 210
 
 
 def _take(result: Any) -> tuple[list[Found], int, int]:
@@ -78,6 +79,18 @@ def registration(ledger: Ledger, subject: str) -> Found | None:
         if registers and event["subject"] == subject:
             return index, event
     return None
+
+
+def retractions(ledger: Ledger, subject: str) -> dict[str, int]:
+    """Map each retracted subject at or below this one to the index of its retraction.
+
+    A retraction that has become void counts too, because its subject stays unusable.
+    """
+    return {
+        event["subject"]: index
+        for index, event in every(ledger, subject, Type.CORRECTION_RECORDED)
+        if event["correction_recorded"].get("retracts")
+    }
 
 
 @waits

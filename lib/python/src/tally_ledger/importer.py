@@ -18,7 +18,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from ._calls import setting
-from ._import import sources
+from ._command import run_process
+from ._import import drift, sources
 from ._import.plan import COLUMNS, Plan
 from ._import.record import Recorder
 from ._import.review import TIERS, Review
@@ -123,7 +124,12 @@ def _list(heading: str, notes: Iterable[tuple[Row, str]], *, brief: bool = False
         print(_inert(f"  {note}"), *(_inert(f"    {one}") for one in shown + more), sep="\n")
 
 
-def _report(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, str]]) -> None:
+def _report(
+    review: Review,
+    unapproved: dict[Row, str],
+    not_live: dict[Row, str],
+    notes: list[tuple[Row, str]],
+) -> None:
     plan = shlex.quote(str(review.plan.path))
     _list(
         "Notes", notes + [(row, row.note) for row in review.having("new") if row.note], brief=True
@@ -131,8 +137,10 @@ def _report(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, s
     bases = (row for row in review.having("new") if row.is_base)
     _list("Bases to register first", ((row, f"from {row.source}") for row in bases))
     _list("Incomplete", ((row, row.note) for row in review.having("incomplete")), brief=True)
-    for status in ("failed", "changed", "missing"):
+    for status in ("failed", "changed", "missing", "retracted"):
         _list(status.capitalize(), ((row, row.note) for row in review.having(status)))
+    _list("Ignored edits", ((row, why) for row in review.plan.rows for why in row.ignored))
+    _list("Approved, but no longer live in the source", not_live.items())
     waiting = {row for row in unapproved if row.status in ("new", "incomplete")}
     listed = [(row, why) for row, why in unapproved.items() if row not in waiting]
     _list("Live in the source without an approval", listed)
@@ -154,13 +162,19 @@ def _report(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, s
     print(_inert(f"next: {step}"))
 
 
-def _report_json(review: Review, unapproved: dict[Row, str], notes: list[tuple[Row, str]]) -> None:
+def _report_json(
+    review: Review,
+    unapproved: dict[Row, str],
+    not_live: dict[Row, str],
+    notes: list[tuple[Row, str]],
+) -> None:
     for row, note in notes:
         _say(f"note: {_title(row)}: {note}")
     rows = [
         {"row": row.number}
-        | {name: getattr(row, name) for name in COLUMNS}
-        | {"unapproved": unapproved.get(row)}
+        | {name: row.cell(name) for name in COLUMNS}
+        | {"unapproved": unapproved.get(row), "not_live": not_live.get(row)}
+        | {"ignored": row.ignored}
         for row in review.plan.rows
     ]
     counts = Counter(row.status for row in review.plan.rows)
@@ -195,27 +209,33 @@ def _import(options: argparse.Namespace, progress: _Progress) -> int:
         found = sources.find(options.source, options.live, plan.rows) if options.source else []
         if not found and not plan.rows:
             raise NotFoundError(f"no models were found in {options.source}")
+        for one in found:
+            if one.former and review.known.model(one.former).owner:
+                one.model = one.former
         review.run(set(plan.merge(found)), given, compare=bool(options.source))
         plan.save()  # so that a repeated run uses the same names
         try:
             if options.apply:
                 _apply(review, options.withhold)
-            unapproved = review.unapproved()
+            unapproved, not_live = review.unapproved(), drift.not_live(review)
+            drift.note_ignored_cells(review)
         finally:
             plan.save()
     notes = [(row, note) for row, note in progress.notes if row.status != "failed"]
-    (_report_json if options.json else _report)(review, unapproved, notes)
+    (_report_json if options.json else _report)(review, unapproved, not_live, notes)
     refused = options.apply and review.having("incomplete")
     return 1 if refused or review.having("failed", "changed") else 0
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command with these arguments, or those of the process, and return its exit status."""
+    if arguments is None:
+        # SIGTERM removes the downloads and saves the plan, as Ctrl-C does.
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        return run_process("tally import", lambda: main(sys.argv[1:]))
     options = _parser().parse_args(arguments)
     progress, log = _Progress(), logging.getLogger("tally_ledger")
     log.addHandler(progress)
-    if arguments is None:  # remove the downloads and save the plan, as after Ctrl-C
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         return _import(options, progress)
     except KeyboardInterrupt:
@@ -224,6 +244,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except TallyError as error:
         _say(f"tally import: {error}")
         return max(1, error.code)
+    except BrokenPipeError:
+        raise
     except OSError as error:
         _say(f"tally import: {error}")
         return SystemRefusedError.code

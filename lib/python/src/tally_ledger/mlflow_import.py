@@ -20,14 +20,15 @@ from mlflow.store.model_registry.dbmodels.models import SqlModelVersion
 from sqlalchemy import make_url, select
 from sqlalchemy.exc import SQLAlchemyError
 
+from ._command import run_process
 from ._folder import manifest_root
 from ._mlflow.events import DEFAULT_TIER, NO_BASE, named_base, version_options
 from ._mlflow.files import BACKEND, DESTINATION
 from ._mlflow.gate import PROMPT_SOURCES, Unavailable
-from ._mlflow.names import segment, stages
+from ._mlflow.names import stages
 from ._mlflow.outbox import NOT_DELETED, Outbox, is_recorded
 from ._mlflow.tags import TIER_TAG
-from ._search import registration
+from ._search import registration, retractions
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -46,8 +47,11 @@ class _Import(Outbox):
     def _tags(self, version: Any) -> dict[str, str]:
         return self._stated | super()._tags(version)
 
-    def _model_name(self, name: str) -> str:
-        return self._subject(name) or segment(name)
+    def retraction(self, ledger: Ledger, item: Item) -> int:
+        """Return the index of the record that retracted an item's version, or 0."""
+        _, name, number, _ = item
+        subject = f"model/{self._model_name(ledger, name)}/version/{number}"
+        return retractions(ledger, subject).get(subject, 0)
 
     def untiered(self, ledger: Ledger, items: Sequence[Item]) -> list[str]:
         """List the models that would be created with the default tier."""
@@ -56,7 +60,7 @@ class _Import(Outbox):
             name
             for name, number in sorted(first.items())
             if TIER_TAG not in self._tags(self._version(name, number))
-            and not registration(ledger, f"model/{self._model_name(name)}")
+            and not registration(ledger, f"model/{self._model_name(ledger, name)}")
         ]
 
     def items(self, models: Sequence[str]) -> list[Item]:
@@ -103,7 +107,7 @@ class _Import(Outbox):
         if is_recorded(version):
             return "unchanged", ""
         with self._files.folder(self.get_model_version_download_uri(name, number)) as folder:
-            base = named_base(ledger, self._model_name(name), number, self._tags(version))
+            base = named_base(ledger, self._model_name(ledger, name), number, self._tags(version))
             options = version_options(folder, base)
             if options["base"] == NO_BASE:  # a draft needs the placeholder, which may be missing
                 manifest_root(folder)
@@ -164,7 +168,10 @@ def _import(options: argparse.Namespace) -> Counter[str]:
             )
         for done, item in enumerate(items, 1):
             try:
-                if options.dry_run:
+                if index := registry.retraction(ledger, item):
+                    outcome = "retracted" if item[0] == "version" else "failed"
+                    detail = f"record {index} retracted the version of this name; create a new one"
+                elif options.dry_run:
                     outcome, detail = registry.plan(ledger, item)
                 else:
                     outcome, detail = registry.run(ledger, item, options.user)
@@ -184,6 +191,8 @@ def _import(options: argparse.Namespace) -> Counter[str]:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command with these arguments, or those of the process, and return its exit status."""
+    if arguments is None:
+        return run_process("the import stopped", lambda: main(sys.argv[1:]))
     options = _parser().parse_args(arguments)
     try:
         counts = _import(options)

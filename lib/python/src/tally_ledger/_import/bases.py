@@ -50,19 +50,21 @@ class Bases:
         return self._rows.get(cell) or self._rows.get(f"base/{cell}")
 
     def subject(self, cell: str) -> str:
-        """Return the subject of a base, or "" if it has no valid row and is not registered."""
+        """Return the subject of a base, or "" if it has no valid row and was never registered."""
         if (row := self.row(cell)) and row.subject:
             return row.subject
         subject = "base/" + cell.removeprefix("base/")
         if subject.lower() == NO_BASE:
             return NO_BASE
-        return subject if subject in self._known.bases else ""
+        return subject if subject in self._known.bases or self._known.retraction(subject) else ""
 
     def add_rows(self, new: Collection[Row]) -> None:
         """Add the missing rows. A `new` row that turns out to be a base is replaced."""
         added = []
         for user in list(self._plan.rows):
             if not user.model or not user.base or self.row(user.base) or self.subject(user.base):
+                continue
+            if user.status == "retracted":
                 continue
             row = self._propose(user)
             self._rows[row.name] = self._rows[row.subject] = row

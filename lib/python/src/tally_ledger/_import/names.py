@@ -14,6 +14,10 @@ if TYPE_CHECKING:
     from collections.abc import Container
 
 _SEGMENT = r"(?!\.\.?(?:/|$))[a-z0-9._-]{1,64}"
+_KINDS = (  # of subjects
+    "base code dataset endpoint environment hold incident ledger model organisation policy "
+    "principal recipe request"
+)
 RULE = "a name has 1 to 64 characters from a-z 0-9 . _ -"
 
 
@@ -22,13 +26,21 @@ def is_valid(name: str) -> bool:
 
 
 def tidy(text: str) -> str:
-    """Convert a text to a readable name. It leaves room for the suffix of `unique()`."""
-    if is_valid(text):
+    """Convert a text to a readable name that no command takes for an option.
+
+    A name that loses letters ends with a hash of the text, so that it differs from that of
+    another text in every plan. It leaves room for the suffix of `unique()`.
+    """
+    if is_valid(text) and not text.startswith("-"):
         return text
     letters = unicodedata.normalize("NFKD", text.casefold())
     plain = "".join(letter for letter in letters if not unicodedata.combining(letter))
-    name = re.sub(r"[^a-z0-9._]+", "-", plain)[:58].strip("-._")
-    return name or "x" + hashlib.sha256(ascii(text).encode()).hexdigest()[:8]
+    name = re.sub(r"[^a-z0-9._]+", "-", plain).strip("-._")
+    lost = any(not one.isascii() and unicodedata.category(one)[0] in "LNS" for one in plain)
+    if 0 < len(name) <= 58 and not lost:
+        return name
+    digest = hashlib.sha256(ascii(text).encode()).hexdigest()[:8]
+    return f"{name[:49]}-{digest}" if name else f"x{digest}"
 
 
 def unique(name: str, taken: Container[str]) -> str:
@@ -40,7 +52,7 @@ def unique(name: str, taken: Container[str]) -> str:
 def spell(model: str, version: str) -> str:
     """Return the cell of a version. The long form protects names such as may/1."""
     short = f"{model}/{version}"
-    ambiguous = is_converted(short) or model in ("base", "model")
+    ambiguous = is_converted(short) or model in _KINDS.split()
     return f"model/{model}/version/{version}" if ambiguous else short
 
 

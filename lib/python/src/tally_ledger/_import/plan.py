@@ -9,15 +9,28 @@ from typing import TYPE_CHECKING
 
 from .._files import replace_file
 from ..errors import ConflictError, InvalidError, NotFoundError
-from . import names
+from . import names, naming
 from .table import Table, column, guarded, parse, unguarded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    ModelKey = str | naming.Parts  # a model in its source: its stated name, or else its family
+
 EDITED = ("version", "owner", "risk_tier", "base", "environment", "licence")
 COLUMNS = (*EDITED, "status", "note", "name", "live", "source", "manifest_root")
+STATUSES = (
+    "new",
+    "incomplete",
+    "undecided",
+    "left out",
+    "failed",
+    "recorded",
+    "changed",
+    "missing",
+    "retracted",
+)
 
 
 @dataclass(eq=False)
@@ -38,6 +51,8 @@ class Row:
     manifest_root: str = ""  # of the source's files, when they were planned or found to be recorded
     number: int = 0  # as a spreadsheet shows it
     others: dict[int, str] = field(default_factory=dict)  # people's own cells, by position
+    ignored: list[str] = field(default_factory=list)  # why edits have no effect, in this run
+    unlisted: bool = False  # it was live in a list, but the list of this run lacks it
 
     @property
     def subject(self) -> str:
@@ -52,6 +67,22 @@ class Row:
         """The name of the model in the ledger, or "" unless the row is a valid version."""
         return self.subject.split("/")[1] if self.subject.startswith("model/") else ""
 
+    @property
+    def places(self) -> set[str]:
+        """The environments in which the version is live."""
+        mapped = {word.partition("=")[2] for word in self.live.split()} - {""}
+        return set(self.environment.split()) or mapped
+
+    def cell(self, name: str) -> str:
+        """Return the text of a column. The note includes the ignored edits."""
+        if name == "note":
+            return "; ".join(filter(None, [self.note, *self.ignored]))
+        return str(getattr(self, name))
+
+    def ignore(self, why: str) -> None:
+        """Report an edit that has no effect."""
+        self.ignored.append(why)
+
     def remark(self, text: str, status: str | None = None) -> None:
         self.note = f"{self.note}; {text}" if self.note else text
         self.status = status or self.status
@@ -64,6 +95,12 @@ class Found:
     row: Row
     model: str
     version: str
+    family: naming.Parts = ()  # if the names come from the location
+    former: str = ""  # the name that earlier releases proposed for the model
+
+    @property
+    def key(self) -> ModelKey:
+        return self.family or self.row.name
 
 
 class Plan:
@@ -73,6 +110,13 @@ class Plan:
         if path.is_dir():
             how = f"run tally import --from={shlex.quote(str(path))} plan.csv"
             raise InvalidError(f"{path} is a folder, but the plan is a CSV file", how)
+        if str(path) in ("-", "/dev/stdin", "/dev/stdout") or (
+            path.exists() and not path.is_file()
+        ):
+            raise InvalidError(
+                f"the plan {path} is not a regular file, so it cannot be updated",
+                "name a file; --from=- reads a list from a pipe, and --json prints the rows",
+            )
         if path.suffix.lower() in (".numbers", ".ods", ".xls", ".xlsx"):
             raise InvalidError(f"{path} names a workbook", "give the plan the suffix .csv")
         if not path.parent.is_dir():
@@ -107,7 +151,7 @@ class Plan:
         for number, row in enumerate(self.rows, 2):
             row.number = number
             cells = [
-                guarded(getattr(row, name)) if name in COLUMNS else row.others.get(position, "")
+                guarded(row.cell(name)) if name in COLUMNS else row.others.get(position, "")
                 for position, name in columns
             ]
             self._table.rows.append((number, cells))
@@ -138,8 +182,8 @@ class Plan:
         by_source = defaultdict(list)
         for row in sorted(self.rows, key=lambda row: row.is_base):
             by_source[row.source].append(row)
-        model_of: dict[str, str] = {}  # by its name in the source
-        kept: set[str] = set()
+        model_of: dict[ModelKey, str] = {}
+        kept: set[ModelKey] = set()
         new = []
         for one in found:
             if not by_source[one.row.source]:
@@ -148,34 +192,59 @@ class Plan:
             row = by_source[one.row.source].pop(0)
             if row.is_base:
                 continue
-            if row.live != one.row.live:
-                row.live, row.environment = one.row.live, one.row.environment
-            row.name = one.row.name
-            for name in ("owner", "risk_tier", "base"):
-                setattr(row, name, getattr(row, name) or getattr(one.row, name))
+            _update(row, one)
             if row.version:
-                kept.add(row.name)
+                kept.add(one.key)
             if row.model:
-                model_of[row.name] = row.model
-        left_out = {row.name for row in self.rows if not row.version} - kept
+                model_of[one.key] = row.model
+        left_out: set[ModelKey] = set()
         for row in self.rows:  # the source may have deleted all earlier versions of a model
-            if row.model:
-                model_of.setdefault(row.name, row.model)
-        self._name([one for one in new if one.row.name not in left_out], model_of)
+            keys: list[ModelKey] = [row.name, *naming.families(row.source, row.name)]
+            for key in keys:
+                if row.model:
+                    model_of.setdefault(key, row.model)
+                elif not row.version and key not in kept:
+                    left_out.add(key)
+        for one in new:
+            one.row.version = ""
+        self._name([one for one in new if one.key not in left_out], model_of)
         self.rows += [one.row for one in new]
         return [one.row for one in new]
 
-    def _name(self, new: Sequence[Found], model_of: dict[str, str]) -> None:
+    def _name(self, new: Sequence[Found], model_of: dict[ModelKey, str]) -> None:
         versions = {
             model: {row.subject.rpartition("/")[2] for row in rows}
             for model, rows in self.models().items()
         }
         # A name that is already valid takes precedence over one that was converted to it.
         for one in sorted(new, key=lambda one: one.model != one.row.name):
-            if one.row.name not in model_of:
-                model_of[one.row.name] = names.unique(one.model, versions)
-            model = model_of[one.row.name]
+            if one.key not in model_of:
+                model_of[one.key] = names.unique(one.model, versions)
+            model = model_of[one.key]
             taken = versions.setdefault(model, set())
             version = names.unique(one.version, taken)
             taken.add(version)
             one.row.version = names.spell(model, version)
+
+
+def _update(row: Row, found: Found) -> None:
+    """Give an existing row what its source now states."""
+    if row.live != found.row.live:
+        row.live, row.environment = found.row.live, found.row.environment
+    if not found.family or not row.name:
+        row.name = found.row.name
+    if row.subject and found.row.subject not in ("", row.subject):
+        row.ignore(
+            f"the source's name {found.row.version} is ignored, because the plan has another"
+        )
+    for name in ("owner", "risk_tier", "base", "licence"):
+        ours, theirs = getattr(row, name), getattr(found.row, name)
+        if not ours:
+            setattr(row, name, theirs)
+        elif theirs and row.version and _bare(ours) != _bare(theirs):
+            label = name.replace("_", " ")
+            row.ignore(f"the source's {label} {theirs} is ignored, because the plan has {ours}")
+
+
+def _bare(cell: str) -> str:
+    return cell.lower().removeprefix("principal/").removeprefix("base/")

@@ -117,7 +117,7 @@ class Recorder:
                 withhold=self._withhold,
             )
         self._record(event)
-        bases[row.subject] = Base(root_of(event))
+        bases[row.subject] = Base(root_of(event), licence=row.licence)
         return root_of(event)
 
     def _version(self, row: Row) -> str:

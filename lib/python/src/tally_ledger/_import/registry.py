@@ -15,7 +15,7 @@ from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
 
 from .._locations import Fetched
 from .._mlflow.locate import downloaded, locate, reading
-from .._mlflow.names import environments, segment, stages
+from .._mlflow.names import environments, model_segment, segment, stages
 from .._mlflow.tags import BASE_TAG, TIER_TAG
 from ..errors import InvalidError, NotFoundError, SystemRefusedError
 from .plan import Found, Row
@@ -109,7 +109,7 @@ def find(registry: str, live: Mapping[str, str], rows: Collection[Row]) -> Itera
         row.live = " ".join(f"{one}={governed[one]}" if one in governed else one for one in labels)
         row.environment = " ".join(sorted({governed[one] for one in labels if one in governed}))
         listed.add(row.source)
-        yield Found(row, segment(model.name), number)
+        yield Found(row, model_segment(model.name), number, former=segment(model.name))
     for row in ours:
         if row.live and row.source not in listed:
             row.live = row.environment = ""

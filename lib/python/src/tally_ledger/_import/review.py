@@ -13,6 +13,7 @@ from ..errors import AccessError, NotFoundError, TallyError, UnknownKeyError, Wr
 from . import names, sources
 from .bases import Bases
 from .known import Known
+from .plan import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -66,7 +67,7 @@ class Review:
         suspect = set(self.having("changed", "missing", "failed"))
         for row in self.plan.rows:
             self._begin(row)
-            if not self._is_confirmed(row) or (compare and row.model):
+            if not self.is_confirmed(row) or (compare and row.model):
                 suspect.add(row)
         unread = [row for row in self.having("new") if row.model and row.source]
         for row in self.steps("reading new versions", unread):
@@ -85,13 +86,16 @@ class Review:
             for column in ("owner", "risk_tier"):
                 self._check_model(model, rows, column, given.get(column, ""))
 
-    def _is_confirmed(self, row: Row) -> bool:
+    def is_confirmed(self, row: Row) -> bool:
         """Tell whether a row's files were the registered ones when they were last accepted."""
         return bool(row.subject) and self.known.root(row.subject) == row.manifest_root != ""
 
     def _begin(self, row: Row) -> None:
-        if row.status in ("changed", "missing") and not self._is_confirmed(row):
+        keeps_name = self.is_confirmed(row) or self.known.retraction(row.subject)
+        if row.status in ("changed", "missing", "retracted") and not keeps_name:
             row.manifest_root = ""  # it has a new name, for other files
+        if row.status and row.status not in STATUSES:
+            row.ignore(f"the status {row.status} is ignored; clear the version to skip a row")
         row.status, row.note = "new", ""
         row.owner = row.owner.lower().removeprefix("principal/")
         row.risk_tier = row.risk_tier.lower()
@@ -103,6 +107,12 @@ class Review:
             row.remark(why, "incomplete")
         elif self.known.root(row.subject):
             row.status = "recorded"
+        elif index := self.known.retraction(row.subject):
+            row.remark(
+                f"its registration was retracted in record {index}, and the name cannot be used "
+                "again; to register the files, correct the row and enter a new name",
+                "retracted",
+            )
 
     def _read(self, row: Row, default_base: str) -> None:
         """Find a new version's base and manifest root. Only its base is worth a download."""
@@ -115,7 +125,7 @@ class Review:
     def _compare(self, row: Row) -> None:
         registered = self.known.root(row.subject)
         try:
-            with sources.files(self.location(row)) as found:
+            with sources.files(self.location(row), registered) as found:
                 root = manifest_root(found.folder)
         except NotFoundError as error:
             row.remark(error.why, "missing")
@@ -146,6 +156,8 @@ class Review:
             elif row.model and not self.bases.subject(row.base):
                 why = f"the row of its base {row.base} has no valid version"
                 row.remark(f"{why}; enter one there, or another base here", "incomplete")
+            elif row.model and self.known.retraction(base := self.bases.subject(row.base)):
+                row.remark(f"its base {base} was retracted; enter another base", "incomplete")
             elif row.is_base:
                 with attempt(row, "incomplete"):
                     sources.check(self.location(row))
@@ -159,8 +171,22 @@ class Review:
         for row in self.having("new", "incomplete"):
             if row.manifest_root and (same := first.get(row.manifest_root, row)) is not row:
                 row.remark(f"it has the same files as {same.version}")
+            elif row.model and not self.known.root(row.subject):
+                self._warn_of_copy(row)
             for name in self.unknown_environments(row):
                 row.remark(f"no environment {name} is registered")
+        for model, rows in self.plan.models().items():
+            if self.known.model(model).owner and not any(map(self.is_confirmed, rows)):
+                for row in rows:
+                    if row.status == "new":
+                        row.remark(f"it joins the existing model {model}; rename it if unrelated")
+
+    def _warn_of_copy(self, row: Row) -> None:
+        if other := self.known.version_with(row.manifest_root):
+            if self.known.retraction(other):
+                row.remark(f"it has the same files as {other}, which was retracted")
+            else:
+                row.remark(f"its files are already registered as {other}, which keeps that name")
 
     def unknown_environments(self, row: Row) -> list[str]:
         return [name for name in row.environment.split() if name not in self.known.environments]
@@ -175,10 +201,12 @@ class Review:
     def _check_model(self, model: str, rows: Sequence[Row], column: str, given: str) -> None:
         """Give the new versions of a model the one owner or tier that somebody has stated."""
         label, recorded = column.replace("_", " "), getattr(self.known.model(model), column)
-        pending = {row for row in rows if not self.known.root(row.subject)}
+        pending = {
+            row for row in rows if row.status != "retracted" and not self.known.root(row.subject)
+        }
         stated = {getattr(row, column) for row in pending} - {""}
         # A model that merely has the same name does not decide; one that this plan imported does.
-        if not stated and any(map(self._is_confirmed, rows)):
+        if not stated and any(map(self.is_confirmed, rows)):
             stated = {recorded}
         stated = (stated or {getattr(row, column) for row in rows} - {""} or {given}) - {""}
         value, problem = min(stated, default=""), ""
@@ -196,7 +224,10 @@ class Review:
         for row in rows:
             if row not in pending:
                 if getattr(row, column) not in ("", recorded):
-                    row.remark(f"{has}; only `tally model update` changes it")
+                    row.ignore(
+                        f"the {label} {getattr(row, column)} is ignored, because {has}; only "
+                        "`tally model update` changes it"
+                    )
             elif problem:
                 row.remark(problem, "incomplete")
             else:
@@ -207,12 +238,13 @@ class Review:
         gate, found = Gate(self.ledger._trust), {}
         live = [row for row in self.plan.rows if row.live or row.environment]
         for row in self.steps("checking approvals", live):
-            places = {word.partition("=")[2] for word in row.live.split()} - {""}
-            places = set(row.environment.split()) or places
-            if not row.subject or not self.known.root(row.subject):
+            places = row.places
+            if self.known.retraction(row.subject):
+                found[row] = "its registration was retracted"
+            elif not row.subject or not self.known.root(row.subject):
                 found[row] = "it is not recorded"
             elif row.status in ("changed", "incomplete") or (
-                row.source and not self._is_confirmed(row)
+                row.source and not self.is_confirmed(row)
             ):
                 found[row] = "its files are not known to be the registered ones"
             elif not places:

@@ -7,15 +7,19 @@ import json
 import logging
 import os
 import re
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from .. import _scratch
+from .._archives import archive_at, is_archive, unpack
 from .._folder import manifest_root
 from .._locations import Fetched, demand_client, fetched, is_remote, public
-from .._locations_download import needs
+from .._locations_download import Download, needs
 from .._mlflow.events import STANDALONE, flavours_of
 from ..errors import InvalidError, NotFoundError
-from .names import natural, tidy
+from . import naming
+from .names import natural, spell, tidy
 from .plan import EDITED, Found, Row
 from .table import column, parse, unguarded
 
@@ -33,12 +37,6 @@ _WEIGHTS = re.compile(
     r"|npz|msgpack|nemo|pmml)$"
 )
 _PART_OF_GGUF = re.compile(r"-\d{5}-of-\d{5}|mmproj")
-_WRAPPER = re.compile(r"adapter|artifacts?|lora|model|output|peft|weights", re.IGNORECASE)
-_VERSION = re.compile(
-    r"(v|ver|version|r|rev|release|run|exp|checkpoint|ckpt|epoch|step)?[ ._-]*\d"
-    r"|(final|latest|best|current|old|new|prod|production|staging)(\b|_)",
-    re.IGNORECASE,
-)
 _LOCATION_COLUMNS = ("location", "source", "path", "uri", "url")
 
 
@@ -61,10 +59,14 @@ def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
             "--from is a URL",
             "write mlflow:URI for an MLflow registry, or put other locations into a CSV file",
         )
-    path = Path(source).resolve()
-    if not path.exists():
-        raise NotFoundError(f"{source} does not exist")
-    return _in_tree(path) if path.is_dir() else _in_list(path)
+    if source != "-" and Path(source).is_dir():
+        return _in_tree(Path(source).resolve())
+    found = _in_list(source)
+    listed = {one.row.source for one in found}
+    for row in rows:  # a plan may have several lists, so such a row keeps its environment
+        if row.live and not row.source.startswith(MLFLOW):
+            row.unlisted = row.source not in listed
+    return found
 
 
 def without_credentials(location: str) -> str:
@@ -90,10 +92,38 @@ def absolute(location: str, folder: Path) -> str:
 
 
 @contextlib.contextmanager
-def files(location: str) -> Iterator[Fetched]:
-    """Provide all files of an absolute location."""
-    with (_registry().fetched if location.startswith(MLFLOW) else fetched)(location) as found:
-        yield found
+def files(location: str, registered: str = "") -> Iterator[Fetched]:
+    """Provide the files that a server loads from an absolute location.
+
+    An archive or a ModelKit stays whole if it then has the manifest root `registered`.
+    """
+    if location.startswith(MLFLOW):  # MLflow serves its files as they are
+        with _registry().fetched(location) as found:
+            yield found
+        return
+    with fetched(location) as found:
+        served = found.model or found.folder
+        archive = archive_at(served)
+        if not archive and not found.model:
+            yield found
+        elif registered and found.folder.is_dir() and manifest_root(found.folder) == registered:
+            log.warning(
+                "the whole archive or ModelKit is registered, so the unpacked model fails the "
+                "check; add a row with a new version name to register that too"
+            )
+            yield found
+        elif archive:
+            with _scratch.download() as scratch:
+                download = Download(scratch, lambda *_: None)
+                folder = unpack(archive, download)
+                if folder != download.folder and not registered:
+                    inside = folder.relative_to(download.folder)
+                    log.warning("a check needs the folder %s of the unpacked archive", inside)
+                yield Fetched(folder, found.origin)
+        else:
+            if not registered:
+                log.warning("a check needs only the model of this ModelKit, not the whole kit")
+            yield Fetched(served, found.origin)
 
 
 def check(location: str) -> None:
@@ -189,39 +219,59 @@ def _models_below(folder: Path, seen: set[Path]) -> list[Path]:
     return alone + below
 
 
+def in_tree(top: Path, path: Path) -> Found:
+    """Propose the row of a folder or a file in a tree."""
+    reading = naming.read(str(path))
+    row = Row(name=naming.name_below(top, reading), source=str(path))
+    return Found(row, tidy(row.name), tidy(reading.version), reading.family)
+
+
 def _in_tree(top: Path) -> list[Found]:
-    found = []
-    for path in _models_below(top, set()):
-        parts = list(path.relative_to(top).parts or [top.name])
-        parts[-1] = parts[-1].removesuffix(".gguf")
-        while len(parts) > 1 and _WRAPPER.fullmatch(parts[-1]):
-            parts.pop()
-        version = parts.pop() if _VERSION.match(parts[-1]) and len(parts) > 1 else "1"
-        name = "/".join(parts)
-        found.append(Found(Row(name=name, source=str(path)), tidy(name), tidy(version)))
-    return found
+    return [in_tree(top, path) for path in _models_below(top, set())]
 
 
 # ---- a list of locations ----
 
 
-def _in_list(path: Path) -> list[Found]:
-    table = parse(str(path), path.read_bytes(), _LOCATION_COLUMNS)
+def _read_list(source: str) -> tuple[bytes, Path]:
+    """Return the content of a list, and the folder at which its relative paths start."""
+    path = Path(source)
+    if source in ("-", "/dev/stdin"):
+        return sys.stdin.buffer.read() if sys.stdin else b"", Path()
+    if not path.exists():
+        raise NotFoundError(f"{source} does not exist")
+    if is_archive(path.name):
+        raise InvalidError(f"{source} is an archive", "pass its folder, or a list that names it")
+    has_folder = path.is_file() and not source.startswith(("/dev/fd/", "/proc/self/fd/"))
+    return path.read_bytes(), path.resolve().parent if has_folder else Path()
+
+
+def _in_list(source: str) -> list[Found]:
+    data, folder = _read_list(source)
+    title = "standard input" if source == "-" else source
+    table = parse(title, data, _LOCATION_COLUMNS)
     columns = [column(heading) for heading in table.headings]
     key = next(one for one in _LOCATION_COLUMNS if one in columns)
-    found = []
+    listed = []
     for number, cells in table.rows:
         given = {name: unguarded(cell.strip()) for name, cell in zip(columns, cells, strict=True)}
         if not given[key]:
-            raise InvalidError(f"row {number} of {path} has no {key}")
-        row = Row(source=absolute(without_credentials(given[key]), path.parent))
+            raise InvalidError(f"row {number} of {title} has no {key}")
+        row = Row(source=absolute(without_credentials(given[key]), folder))
         for name in EDITED[1:]:
             setattr(row, name, given.get(name, ""))
         if row.base.startswith(("./", "../")):
-            row.base = absolute(row.base, path.parent)
+            row.base = absolute(row.base, folder)
         short = re.sub("^model/([^/]+)/version/", r"\1/", given.get("version", ""))
         model, _, version = short.rpartition("/")
-        last = re.split("[@:]", row.source.rstrip("/").rpartition("/")[2])[0]
-        row.name, row.live = given.get("model") or model or last, row.environment
-        found.append(Found(row, tidy(row.name), tidy(version or "1")))
+        row.name, row.live = given.get("model") or model, row.environment
+        if row.name and version:
+            row.version = spell(tidy(row.name), tidy(version))
+        listed.append((row, version, naming.read(row.source)))
+    proposed = naming.distinct_names(reading for row, _, reading in listed if not row.name)
+    found = []
+    for row, version, reading in listed:
+        family = () if row.name else reading.family
+        row.name = row.name or proposed[reading.parts]
+        found.append(Found(row, tidy(row.name), tidy(version or reading.version), family))
     return found

@@ -45,3 +45,9 @@ def segment(name: str, again: int = 1) -> str:
         readable = re.sub(r"[^a-z0-9._-]+", "-", name.lower())[:48]
         name = f"{readable}-{hashlib.sha256(name.encode()).hexdigest()[:8]}"
     return name + tail
+
+
+def model_segment(name: str, again: int = 1) -> str:
+    """Convert a model's name like `segment()`, but so that no command takes it for an option."""
+    converted = segment(name, again)
+    return f"x{converted}" if converted.startswith("-") else converted

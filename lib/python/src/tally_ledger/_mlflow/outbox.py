@@ -33,6 +33,7 @@ from .._calls import setting
 from .._effects import refusals
 from .._ledger import connect
 from .._recording import Attempts
+from .._search import registration as creation
 from .._signers import SharedKey
 from ..errors import (
     DeniedError,
@@ -46,7 +47,7 @@ from ..errors import (
 from .events import behalf, draft_version, recorded_as, root_of
 from .files import Files
 from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable, only_ban
-from .names import environments, segment, stages
+from .names import environments, model_segment, segment, stages
 from .tables import CHANGES, MODELS, TABLES
 from .tags import ERROR_TAG, RECORD_TAG
 
@@ -133,6 +134,18 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             )
         return found
 
+    def _model_name(self, ledger: Ledger, name: str) -> str:
+        """Return the name that a model has or will get in the ledger.
+
+        An earlier release may have imported the model under a name that begins with a hyphen.
+        """
+        ours, former = self._subject(name) or model_segment(name), segment(name)
+        if ours == former or ours != model_segment(name) or creation(ledger, f"model/{ours}"):
+            return ours
+        with self._sessions() as session:
+            taken = session.scalar(select(MODELS.c.subject).where(MODELS.c.subject == former))
+        return former if not taken and creation(ledger, f"model/{former}") else ours
+
     def _demand(self, version: Any, environment: str | None, *, again: bool = False) -> None:
         uri = self.get_model_version_download_uri(version.name, version.version)
         self._gate.demand(version, self._subject(version.name), uri, environment, again=again)
@@ -200,7 +213,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             version = session.scalar(select(func.max(SqlModelVersion.version)).where(of_model))
         if session.scalar(select(MODELS.c.subject).where(MODELS.c.name == name)) is None:
             taken = set(session.scalars(select(MODELS.c.subject)))
-            names = (segment(name, again) for again in range(1, len(taken) + 2))
+            names = (model_segment(name, again) for again in range(1, len(taken) + 2))
             free = next(one for one in names if one not in taken)
             session.execute(insert(MODELS).values(subject=free, name=name))
         of_version = (of_model, SqlModelVersion.version == version)
@@ -451,8 +464,10 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         tags = self._tags(version)
         uri = self.get_model_version_download_uri(name, number)
         listing = self._files.listing(uri)
+        if (model := self._model_name(ledger, name)) != self._subject(name):
+            self._write(update(MODELS).where(MODELS.c.name == name).values(subject=model))
         with self._files.folder(uri) as folder:
-            event = draft_version(ledger, folder, str(self._subject(name)), version, tags)
+            event = draft_version(ledger, folder, model, version, tags)
         self._files.remember(uri, listing, root_of(event))
         return event
 
