@@ -133,6 +133,8 @@ def test_a_retracted_row_is_reported_and_recorded_only_under_a_new_name(site, cl
     assert statuses(site.run("--apply")) == ["recorded", "recorded"]
     site.plan.unlink()
     assert statuses(site.run(site.source, "--apply")) == ["retracted"]
+    site.add(f"{site.team}/v3", f"./{site.team}")
+    assert f"{base} was retracted" in site.run(site.source)[f"{base}-2"]["note"]
 
 
 @pytest.mark.parametrize("name", ["-", "/dev/fd/0"])

@@ -188,7 +188,7 @@ class _Metered:
     def read(self, size: int) -> bytes:
         if not 0 <= size <= HEADERS_SIZE_MAX + min(0, self._extraction.size - self.tell()):
             raise InvalidError(f"its headers have more than {HEADERS_SIZE_MAX} bytes", _BY_HAND)
-        self.last = self._stream.read(size)
+        self.last = bytes(self._stream.read(size))
         return self.last
 
 

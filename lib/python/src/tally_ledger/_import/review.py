@@ -173,6 +173,10 @@ class Review:
                 row.remark(f"it has the same files as {same.version}")
             elif row.model and not self.known.root(row.subject):
                 self._warn_of_copy(row)
+            elif row.is_base and self.known.retraction(
+                first_name := row.subject.rpartition("-")[0]
+            ):
+                row.remark(f"{first_name} was retracted, so check that this row corrects it")
             for name in self.unknown_environments(row):
                 row.remark(f"no environment {name} is registered")
         for model, rows in self.plan.models().items():
