@@ -411,6 +411,17 @@ def files():
     tally("request --key=alice --version=a/1", status=USAGE, says="--environment")
 
 
+def pipes() -> None:
+    """A list may be a pipe, and its relative paths then start at the working folder."""
+    add("piped/1")
+    for name in "-", "/dev/stdin", "/dev/fd/0":
+        for folder, state in ("folders/piped/1", "ready"), ("adapter", "left out"):
+            rows = f"version,environment,location\npiped/1,production,{folder}\n"
+            words = [TALLY, "request", "--key=alice", "--dry-run", "--json", f"--list={name}"]
+            done = subprocess.run(words, input=rows, capture_output=True, text=True, check=False)
+            check(done.stdout and states(json.loads(done.stdout)) == [state], done)
+
+
 def described_rows() -> None:
     """No command signs a row of which any cell describes something else."""
     add("told/1")
@@ -428,7 +439,7 @@ def described_rows() -> None:
         (no_root | {"source": "adapter"}, "has other files"),
         (no_root | {"source": "", "location": "adapter"}, "has other files"),
         (no_root, "cannot be read here"),
-        *(({"status": status}, status) for status in ("incomplete", "changed", "failed")),
+        *(({"status": status}, status) for status in ("incomplete", "changed", "failed", "retracted")),
         *(({name: "high"}, "differs") for name in ("model", "base", "owner", "risk-tier", "licence")),
     ]
 
@@ -464,6 +475,7 @@ def main():
             require_evaluations()
             withdrawn_approvals()
             described_rows()
+            pipes()
             one_version()
             main_path()
             several_environments()

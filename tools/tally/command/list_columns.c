@@ -205,6 +205,11 @@ static enum tally_err compare_status(const struct comparison *with)
     if (!is_plan(with->line) ||
         text_word_in("new recorded missing", with->cell, strlen(with->cell)))
         return TALLY_OK;
+    if (text_same(with->cell, "retracted"))
+        return fail(with->diag, TALLY_E_MISMATCH,
+                    "line %u has the status 'retracted'; import its files under a new name, or "
+                    "clear its environment",
+                    with->line->row->line);
     return fail(with->diag, TALLY_E_MISMATCH,
                 "line %u has the status '%s', so its files may differ from the registered "
                 "ones; follow its note, and run 'tally import' again",

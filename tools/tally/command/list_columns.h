@@ -10,7 +10,7 @@
 #include "client/read/cluster.h"
 
 struct list_line {
-    const char *path; /* of the file */
+    const char *path; /* of the file, or "-" if relative paths start at the working folder */
     const struct table *table;
     const struct table_row *row;
     const char *version; /* the subject that the row names */

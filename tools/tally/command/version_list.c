@@ -17,12 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "artifact/results/csv.h"
 #include "base/fail.h"
 #include "base/map.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "client/read/demands.h"
@@ -88,6 +90,7 @@ struct list {
     const struct workflow *workflow;
     struct submit submit;
     struct table table;
+    const char *path; /* of the table's file, or "-" if that is a pipe or a descriptor */
     MAP_OF(struct row) rows;
     struct history_policy policy;
     struct arena *scratch;           /* of one row */
@@ -147,6 +150,26 @@ static enum tally_err add_rows(struct list *list, const struct table_row *line,
     return TALLY_OK;
 }
 
+/* Reads the file or the pipe of --list into cli->arena, and sets list->path. */
+static enum tally_err read_list(struct list *list, const char *path, struct bytes *ret_file,
+                                struct tally_diag *diag)
+{
+    struct stat status;
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err = file_read_input(path, FILE_SIZE_MAX, &data, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    const bool is_descriptor = text_same(path, "/dev/stdin") || text_begins(path, "/dev/fd/") ||
+                               text_begins(path, "/proc/self/fd/");
+
+    list->path =
+        !is_descriptor && stat(path, &status) == 0 && S_ISREG(status.st_mode) ? path : "-";
+    *ret_file = arena_copy(list->cli->arena, bytes_of(data, size));
+    free(data);
+    return ret_file->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 static enum tally_err read_rows(struct list *list)
 {
     struct cli *cli = list->cli;
@@ -155,7 +178,9 @@ static enum tally_err read_rows(struct list *list)
     struct tally_diag diag = {""};
     struct table table = {0};
     struct bytes file = {0};
-    enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &file, &diag);
+
+    if (text_same(path, "-")) path = "/dev/stdin";
+    enum tally_err err = read_list(list, path, &file, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = csv_parse(file, cli->arena, &table, &diag);
@@ -241,7 +266,7 @@ static void note_uncompared(void *context, const char *column)
 static enum tally_err compare_lines(struct list *list, struct row *row, struct tally_diag *diag)
 {
     struct list_line line = {
-        .path = cli_text(list->cli, "list"),
+        .path = list->path,
         .table = &list->table,
         .version = row->subject,
         .not_compared = note_uncompared,
@@ -654,8 +679,7 @@ static enum tally_err report(const struct list *list, enum tally_err err)
         list->workflow->type != EVENT_STAGE_TRANSITIONED)
         out_line(output, "next", "tally %s --list=%s%s%s",
                  list->workflow->type == EVENT_APPROVAL_REQUESTED ? "approve" : "promote",
-                 cli_text(list->cli, "list"),
-                 only == NULL ? "" : " --environment=", only == NULL ? "" : only);
+                 list->path, only == NULL ? "" : " --environment=", only == NULL ? "" : only);
     if (err == TALLY_OK) err = printed;
     return err == TALLY_OK && undone > 0 ? TALLY_E_DENIED : err;
 }
@@ -862,7 +886,8 @@ size_t version_list_options(enum event_type type, struct cli_option *to)
 {
     static const struct cli_option options[] = {
         OPTION_TEXT("list", "FILE",
-                    "CSV file with the columns 'version' and 'environment', whose rows are "
+                    "CSV file (- for standard input) with the columns 'version' and "
+                    "'environment', whose rows are "
                     "signed together; the status is 16 if one is denied, left out or fails"),
         OPTION_TEXT("include", "VERSION[,VERSION]",
                     "versions of --list to approve despite their warnings, or to request "

@@ -37,7 +37,9 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("from", "SOURCE", "add and compare a folder tree, a CSV file or mlflow:URI"),
+    OPTION_TEXT(
+        "from", "SOURCE",
+        "add and compare a folder tree, a CSV file (- for standard input) or mlflow:URI"),
     OPTION_FLAG("apply", "record the rows of the plan that are not recorded yet"),
     OPTION_TEXT("owner", "NAME", "the owner of every model that has none in the plan"),
     OPTION_TEXT("risk-tier", "WORD", "the same for the risk tier: low, medium or high"),
