@@ -274,6 +274,32 @@ START_TEST(an_artifact_that_may_still_serve_is_unproven)
 }
 END_TEST
 
+/* The rules restore a/3, although a/1 was rolled out with these files, and was renewed last. */
+START_TEST(a_restored_version_has_its_own_approval)
+{
+    static const char *const questions[] = {"--version=a/3", "--version=a/1",
+                                            PRODUCTION " --from=2023-12-29"};
+
+    AS("author", 0, "register --model=a --version=3 --base=base/b a1");
+    AS("author", 0, "request --version=a/3 " PRODUCTION);
+    AS("everyone", 0, "approve --version=a/3 " PRODUCTION);
+    AS("everyone", 0, "promote --version=a/3 " PRODUCTION);
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/2", "");
+    cli_fleet_wait(1);
+    (void)record("deploy rollback --endpoint=e --to=a/3 --cause=health");
+    cli_must_print("restored   model/a/version/3");
+    cli_fleet_wait(5);
+    cli_fleet_register("c/2", 4, "");
+    for (size_t i = 0; i < 2 * COUNT(questions); i++) {
+        make(region_printf(region, "pack%zu", i),
+             region_printf(region, "%s%s", questions[i / 2], i % 2 ? " --state=mirror" : ""));
+        says("the files of model/a/version/3 restored by a rollback\n2023-12-27");
+        says("not ended\n\nApprovaleveryone");
+    }
+}
+END_TEST
+
 /* The proof covers the version's own period, and the pack does not grow with later ones. */
 START_TEST(a_long_history_stays_out)
 {
@@ -363,7 +389,7 @@ static void check_claims(const struct pack_endpoint *claimed, const struct servi
 {
     const struct pack_period *shown = find_period(claimed, real);
 
-    if (shown != NULL && (shown->span != NULL || shown->artifact.is_stated))
+    if (shown != NULL && shown->artifact.is_stated)
         ck_assert_pstr_eq(shown->artifact.version, real->version);
     if (shown != NULL && shown->is_proven) {
         ck_assert_int_eq(shown->recorded->end, real->end);
@@ -423,6 +449,18 @@ static struct service_list real_periods(const struct pack *pack)
     return view.all;
 }
 
+/* With all approvals, the pack infers the version that the rules restored. */
+static void check_versions(const struct pack_endpoint *claimed, const struct endpoint *state)
+{
+    for (uint32_t i = 0; i < state->count; i++) {
+        const struct service_period real = {.from.index = state->items[i].index};
+        const struct pack_period *shown = find_period(claimed, &real);
+
+        ck_assert_ptr_nonnull(shown);
+        ck_assert_pstr_eq(shown->artifact.version, state->items[i].version);
+    }
+}
+
 /* The first rounds drop each record alone, and the others drop random sets. */
 static void check_omission(struct pack pack, struct service_list real, uint32_t round,
                            uint64_t *seed)
@@ -480,6 +518,8 @@ START_TEST(what_is_called_proven_is_true)
     for (uint32_t i = 0; i < real.count; i++)
         has_rollback |= real.items[i]->start == SERVICE_RESTORED;
     ck_assert(has_rollback);
+    for (size_t i = 0; i < STEPS; i++)
+        check_versions(pack.service->endpoints, &moments[i].state);
     for (uint32_t round = 0; round < pack.count + SUBSETS; round++)
         check_omission(pack, real, round, &seed);
     check_day(&pack, real, 21, "");
@@ -499,6 +539,7 @@ int main(void)
     tcase_add_test(story, only_proven_votes_are_said_to_count);
     tcase_add_test(story, an_omitted_end_is_unproven);
     tcase_add_test(story, an_artifact_that_may_still_serve_is_unproven);
+    tcase_add_test(story, a_restored_version_has_its_own_approval);
     tcase_add_test(story, a_long_history_stays_out);
     suite_add_tcase(suite, story);
     tcase_add_checked_fixture(random, setup, teardown);

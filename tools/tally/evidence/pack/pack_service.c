@@ -16,6 +16,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "evidence/pack/pack_restored.h"
 #include "formats/event/event_types.h"
 
 /* What is known about an endpoint after the records that were read. */
@@ -37,6 +38,7 @@ struct history {
 struct reader {
     const struct pack *pack;
     struct service_periods view;
+    struct pack_restored restored;
     MAP_OF(struct history) endpoints;
 };
 
@@ -108,7 +110,19 @@ static struct pack_artifact artifact_of(const struct history *endpoint,
         .root = root, .version = rollout == NULL ? NULL : rollout->event.deployment.version};
 }
 
-static struct pack_change change_of(const struct history *endpoint,
+/* The version that a rollback restores need not be the one that was rolled out there. */
+static struct pack_artifact target_of(const struct reader *reader,
+                                      const struct history *endpoint,
+                                      const struct tally_hash *root)
+{
+    const struct pack_candidate *target =
+        pack_restored_find(&reader->restored, root, endpoint->environment);
+
+    if (target == NULL) return artifact_of(endpoint, root);
+    return (struct pack_artifact){.root = root, .version = target->version};
+}
+
+static struct pack_change change_of(const struct reader *reader, const struct history *endpoint,
                                     const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -123,7 +137,7 @@ static struct pack_change change_of(const struct history *endpoint,
         break;
     case EVENT_DEPLOYMENT_ROLLED_BACK:
         change.named = artifact_of(endpoint, &event->deployment.manifest_root);
-        change.restored = artifact_of(endpoint, &event->deployment.to_root);
+        change.restored = target_of(reader, endpoint, &event->deployment.to_root);
         break;
     case EVENT_DEPLOYMENT_RETIRED:
     case EVENT_DEPLOYMENT_OBSERVED:
@@ -224,9 +238,9 @@ static struct pack_change read_record(struct reader *reader, const struct replay
     struct history *endpoint = REGION_MAP_PUT(region, &reader->endpoints, event->subject);
 
     if (!item->record.event.decision.allowed || !pack_service_is_link(event))
-        return change_of(endpoint, item);
+        return change_of(reader, endpoint, item);
     move_head(endpoint, item);
-    struct pack_change change = change_of(endpoint, item);
+    struct pack_change change = change_of(reader, endpoint, item);
 
     if (event->type == EVENT_ENDPOINT_REGISTERED) {
         endpoint->environment = event->environment;
@@ -336,6 +350,8 @@ const struct pack_service *pack_service_find(const struct pack *pack)
 
         if (event_subject_kind(item->event.subject, NULL) == SUBJECT_ENDPOINT)
             service->changes[i] = read_record(&reader, item);
+        else if (item->record.event.decision.allowed)
+            pack_restored_add(pack->region, &reader.restored, item->record.index, &item->event);
     }
     for (uint32_t i = 0; i < pack->subjects_count; i++) {
         const struct pack_subject *subject = &pack->subjects[i];

@@ -2,6 +2,7 @@
  * supporting records later, through the prover. */
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "evidence/write/pack_work.h"
 #include "governance/state/subject.h"
 #include "program/allocated.h"
@@ -43,7 +44,21 @@ struct deployed {
     struct needs *needs;
     const struct report *report;
     text_set endpoints; /* those that were visited */
+    text_set targets;   /* likewise, the manifest roots that rollbacks restored */
 };
+
+/* Selects the approvals that tell which version a rollback restored. */
+static void need_target(void *context, const struct replay_item *rollback)
+{
+    const struct tally_hash *root = &rollback->event.deployment.to_root;
+    struct deployed *deployed = context;
+
+    if (!text_set_add(deployed->report->region, &deployed->targets, OUT_HEX(root->bytes)))
+        return;
+    needs_query(deployed->needs,
+                (struct mirror_query){MIRROR_INPUT_HASH, .hash = root,
+                                      .type = EVENT_STAGE_TRANSITIONED, .allowed = true});
+}
 
 static void need_endpoint(void *context, const struct replay_item *item)
 {
@@ -62,6 +77,10 @@ static void need_endpoint(void *context, const struct replay_item *item)
         needs_query(deployed->needs,
                     (struct mirror_query){MIRROR_SUBJECT, .text = item->event.subject,
                                           .type = *type, .allowed = true});
+    needs_each(deployed->needs,
+               (struct mirror_query){MIRROR_SUBJECT, .text = item->event.subject,
+                                     .type = EVENT_DEPLOYMENT_ROLLED_BACK, .allowed = true},
+               need_target, context);
 }
 
 static void need_artifact(void *context, const struct replay_item *item)

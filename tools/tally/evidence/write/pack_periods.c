@@ -19,6 +19,7 @@ enum { LONGER_PROOF_MAX = 200 }; /* records for each endpoint */
 struct pack_link {
     uint64_t index;
     const struct service_period *period; /* that it begins, or NULL */
+    const struct pack_candidate *target; /* of a rollback, or NULL */
     uint32_t rollout;                    /* the position of that period's rollout; 0: none */
     bool replaces_all;
 };
@@ -45,6 +46,9 @@ enum tally_err pack_learn_link(struct pack_work *work, const struct replay_item 
     if (event->type == EVENT_DEPLOYMENT_STARTED)
         *REGION_MAP_PUT(region, &chain->rollouts,
                         OUT_HEX(event->deployment.manifest_root.bytes)) = chain->count;
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        link.target =
+            pack_restored_find(&work->restored, &event->deployment.to_root, chain->environment);
     if (made_live != NULL) {
         link.period = work->service.last.began;
         link.rollout = *REGION_MAP_PUT(region, &chain->rollouts, OUT_HEX(made_live->bytes));
@@ -119,20 +123,33 @@ static void choose_approval(struct pack_work *work, const char *version,
     }
 }
 
-/* A rollout refers to its approval, which may have been renewed before a rollback restored the
- * version, or before the interval began. */
+/* Adds the approval under which a rollback restored a version. A verifier would take a later
+ * renewal of another candidate for its first approval, so that first approval is added too. */
+static void choose_target(struct pack_work *work, const struct pack_chain *chain,
+                          const struct pack_link *rollback)
+{
+    const struct pack_candidate *target = rollback->target;
+
+    choose_approval(work, target->version, chain->environment, rollback->index);
+    for (const struct pack_candidate *other = target->before; other != NULL;
+         other = other->before)
+        if (other->last_index > target->first_index) pack_choose(work, other->first_index);
+}
+
+/* A rollout refers to its approval, which may have been renewed before the interval began. */
 static void choose_period(struct pack_work *work, const struct pack_chain *chain,
                           const struct pack_link *link)
 {
     const struct service_period *period = link->period;
     const uint64_t rollout = chain->links[link->rollout].index;
+    const char *version = link->target != NULL ? link->target->version : period->version;
 
     pack_choose(work, rollout);
     pack_choose(work, period->from.index);
     if (period->end != SERVICE_NOT_ENDED) pack_choose(work, period->until.index);
-    if (period->version == NULL) return;
-    if (period->start == SERVICE_RESTORED || rollout < work->from)
-        choose_approval(work, period->version, chain->environment,
+    if (link->target != NULL) choose_target(work, chain, link);
+    if (version != NULL && rollout < work->from)
+        choose_approval(work, version, chain->environment,
                         max_u64(period->from.index, work->from));
 }
 

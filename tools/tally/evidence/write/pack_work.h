@@ -9,6 +9,7 @@
 
 #include "evidence/pack/pack.h"
 #include "evidence/pack/pack_in_use.h"
+#include "evidence/pack/pack_restored.h"
 #include "evidence/write/prover.h"
 #include "formats/event/erasure_index.h"
 #include "formats/record/proof_extra.h"
@@ -67,6 +68,7 @@ struct pack_work {
     struct links links;               /* the changes of membership, once they were read */
     struct service_periods service;   /* of the whole log */
     MAP_OF(struct pack_chain) chains; /* by endpoint */
+    struct pack_restored restored;    /* complete for the rollbacks of the listed endpoints */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
     struct arena *item, *other;

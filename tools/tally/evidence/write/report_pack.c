@@ -124,6 +124,7 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
         pack_in_use_learn(&work->uses, item->record.index, &item->event) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     if (pack_service_is_link(&item->event)) return pack_learn_link(work, item);
+    pack_restored_add(work->report->region, &work->restored, item->record.index, &item->event);
     /* A recovery may have lost records about any subject and of any interval. */
     if (item->event.type == EVENT_LEDGER_RECOVERED ||
         item->event.type == EVENT_RECOVERY_ACKNOWLEDGED)
