@@ -300,6 +300,16 @@ START_TEST(a_restored_version_has_its_own_approval)
 }
 END_TEST
 
+START_TEST(results_that_no_rule_needed_are_shown)
+{
+    prepare("a/1", 1);
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+    make("pack", "--version=a/1");
+    says("No result counted towards the approval.\nRequest cited\nquality, suite holdout");
+}
+END_TEST
+
 /* The proof covers the version's own period, and the pack does not grow with later ones. */
 START_TEST(a_long_history_stays_out)
 {
@@ -531,6 +541,7 @@ int main(void)
 {
     Suite *suite = suite_create("pack_service");
     TCase *story = tcase_create("story"), *random = tcase_create("random");
+    TCase *plain = tcase_create("plain");
 
     tcase_add_checked_fixture(story, setup_story, teardown);
     tcase_add_loop_test(story, a_version_answers_the_four_questions, 0, 2);
@@ -542,6 +553,9 @@ int main(void)
     tcase_add_test(story, a_restored_version_has_its_own_approval);
     tcase_add_test(story, a_long_history_stays_out);
     suite_add_tcase(suite, story);
+    tcase_add_checked_fixture(plain, setup, teardown);
+    tcase_add_test(plain, results_that_no_rule_needed_are_shown);
+    suite_add_tcase(suite, plain);
     tcase_add_checked_fixture(random, setup, teardown);
     tcase_add_loop_test(random, what_is_called_proven_is_true, 0, 4);
     suite_add_tcase(suite, random);

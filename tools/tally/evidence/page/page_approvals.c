@@ -141,15 +141,17 @@ static void put_result(struct page *page, const struct page_event *result)
     page_put(page, "</dd>\n");
 }
 
-static void put_cited_results(struct page *page, const struct page_event *approval)
+/* Returns the request of an approval, or NULL if it has none or the pack lacks it. */
+static const struct page_event *request_of(struct page *page, const struct page_event *approval)
 {
     const struct page_event *request =
         page_entry(page, &approval->item->event.transition.request);
 
-    if (request == NULL || request->type != EVENT_APPROVAL_REQUESTED) {
-        page_put(page, "<dt>Based on</dt><dd>This pack does not prove which results.</dd>\n");
-        return;
-    }
+    return request != NULL && request->type == EVENT_APPROVAL_REQUESTED ? request : NULL;
+}
+
+static void put_cited_results(struct page *page, const struct page_event *request)
+{
     const struct event_transition *cited = &request->item->event.transition;
 
     page_put(page, "<dt>Request cited</dt>\n");
@@ -161,9 +163,26 @@ static void put_cited_results(struct page *page, const struct page_event *approv
 static void put_counted_results(struct page *page, const struct pack_terms *terms)
 {
     page_put(page, "<dt>Based on</dt>\n");
-    if (terms->passes_count == 0) page_put(page, "<dd>no result</dd>\n");
+    if (terms->passes_count == 0)
+        page_put(page, "<dd>No result counted towards the approval.</dd>\n");
     for (uint32_t i = 0; i < terms->passes_count; i++)
         put_result(page, page_record(page, terms->passes[i].index));
+}
+
+/* If no result counted, the approvers may still have seen those that the request cited. */
+static void put_results(struct page *page, const struct page_event *approval)
+{
+    const struct page_event *request = request_of(page, approval);
+    const struct pack_terms *terms = approval->terms;
+
+    if (terms != NULL && terms->is_complete) {
+        put_counted_results(page, terms);
+        if (terms->passes_count == 0 && request != NULL) put_cited_results(page, request);
+    } else if (request != NULL) {
+        put_cited_results(page, request);
+    } else {
+        page_put(page, "<dt>Based on</dt><dd>This pack does not prove which results.</dd>\n");
+    }
 }
 
 void page_approval(struct page *page, const char *label, const struct page_event *approval)
@@ -175,8 +194,5 @@ void page_approval(struct page *page, const char *label, const struct page_event
     page_put(page, ".");
     page_mark(page, approval->index);
     page_put(page, "</dd>\n");
-    if (approval->terms != NULL && approval->terms->is_complete)
-        put_counted_results(page, approval->terms);
-    else
-        put_cited_results(page, approval);
+    put_results(page, approval);
 }
