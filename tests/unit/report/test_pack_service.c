@@ -310,6 +310,15 @@ START_TEST(results_that_no_rule_needed_are_shown)
 }
 END_TEST
 
+START_TEST(nothing_is_proven_after_the_checkpoint)
+{
+    make("pack", PRODUCTION " --from=2023-12-01 --to=2024-06-01");
+    cli_must_print("listed endpoint, from 2023-12-01T00:00:00.000Z until 2023-12-26T");
+    ck_assert_int_eq(cli_run("verify --json --trust=trust pack"), 0);
+    ck_assert_ptr_null(strstr(cli_run_out, "\"until\": \"2024-06-01"));
+}
+END_TEST
+
 /* The proof covers the version's own period, and the pack does not grow with later ones. */
 START_TEST(a_long_history_stays_out)
 {
@@ -551,6 +560,7 @@ int main(void)
     tcase_add_test(story, an_omitted_end_is_unproven);
     tcase_add_test(story, an_artifact_that_may_still_serve_is_unproven);
     tcase_add_test(story, a_restored_version_has_its_own_approval);
+    tcase_add_test(story, nothing_is_proven_after_the_checkpoint);
     tcase_add_test(story, a_long_history_stays_out);
     suite_add_tcase(suite, story);
     tcase_add_checked_fixture(plain, setup, teardown);

@@ -1,7 +1,7 @@
 /* pack_folder - Finds a pack in a folder, lists its files, and sorts out those of other
  * programs.
  *
- * * A verdict seems to cover the whole folder that the user gave. Every entry below that folder
+ * A verdict seems to cover the whole folder that the user gave. Every entry below that folder
  * is therefore verified, refused, or listed as ignored. One thread. */
 #ifndef PACK_PACK_FOLDER_H
 #define PACK_PACK_FOLDER_H

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
@@ -136,7 +137,9 @@ static json_t *service_json(const struct pack *pack)
         out_push(endpoints, endpoint_json(&pack->service->endpoints[i]));
     out_put(object, "from",
             question->has_from ? out_json_time(question->from_ms) : json_null());
-    out_put(object, "until", question->has_to ? out_json_time(question->to_ms) : json_null());
+    out_put(object, "until",
+            question->has_to ? out_json_time(min_u64(question->to_ms, pack->time_ms))
+                             : json_null());
     out_put(object, "endpoints", endpoints);
     return object;
 }

@@ -1,9 +1,10 @@
 /* Prints a pack's verification as text.
  *
- * * Three lines say that the pack is unaltered, for what it is complete, and what may run. All
+ * Three lines say that the pack is unaltered, for what it is complete, and what may run. All
  * that qualifies them follows at once, and the details come after an empty line. */
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "evidence/pack/pack_documents.h"
@@ -119,6 +120,17 @@ static void print_verdict(struct output *output, const struct pack *pack)
     out_line(output, "verdict", "%s", line);
 }
 
+/* The interval can extend beyond the checkpoint, but no proof does. */
+static void put_interval(struct text *text, const struct pack *pack)
+{
+    const struct pack_question *question = &pack->question;
+
+    if (question->has_from || question->has_to) text_put(text, ",");
+    if (question->has_from) text_put(text, " from %s", OUT_TIME_MS(question->from_ms));
+    if (question->has_to)
+        text_put(text, " until %s", OUT_TIME_MS(min_u64(question->to_ms, pack->time_ms)));
+}
+
 static void print_complete(struct output *output, const struct pack *pack)
 {
     const struct pack_service *service = pack->service;
@@ -130,8 +142,7 @@ static void print_complete(struct output *output, const struct pack *pack)
         text_put(&text, "; service periods are proven at %u of %u listed endpoint%s",
                  service->complete_count, service->endpoints_count,
                  service->endpoints_count == 1 ? "" : "s");
-        if (pack->question.has_from || pack->question.has_to)
-            text_put(&text, ", in the pack's interval");
+        put_interval(&text, pack);
     }
     out_line(output, "complete", "%s", line);
 }
