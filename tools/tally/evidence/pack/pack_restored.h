@@ -2,7 +2,8 @@
  *
  * A rollback names only an artifact. Among the versions that have it, the rules restore the one
  * whose first approval in the environment is the newest. A pack cannot prove that it has every
- * approval, so a verifier's result is only inferred. A change needs a new edition. One thread. */
+ * approval, so a verifier's result is only inferred. A change needs a new edition.
+ * One thread. */
 #ifndef PACK_PACK_RESTORED_H
 #define PACK_PACK_RESTORED_H
 
