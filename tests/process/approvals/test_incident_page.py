@@ -253,6 +253,14 @@ def a_closed_incident_affects_no_later_version(person):
         check("model/scorer/version/6" not in shown, f"{incident} affects {shown}")
 
 
+def unread_periods_are_reported(person):
+    person.browser.call("Network.enable")
+    person.browser.call("Network.setBlockedURLs", urls=["*service-periods*"])
+    person.visit("subject/incident%2Fthere", "#affected")
+    person.browser.shows("This list may be incomplete", within="#affected")
+    person.browser.call("Network.setBlockedURLs", urls=[])
+
+
 def an_attributed_input_gives_no_warning(person):
     """The model twin has the weights of version 6, but does not declare its data."""
     row = "[data-version='model/twin/version/1']"
@@ -318,6 +326,7 @@ def main():
         states_and_effects(person)
         record("incident close --key=bob --with=carol --incident=all --resolution=fixed --report=cause.txt")
         a_closed_incident_affects_no_later_version(person)
+        unread_periods_are_reported(person)
         every_subject_shows_its_incidents(person)
         an_attributed_input_gives_no_warning(person)
         an_edition_shows_the_incident_of_a_far_source(person)

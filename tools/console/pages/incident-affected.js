@@ -11,7 +11,7 @@ import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
 import { servedPlace } from './serving.js';
 import { stateBadge, versionState } from '../ui/state.js';
-import { badge, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
+import { badge, callout, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
 
 /** @typedef {import('./incident-data.js').Incident} Incident */
 /** @typedef {{version: string, why: unknown, places: any[]}} Affected `places` are rows of `tally status`. */
@@ -90,7 +90,7 @@ function useText({ use, link }, about) {
  * @param {Incident} incident @param {any[]} serving
  */
 export function versionsCard(incident, serving) {
-  const { about, closed, id, versions } = incident;
+  const { about, closed, gap, id, versions } = incident;
   const list = h.div(versionTable(incident, versions, serving));
   /** @param {any} page */
   function addUsers(page) {
@@ -106,6 +106,7 @@ export function versionsCard(incident, serving) {
   const query = impactQuery(about);
   return card(
     { title: 'Affected versions', id: 'affected' },
+    gap && callout('warning', 'This list may be incomplete', [h.p(gap)]),
     list,
     !closed && h.p({ class: 'note' }, `To stop another version, quarantine it on its own page with the incident id ${id}.`),
     hasImpact

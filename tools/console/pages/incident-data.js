@@ -15,6 +15,7 @@ import { affectedVersions, namesIncident, usersOf, versionsAbout } from './incid
  * @property {Row[]} stops The allowed records of the types in STOPS, of the whole ledger.
  * @property {Row[]} responses Those of `stops` that belong to the incident. One that does not name it is `unnamed`.
  * @property {Map<string, string>} versions The affected versions that records show, each with the reason.
+ * @property {string} [gap] Why `versions` may be incomplete.
  */
 
 const STOPS = [
@@ -77,5 +78,6 @@ export async function readIncident(subject, rows, serving) {
   const hashes = new Set([...named, ...unnamed].map((row) => row.hash));
   const releases = stops.filter((row) => !named.has(row) && hashes.has(row.payload.quarantine));
   const responses = [...named, ...unnamed, ...releases];
-  return { subject, id: subject.replace('incident/', ''), opened, closed, about, stops, responses, versions };
+  const id = subject.replace('incident/', '');
+  return { subject, id, opened, closed, about, stops, responses, versions, gap: direct.gap };
 }

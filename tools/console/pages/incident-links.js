@@ -44,21 +44,24 @@ async function liveThen(endpoint, opened) {
 }
 
 /**
- * The versions that were live while a closed incident was open; none while the server's copy of the log is not ready.
+ * The versions that were live while a closed incident was open. `gap` says why some may be missing.
  * @param {{environment?: string, model?: string}} where @param {Row} opened @param {Row} closed
- * @returns {Promise<string[]>}
+ * @returns {Promise<{versions: string[], gap?: string}>}
  */
 async function liveMeanwhile(where, opened, closed) {
   const [from, to] = [Number(opened.time), Number(closed.time) + 1].map((time) => new Date(time).toISOString());
   const page = await askRoute('service-periods', { ...where, from, to, limit: PERIODS_MAX }).catch(() => null);
-  return page ? page.items.flatMap((/** @type {any} */ period) => period.version ?? []) : [];
+  if (!page) return { versions: [], gap: 'The server did not say what was live during the incident. Reload the page.' };
+  const versions = page.items.flatMap((/** @type {any} */ period) => period.version ?? []);
+  if (!page.next) return { versions };
+  return { versions, gap: `It covers only the newest ${PERIODS_MAX} service periods during the incident.` };
 }
 
 /**
  * The versions that the subject of an incident stands for, and the reason. A closed incident does not affect what was
  * registered or deployed after its closure.
  * @param {Row} opened @param {Row | undefined} closed @param {Place[]} serving
- * @returns {Promise<{versions: string[], reason: string}>}
+ * @returns {Promise<{versions: string[], reason: string, gap?: string}>}
  */
 export async function versionsAbout(opened, closed, serving) {
   const about = opened.payload.about ?? '';
@@ -68,8 +71,8 @@ export async function versionsAbout(opened, closed, serving) {
     return { versions, reason: 'It was live at the endpoint at the time of the incident.' };
   }
   if (about.startsWith('environment/') && closed) {
-    const versions = await liveMeanwhile({ environment: about.replace('environment/', '') }, opened, closed);
-    return { versions, reason: 'It was live in the environment while the incident was open.' };
+    const live = await liveMeanwhile({ environment: about.replace('environment/', '') }, opened, closed);
+    return { ...live, reason: 'It was live in the environment while the incident was open.' };
   }
   if (about.startsWith('environment/')) {
     const versions = serving.filter((place) => isAt(place, about)).map((place) => place.version);
@@ -78,9 +81,9 @@ export async function versionsAbout(opened, closed, serving) {
   if (/^model\/[^/]+$/.test(about)) {
     const served = closed
       ? await liveMeanwhile({ model: about.replace('model/', '') }, opened, closed)
-      : serving.map((place) => place.version).filter((version) => modelOf(version) === about);
+      : { versions: serving.map((place) => place.version).filter((version) => modelOf(version) === about) };
     const newest = (await newestVersions(about, MODEL_VERSIONS, closed?.index)).map((row) => row.subject);
-    return { versions: [...served, ...newest], reason: 'The incident is about its model.' };
+    return { ...served, versions: [...served.versions, ...newest], reason: 'The incident is about its model.' };
   }
   return { versions: [], reason: '' };
 }
