@@ -14,6 +14,7 @@ import pytest
 from support import good
 
 from tally_ledger import _locations, _locations_oci, aio, errors, manifest_root
+from tally_ledger._import.bases import hub_name
 from tally_ledger._locations import fetched, public
 
 FILES = {"config.json": b"{}", "empty": b"", "onnx/model bytes.bin": b"weights"}
@@ -217,6 +218,37 @@ def test_a_missing_client_names_its_extra(monkeypatch, location, module, extra):
     monkeypatch.setitem(sys.modules, module, None)
     with pytest.raises(errors.InvalidError, match=rf"tally-ledger\[{extra}\]"), fetched(location):
         pass
+
+
+@pytest.mark.parametrize("prefix", ["", "models/"])
+@pytest.mark.parametrize("name", ["gpt2", "acme/a", "acme/models", "models-inc/a"])
+def test_a_hub_location_may_name_its_type(prefix, name):
+    source = f"hf://{prefix}{name}@12ab"
+    with _locations.localised("base register", None, {"source": source}) as (_, options):
+        assert (options["name"], options["revision"]) == hub_name(source) == (name, "12ab")
+
+
+@pytest.mark.parametrize("kind", ["spaces", "buckets"])
+def test_another_type_is_not_taken_for_an_organisation(kind):
+    with pytest.raises(errors.InvalidError, match="of a model"), fetched(f"hf://{kind}/acme/a"):
+        pass
+
+
+@pytest.mark.parametrize(
+    ("host", "saved"),
+    [
+        ("docker.io", "https://index.docker.io/v1/"),
+        ("docker.io", "docker.io"),
+        ("registry-1.docker.io", "https://index.docker.io/v1/"),
+        ("registry.test", "https://registry.test"),
+    ],
+)
+def test_a_saved_login_is_found_only_for_its_registry(host, saved):
+    for section in ("auths", "credHelpers"):
+        config = {"auths": {}, "credHelpers": {}, section: {f"{saved}access-token": "", saved: ""}}
+        assert _locations_oci.login_name(host, config) == saved
+        for other in (f"{host}.test", f"{host}:5000", f"not-{host}"):
+            assert _locations_oci.login_name(other, config) == other
 
 
 def test_a_path_is_used_in_place(tmp_path):

@@ -39,7 +39,7 @@ _CLIENTS = {  # the module and the extra of each scheme that needs more than fss
 }
 _URL = re.compile(r"([a-z0-9]+::)*[a-z][a-z0-9+]+://", re.IGNORECASE)
 _HUB = re.compile(
-    r"hf://(?P<data>datasets/)?(?P<repository>[\w.-]+(/[\w.-]+)?)"
+    r"hf://(?!spaces/|buckets/)(models/|(?P<data>datasets/))?(?P<repository>[\w.-]+(/[\w.-]+)?)"
     r"(@(?P<revision>refs/(pr|convert)/[\w.-]+|[^/@]+))?(/(?P<inside>.*?))?/*"
 )
 _CREDENTIALS = re.compile(
@@ -178,7 +178,10 @@ def _facts(entry: dict[str, Any]) -> dict[str, Any]:
 
 def _from_hub(location: str, download: Download) -> str:
     if not (parts := _HUB.fullmatch(location)):
-        raise InvalidError("it is not valid", "write hf://ORG/NAME@REVISION[/FOLDER]")
+        raise InvalidError(
+            "it is not a valid location of a model or a data set",
+            "write hf://[datasets/]ORG/NAME@REVISION[/FOLDER]",
+        )
     hub = demand_client(location)
     repository, inside = parts["repository"], parts["inside"] or ""
     api, at = hub.HfApi(), {"repo_type": "dataset" if parts["data"] else "model"}

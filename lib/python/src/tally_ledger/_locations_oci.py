@@ -35,6 +35,8 @@ ACCEPT = (
 TITLE, UNPACK = "org.opencontainers.image.title", "io.deis.oras.content.unpack"
 NAMES = ("org.cncf.model.filepath", "org.cnai.model.filepath", TITLE)
 PLAIN_FILE = "application/vnd.oci.image.layer.v1.tar"  # what ORAS calls any file
+_DOCKER_HUB = ("docker.io", "index.docker.io", "registry-1.docker.io", "registry.hub.docker.com")
+_DOCKER_HUB_LOGIN = "https://index.docker.io/v1/"
 _DIGEST = r"sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128}"
 _LOCATION = re.compile(
     rf"oci://(?P<name>[\w.:\[\]-]+/[a-z0-9._/-]+)(:(?P<tag>\w[\w.-]*))?(@(?P<digest>{_DIGEST}))?"
@@ -44,6 +46,15 @@ _KIT_MODEL = re.compile(r"application/vnd\.kitops\.modelkit\.model(part)?\.")
 _ARCHIVE = re.compile(r"[.+]tar([.+](gzip|zstd))?$")
 
 
+def login_name(host: str, config: dict[str, Any]) -> str:
+    """Return the name under which Docker's configuration has the login for a registry."""
+    hosts, usual = (_DOCKER_HUB, _DOCKER_HUB_LOGIN) if host in _DOCKER_HUB else ((host,), host)
+    forms = ("{}", "https://{}", "https://{}/", "https://{}/v1/", "https://{}/v2/", "http://{}")
+    names = [usual, *(form.format(one) for one in hosts for form in forms)]
+    saved = {*config["auths"], *config["credHelpers"]}
+    return next((name for name in names if name in saved), usual)
+
+
 class _Repository:
     """A repository in a registry, read with the credentials of `docker login` or of ORAS."""
 
@@ -51,7 +62,6 @@ class _Repository:
         self._oras, self._requests = library("oras.auth", "oci"), library("requests", "oci")
         self._host, _, self._path = name.partition("/")
         self._container = library("oras.container", "oci").Container(name)
-        self._container.registry = self._host  # the package takes "localhost" for a namespace
         self._scheme = "https"
         self._headers = {"Accept": ACCEPT}
         self.session = self._requests.Session()
@@ -90,7 +100,9 @@ class _Repository:
         kind, plain = "basic" if basic else "token", self._scheme == "http"
         backend = self._oras.get_auth_backend(kind, self.session, insecure=plain)
         folder = os.environ.get("DOCKER_CONFIG")
-        backend.load_configs(self._container, folder and [str(Path(folder, "config.json"))])
+        files = [str(Path(folder, "config.json"))] if folder else []
+        self._container.registry = login_name(self._host, self._oras.utils.load_configs(files))
+        backend.load_configs(self._container, files)
         if all(account := (os.environ.get("ORAS_USER"), os.environ.get("ORAS_PASS"))):
             backend.set_basic_auth(*account)
         with contextlib.suppress(AttributeError):  # how the backend reports that it has no account

@@ -43,7 +43,7 @@ def test_a_repository_has_the_root_of_its_snapshot(ledger, hub):
 
 @pytest.mark.parametrize("inside", ["1_Pooling", "1_Pooling/config.json"])
 def test_a_part_of_a_repository_is_a_folder(inside):
-    with fetched(f"hf://{NESTED}/{inside}") as files:
+    with fetched(f"hf://models/{NESTED}/{inside}") as files:
         assert [path.name for path in files.folder.iterdir()] == ["config.json"]
         assert re.fullmatch(f"hf://{NESTED}@[0-9a-f]{{40}}/{inside}", files.origin)
         with fetched(files.origin) as again:

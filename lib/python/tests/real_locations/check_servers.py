@@ -196,6 +196,22 @@ def test_a_registry_needs_credentials(home, model, tmp_path, monkeypatch):
                 assert names(files.folder) == ["empty"]
 
 
+@pytest.mark.usefixtures("registry")
+def test_a_saved_login_for_docker_hub_is_found(home, model, tmp_path, monkeypatch):
+    def send_locally(session, method, url, **options):
+        local = url.replace("https://registry-1.docker.io", f"http://{REGISTRY}")
+        assert local != url
+        return send(session, method, local, **options)
+
+    origin, send = push("hub", model, "empty"), requests.Session.request
+    config = shutil.copytree(home / ".docker", tmp_path / ".docker") / "config.json"
+    config.write_text(config.read_text().replace(REGISTRY, "https://index.docker.io/v1/"))
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(requests.Session, "request", send_locally)
+    with fetched(origin.replace(REGISTRY, "docker.io")) as files:
+        assert names(files.folder) == ["empty"]
+
+
 class TokenFront(http.server.BaseHTTPRequestHandler):
     """Puts the registry behind the bearer tokens that hosted registries use."""
 

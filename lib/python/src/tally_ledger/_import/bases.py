@@ -32,7 +32,7 @@ def hub_name(text: str) -> tuple[str, str]:
         return f"{cached[1]}/{cached[2]}", cached[3]
     if not text.startswith("hf://") and not _HUB_ID.fullmatch(text):
         return text, ""
-    name, _, revision = text.removeprefix("hf://").partition("@")
+    name, _, revision = re.sub("^hf://(models/)?", "", text).partition("@")
     return name, revision
 
 
