@@ -5,7 +5,7 @@ names     proposes names that are valid in the ledger.
 naming    derives a model and a version from a location.
 plan      holds the rows of a plan, and merges what a source has into them.
 sources   finds the versions in a folder tree or a list, and fetches their files.
-registry  does the same for an MLflow registry.
+registry  does the same for an MLflow registry; registry_search lists its versions.
 known     reads what the ledger has recorded.
 bases     gives each base a row of its own.
 review    completes a plan, and compares it with the sources and the ledger.

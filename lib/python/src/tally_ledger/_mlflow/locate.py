@@ -9,6 +9,7 @@ import urllib.parse
 from typing import TYPE_CHECKING, Any
 
 import mlflow
+from mlflow.exceptions import MlflowException
 from mlflow.store.artifact.artifact_repository_registry import get_artifact_repository
 from mlflow.store.artifact.local_artifact_repo import LocalArtifactRepository
 from mlflow.store.artifact.runs_artifact_repo import RunsArtifactRepository
@@ -44,9 +45,14 @@ def _locate_in_run(uri: str, tracking: str | None, destination: str | None) -> t
     run = client.get_run(run_id).info
     name, _, rest = (path or "").partition("/")
     in_run = locate(append_to_uri_path(run.artifact_uri, path or ""), tracking, destination)
-    logged = name and client.search_logged_models(
-        [run.experiment_id], f"name = {name!r} AND source_run_id = {run_id!r}"
-    )
+    try:
+        logged = name and client.search_logged_models(
+            [run.experiment_id], f"name = {name!r} AND source_run_id = {run_id!r}"
+        )
+    except MlflowException as error:
+        if error.error_code != "ENDPOINT_NOT_FOUND":
+            raise
+        return in_run  # MLflow 2 has no logged models
     if not logged:
         return in_run
     if len(logged) > 1 or in_run[0].list_artifacts(in_run[1]):  # MLflow would mix them
