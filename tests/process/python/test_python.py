@@ -6,57 +6,25 @@ registry nothing is tested, which is said.
 `test_python.py sdist` installs an sdist instead, which compiles libtally, checks the types and the style, and runs all tests.
 `test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
+A second argument to either, such as 3.19.0, selects another release than the pinned one.
 `test_python.py locations` starts MinIO and a Docker registry in such a namespace, and `test_python.py hub` reads the Hugging Face Hub.
 `test_python.py pipeline` runs only the test of recipes; TALLY_ADAPTERS sets its size."""
-import fcntl
-import hashlib
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
-import venv
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from support import BIN, SOURCE, check, good
+from python_environments import BUILD, PACKAGE, TESTS, install, isolation, tools
+from support import SOURCE, check, good
 
-PACKAGE = pathlib.Path(SOURCE, "lib/python")
-TESTS = PACKAGE / "tests"
 MAIN_PARTS = ["test_%s.py" % name for name in (
     "calls", "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving",
-    "import_packed", "import_plan", "trainer", "transformers", "truth", "vllm", "watch")]
+    "import_packed", "import_plan", "import_registry", "trainer", "transformers", "truth", "vllm", "watch")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
+FILES["mlflow"] = ["test_mlflow.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
-BUILD = pathlib.Path(BIN).resolve().parent
-CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tally")
-PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
-ISOLATED = ["unshare", "--net", "--map-root-user", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-
-
-def tools(requirements):
-    """bin/ of an environment with these packages."""
-    texts = [path.read_bytes() for path in sorted(requirements.parent.glob("requirements*.txt"))]
-    key = hashlib.sha256(b"".join([requirements.name.encode(), sys.version.encode(), *texts])).hexdigest()
-    folder = CACHE / ("python-" + key[:16])
-    complete = folder / "complete"
-    folder.mkdir(parents=True, exist_ok=True)
-    with open(folder / "lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not complete.exists():
-            venv.create(folder, with_pip=True)
-            if subprocess.run([folder / "bin/python", *PIP, "--requirement", requirements], check=False).returncode != 0:
-                print("skipped: pip cannot install %s; it may reach no package registry" % requirements.name)
-                sys.exit(77)
-            complete.touch()
-    return folder / "bin"
-
-
-def isolation() -> list[str]:
-    """The words that run a command with only loopback. LiteLLM is never run without them."""
-    if not shutil.which("unshare") or subprocess.run([*ISOLATED, "true"], check=False).returncode != 0:
-        print("skipped: no network namespace can be created with unshare and ip")
-        sys.exit(77)
-    return ISOLATED
 
 
 def install_servers() -> None:
@@ -76,23 +44,13 @@ def make_sdist(programs, folder):
     return str(archive).removesuffix(".tar.gz")
 
 
-def install(programs, source, folder, *settings):
-    """Install the package below this folder, and let later commands import it."""
-    shutil.rmtree(folder / "installed", ignore_errors=True)
-    settings = ("build-dir=%s" % (folder / "build"), "cmake.build-type=Debug", *settings)  # in half the time
-    good(programs / "python", *PIP, "--no-build-isolation", *("--config-settings=" + each for each in settings),
-         "--target", folder / "installed", source, timeout=900)
-    os.environ["PYTHONPATH"] = str(folder / "installed")
-    os.environ["PATH"] = "%s:%s" % (folder / "installed/bin", os.environ["PATH"])
-
-
 def main():
     part = sys.argv[1] if len(sys.argv) > 1 else "package"
     isolated = isolation() if part in ("litellm", "locations") else []
     if part == "locations":
         install_servers()
     requirements = "requirements.txt" if part in ("package", "pipeline") else "requirements-%s.txt" % part
-    programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements))
+    programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements), *sys.argv[2:])
     folder = BUILD / "python" / part
     if part == "sdist":
         install(programs, make_sdist(programs, folder / "source"), folder)
@@ -101,6 +59,7 @@ def main():
         good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
     else:
         install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", ""))
+    os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"
     files = (FILES | LOCATIONS).get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
