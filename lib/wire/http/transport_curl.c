@@ -146,7 +146,8 @@ static void set_request(struct transfer *transfer)
     (void)snprintf(url, sizeof url, "%s://%s%s", exchange->url.tls ? "https" : "http",
                    exchange->url.authority, exchange->url.target);
     SET(URL, url);
-    SET(PATH_AS_IS, 1L);
+    /* libcurl 8.14 refuses to sign a request with this option. */
+    if (call->signing == NULL) SET(PATH_AS_IS, 1L);
     if (strcmp(call->method, "HEAD") == 0)
         SET(NOBODY, 1L);
     else
