@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "process"))
-from runner.bucket import HOST, MALFORMED, common_steps, install, nothing_is_missing, tally
+from runner.bucket import CONFIG, HOST, IO, MALFORMED, PREFIX, PROBE, common_steps, install, nothing_is_missing, tally
 from runner.http_api import sandbox
 from runner.mock_s3 import REGION, ROOT, Key, Service
 from runner.process_tree import unshare
@@ -34,10 +34,12 @@ PAGE = 1000
 def minio(program: str) -> Iterator[tuple[Service, subprocess.Popen[bytes]]]:
     Path("certs").mkdir()
     words = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=minio"
-    good(*f"{words} -addext subjectAltName=IP:{HOST} -keyout certs/private.key -out certs/public.crt".split())
+    names = f"IP:{HOST},DNS:s3.localhost,DNS:docs.s3.localhost"
+    good(*f"{words} -addext subjectAltName={names} -keyout certs/private.key -out certs/public.crt".split())
     s3 = Service(f"{HOST}:9000", str(Path("certs/public.crt").resolve()))
     settings = {"UPDATE": "off", "BROWSER": "off", "CALLHOME_ENABLE": "off", "SITE_REGION": REGION}
     settings |= {"ROOT_USER": ROOT.name, "ROOT_PASSWORD": ROOT.secret, "CI_CD": "on"}  # allows the root disk
+    settings["DOMAIN"] = "s3.localhost"
     env = {"HOME": str(Path.cwd()), **{f"MINIO_{name}": value for name, value in settings.items()}}
 
     def is_ready() -> bool:
@@ -46,7 +48,7 @@ def minio(program: str) -> Iterator[tuple[Service, subprocess.Popen[bytes]]]:
             return bool(s3.ask("GET /"))
         return False
 
-    command = [program, "server", "--quiet", f"--address={s3.address}", "--certs-dir=certs", "minio-data"]
+    command = [program, "server", "--quiet", "--address=:9000", "--certs-dir=certs", "minio-data"]
     with subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL) as process:
         try:
             until(is_ready, "MinIO starts", 300)
@@ -61,11 +63,27 @@ def temporary_key(s3: Service) -> Key:
     return Key(*(re.findall(f"<{name}>(.*?)<", reply)[0] for name in names))
 
 
+def the_host_names_the_bucket(s3: Service) -> None:
+    """These names need no DNS, because libcurl resolves them to loopback."""
+    config = Path("disk/server.yaml")
+    text, url = config.read_text(), s3.url(f"docs/{PREFIX}")
+    expected = tally(f"documents check {CONFIG} --json").json()["unreferenced"]
+    for path in "", PREFIX:
+        config.write_text(text.replace(url, f"https://docs.s3.localhost:9000/{path}"))
+        tally(PROBE)
+    check(tally(f"documents check {CONFIG} --json").json()["unreferenced"] == expected, "the listings differ")
+    config.write_text(text.replace(url, "https://s3.localhost:9000"))
+    tally(PROBE, IO, "cannot list the probe")
+    nothing_is_missing("check the URL and its bucket")
+    install(s3)
+
+
 def isolated(program: str) -> None:
     check([name for _, name in socket.if_nameindex()] == ["lo"], "the namespace has other interfaces than loopback")
     good("ip", "link", "set", "lo", "up")
     with sandbox(), minio(program) as (s3, process):
         common_steps(s3, PAGE + 10, temporary_key(s3))
+        the_host_names_the_bucket(s3)
         config = Path("disk/server.yaml")
         for old, new, says in (REGION, "us-west-2", "the region"), (f", ca: {s3.ca}", "", "is not trusted"):
             config.write_text(config.read_text().replace(old, new))

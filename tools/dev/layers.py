@@ -135,7 +135,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(sha256|digest|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(sha256|digest|md5|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/[\w/]+\.c|tools/verifier/platform/crypto\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
@@ -145,7 +145,7 @@ THIRD = {
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
-    "expat.h": r"tools/tally/bucket/bucket\.c",
+    "expat.h": r"tools/tally/bucket/s3\.c",
     "p11-kit": r"tools/signers/\w+\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",

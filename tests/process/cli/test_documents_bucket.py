@@ -46,6 +46,8 @@ def faults_of_the_file_are_reported(s3: Mock) -> None:
     for old, new, says in (
         (s3.address, f"name:hunter2@{s3.address}", "must have the form"),
         ("docs/acme/ledger.1/", "", "must have the form"),
+        ("docs/acme/", "docs/../", "must have the form"),
+        ("http://", "s3://", "https://BUCKET.HOST"),
         ("eu-test-1", "'eu:s3'", "'region' must be"),
         ("  bucket:", "  folder: state\n  bucket:", "either 'bucket' or 'folder'"),
         (", credentials: credentials", "", "credentials"),
@@ -154,7 +156,7 @@ def a_silent_bucket_holds_up_no_check_or_stop(s3: Mock, own) -> None:
     with serving():
         stop = send_stop(own)
         until(lambda: "incident/slow" in tally("log --fresh").out, "the stop is recorded")
-        until(lambda: len(s3.seen) == len(["versioning", "draft", "batch"]), "the comment is being stored")
+        until(lambda: len(s3.seen) == len(["listing", "draft", "batch"]), "the comment is being stored")
         readers = [Client(SERVER) for _ in range(REQUESTS_MAX + WORKERS + 8)]
         for reader in readers:
             reader.send("GET", "/v1/documents/" + "0" * 64)
@@ -186,7 +188,7 @@ def waiting_diffs_hold_up_no_stop(s3: Mock, own) -> None:
         readers = [Client(SERVER) for _ in range(REQUESTS_MAX + WORKERS + 8)]
         for reader in readers:
             reader.send("GET", "/v1/diff?to=scorer/1")
-        until(lambda: len(s3.seen) >= len(["versioning", "diff", "diff"]), "two diffs wait")
+        until(lambda: len(s3.seen) >= len(["listing", "diff", "diff"]), "two diffs wait")
         stop = send_stop(own, "diffs")
         until(lambda: "incident/diffs" in tally("log --fresh").out, "the stop is recorded")
         check(not select.select([reader.connection.sock for reader in readers], [], [], 0)[0], "a diff has ended")

@@ -20,6 +20,11 @@ INVALID, MALFORMED, CORRUPT, NOT_FOUND, IO = 1, 2, 6, 7, 11
 HOST = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
 SERVER, REPLICA = f"{HOST}:7700", f"{HOST}:7701"
 CONFIG = "--server-config=disk/server.yaml"
+PROBE = "serve --config=disk/server.yaml --check --probe"
+LOCK = (
+    b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+    b"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
+)
 PREFIX = "acme/ledger.1/"
 TOKENS: dict[str, str] = {}  # by the model that is their scope
 
@@ -235,6 +240,19 @@ def versioning_is_reported(s3: Service) -> None:
         until(lambda: "erased documents remain" in Path("third.log").read_text(), "the warning")
 
 
+def object_lock_is_supported(s3: Service) -> None:
+    """A bucket with a default retention takes documents, and the operator is warned."""
+    check("the bucket" not in tally(PROBE, says="listed and deleted").text, "a needless warning")
+    s3.ask("PUT /locked", more={"x-amz-bucket-object-lock-enabled": "true"})
+    s3.ask("PUT /locked?object-lock=", LOCK)
+    install(s3, "locked")
+    tally(PROBE, says="has Object Lock, so")
+    check(not s3.keys("locked"), "the probe remains")
+    tally(f"documents restore snapshot {CONFIG}", says="0 missing")
+    tally(f"documents purge {CONFIG}", says="has Object Lock, so")
+    install(s3)
+
+
 def nothing_is_missing(says: str) -> None:
     """The bucket of the server in 'disk' does not work."""
     tally("serve --config=disk/server.yaml --check", says="warning: cannot use the bucket")
@@ -272,5 +290,6 @@ def common_steps(s3: Service, documents: int, temporary: Key) -> None:
     a_snapshot_fills_another_bucket(s3)
     credentials_rotate(temporary)
     versioning_is_reported(s3)
+    object_lock_is_supported(s3)
     a_missing_bucket_is_unreadable(s3)
     the_check_reads_every_page(s3, documents)

@@ -1,5 +1,6 @@
 """A client for S3 services, and a mock of one that verifies signatures and can fail on request."""
 
+import base64
 import contextlib
 import hashlib
 import hmac
@@ -47,6 +48,11 @@ def authorization(key: Key, request: str, headers: dict[str, str], service: str 
     return f"AWS4-HMAC-SHA256 Credential={key.name}/{scope}, SignedHeaders={names}, Signature={mac.hex()}"
 
 
+def checksum(body: bytes) -> str:
+    """Return the value of Content-MD5."""
+    return base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()
+
+
 @dataclass
 class Service:
     """An S3 service, as its administrator sees it."""
@@ -58,10 +64,11 @@ class Service:
         """Return the URL of a bucket or a prefix."""
         return f"{'https' if self.ca else 'http'}://{self.address}/{path}"
 
-    def ask(self, request: str, body: bytes = b"", service: str = "s3") -> bytes:
+    def ask(self, request: str, body: bytes = b"", service: str = "s3", more: dict[str, str] | None = None) -> bytes:
         """Send "METHOD TARGET", which must succeed, and return the reply's body."""
         headers = {"host": self.address, "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())}
         headers["x-amz-content-sha256"] = hashlib.sha256(body).hexdigest()
+        headers |= {"content-md5": checksum(body), **(more or {})}
         if service == "sts":
             headers["content-type"] = "application/x-www-form-urlencoded"
         headers["authorization"] = authorization(ROOT, request, headers, service)
@@ -90,12 +97,22 @@ def error(status: int, code: str, message: str = "") -> Reply:
     return status, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
 
 
+UNSET: dict[str, Reply] = {
+    "versioning": (200, {}, b"<VersioningConfiguration/>"),
+    "object-lock": error(404, "ObjectLockConfigurationNotFoundError"),
+    "replication": error(404, "ReplicationConfigurationNotFoundError"),
+}
+
+
 @dataclass
 class Mock(Service):
     """Buckets in memory. A listing has short pages, and the first one is empty if more follow."""
 
     buckets: dict[str, dict[str, bytes]] = field(default_factory=dict)
-    versioning: dict[str, bytes] = field(default_factory=dict)
+    settings: dict[tuple[str, str], bytes] = field(default_factory=dict)  # by bucket and subresource
+    hosted: str = ""  # the bucket that the host names, if any
+    only_prefix: str = ""  # the credentials are limited to it, and a missing key is refused as by Ceph
+    headers: dict[str, str] = field(default_factory=dict)  # of every reply
     accepted: set[Key] = field(default_factory=lambda: {ROOT})
     seen: list[str] = field(default_factory=list)
     script: Callable[[str], Reply | None] = lambda _: None  # sees each request, and may answer it
@@ -125,31 +142,42 @@ class Mock(Service):
 
     def about_bucket(self, method: str, bucket: str, query: dict[str, str], body: bytes) -> Reply:
         """Answer a request that names no object."""
-        if "versioning" not in query:
+        if not query.get("prefix", "").startswith(self.only_prefix):
+            return error(403, "AccessDenied")
+        setting = next((name for name in query if name in UNSET), None)
+        if setting is None:
             return self.listing(bucket, query) if method == "GET" else (200, {}, b"")
         if method == "PUT":
-            self.versioning[bucket] = body
-        return 200, {}, self.versioning.get(bucket, b"<VersioningConfiguration/>")
+            self.settings[bucket, setting] = body
+        return (200, {}, self.settings[bucket, setting]) if (bucket, setting) in self.settings else UNSET[setting]
 
-    def answer(self, request: str, body: bytes) -> Reply:
+    def answer(self, request: str, body: bytes, md5: str | None) -> Reply:
         """Answer an admitted request."""
         method, target = request.split()
         path, _, query = target.partition("?")
-        bucket, _, key = path[1:].partition("/")
+        bucket, _, key = (self.hosted + path).removeprefix("/").partition("/")
+        if not bucket:
+            return 200, {}, b"<ListAllMyBucketsResult/>"
         if (method, key, query) == ("PUT", "", ""):
             self.buckets[bucket] = {}
         if bucket not in self.buckets:
             return error(404, "NoSuchBucket")
-        objects = self.buckets[bucket]
         if not key:
             return self.about_bucket(method, bucket, dict(urllib.parse.parse_qsl(query, keep_blank_values=True)), body)
+        return self.about_object(method, bucket, key, body, md5)
+
+    def about_object(self, method: str, bucket: str, key: str, body: bytes, md5: str | None) -> Reply:
+        """Answer a request that names an object."""
+        objects = self.buckets[bucket]
         if method == "DELETE":
             objects.pop(key, None)
-            return 204, {}, b""
+            return 204, {"x-amz-delete-marker": "true"} if (bucket, "versioning") in self.settings else {}, b""
         if method == "PUT":
+            if md5 != checksum(body) and (md5 or (bucket, "object-lock") in self.settings):
+                return error(400, "BadDigest" if md5 else "InvalidRequest")
             objects[key] = body
         if key not in objects:
-            return error(404, "NoSuchKey")
+            return error(403, "AccessDenied") if self.only_prefix else error(404, "NoSuchKey")
         return 200, {"ETag": '"1"'}, objects[key] if method == "GET" else b""
 
 
@@ -169,10 +197,11 @@ def mock_s3(host: str, port: int) -> Iterator[Mock]:
             mock.seen.append(request)
             # As with S3, a refusal repeats the credentials.
             refusal = None if admitted else error(403, "SignatureDoesNotMatch", str(self.headers))
-            status, headers, data = mock.script(request) or refusal or mock.answer(request, body)
+            md5 = self.headers.get("Content-MD5")
+            status, headers, data = mock.script(request) or refusal or mock.answer(request, body, md5)
             with contextlib.suppress(ConnectionError):
                 self.send_response_only(status)
-                for name, value in {"Content-Length": str(len(data)), **headers}.items():
+                for name, value in {"Content-Length": str(len(data)), **mock.headers, **headers}.items():
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(data)

@@ -15,9 +15,12 @@
 
 enum { BUCKET_REQUESTS_MAX = 32, BUCKET_TIMEOUT_MS = 10 * 1000 };
 
+/* The part of the URL that names the bucket. */
+enum bucket_style { BUCKET_UNLOCATED, BUCKET_IN_PATH, BUCKET_IN_HOST };
+
 /* Zero it and set the first members, whose strings are borrowed. */
 struct bucket {
-    const char *url;                        /* https://HOST[:PORT]/BUCKET[/PREFIX] */
+    const char *url;                        /* its host or its path names the bucket */
     const char *region, *ca_file;           /* the file may be NULL */
     const char *credentials_file, *profile; /* in the format of ~/.aws/credentials */
     uint32_t timeout_ms;                    /* of a request with its retries */
@@ -27,7 +30,9 @@ struct bucket {
     _Atomic uint64_t failures; /* of requests, after their retries */
 
     /* Private. */
-    const char *prefix; /* the end of store.path, after the bucket's name and a slash */
+    const char *url_path; /* the end of store.path, after the host and a slash */
+    _Atomic enum bucket_style style;
+    _Atomic bool is_google, has_delete_markers; /* as the headers of replies have shown */
     _Atomic bool taken[BUCKET_REQUESTS_MAX];
     struct http_client_connection *connections[BUCKET_REQUESTS_MAX];
     _Atomic uint64_t suspended_until_ms, silent_until_ms;
@@ -40,7 +45,5 @@ void bucket_close(struct bucket *bucket); /* a zeroed struct is accepted */
  * TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err bucket_check(const struct bucket *bucket,
                                             struct tally_diag *diag);
-/* Asks the bucket, and warns if it keeps erased documents as old versions or does not say. */
-void bucket_warn_of_versions(struct bucket *bucket, struct output *output);
 
 #endif

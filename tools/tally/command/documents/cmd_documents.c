@@ -10,6 +10,7 @@
 #include "artifact/location.h"
 #include "artifact/texts.h"
 #include "base/os/file.h"
+#include "bucket/diagnosis.h"
 #include "client/workflow/erase.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/folder.h"
@@ -487,6 +488,8 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
     if (err == TALLY_OK && stores && config == NULL)
         workflow_warn_of_store(&cli->context, &store, &ledger_id, NULL);
+    if (err == TALLY_OK && cli->command == &command_documents_purge && store.bucket != NULL)
+        bucket_warn_of_retention(store.bucket, cli->output);
     if (config != NULL) server_config_close(config);
     inventory_close(&inventory);
     return err;

@@ -24,11 +24,20 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
         if (!cli_flag(cli, "json"))
             cli_line(cli, parts[i].name, "%s", parts[i].enabled ? "on" : "off");
     }
-    return cli_flag(cli, "json") ? cli_json(cli, "{s:O}", "parts", object) : TALLY_OK;
+    const char *probe = cli_flag(cli, "probe") ? "passed" : NULL;
+
+    if (cli_flag(cli, "json"))
+        return cli_json(cli, "{s:O, s:s*}", "parts", object, "probe", probe);
+    if (probe != NULL) cli_line(cli, "probe", "written, read, listed and deleted");
+    return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
 {
+    const bool probes = cli_flag(cli, "probe");
+
+    if (probes && (!cli_flag(cli, "check") || cli_flag(cli, "test")))
+        return cli_invalid(cli, "--probe needs --check, and cannot be used with --test");
     struct server_config *config = NULL;
     enum tally_err err = server_config_load(cli->output, cli_text(cli, "config"), &config);
     struct server_settings *settings = server_config_settings(config);
@@ -41,7 +50,11 @@ static enum tally_err run(struct cli *cli)
             err = notify_send_test(cli->output, settings->notifier->settings,
                                    cli_text(cli, "test"));
     } else if (cli_flag(cli, "check")) {
-        if (err == TALLY_OK) err = server_check(cli->output, settings);
+        if (err == TALLY_OK && probes && settings->api.bucket == NULL)
+            err = cli_failf(cli, TALLY_E_NOT_FOUND,
+                            "this server has no bucket to probe; set 'bucket' in 'documents', "
+                            "or omit --probe");
+        if (err == TALLY_OK) err = server_check(cli->output, settings, probes);
         if (err == TALLY_OK) err = print_parts(cli, settings);
     } else {
         trap_setup_server();
@@ -58,6 +71,8 @@ static const struct cli_option options[] = {
                 .required = true),
     OPTION_FLAG("check",
                 "validate the file and the files that it names, list the parts, and exit"),
+    OPTION_FLAG("probe",
+                "with --check, write, read, list and delete a small object in the bucket"),
     OPTION_TEXT("test", "TARGET",
                 "send one test message to the notification target with this name, and exit"),
     OPTION_FLAG("json", "print the result of --check or --test as JSON"),
@@ -67,10 +82,11 @@ static const struct cli_exit exits[] = {
                       "the nodes restrict readers"},
     {TALLY_E_MALFORMED, "the configuration is invalid or names a path that does not exist, or "
                         "the trust file or the token file is invalid"},
-    {TALLY_E_NOT_FOUND, "the configuration file or the target of --test does not exist"},
+    {TALLY_E_NOT_FOUND,
+     "the configuration file, the target of --test or a bucket for --probe does not exist"},
     {TALLY_E_BUSY, "another process is using the state folder"},
-    {TALLY_E_IO, "an address cannot be bound, a file cannot be read or written, or the test "
-                 "message was not delivered"},
+    {TALLY_E_IO, "an address cannot be bound, a file cannot be read or written, the probe "
+                 "failed, or the test message was not delivered"},
 };
 const struct cli_command command_serve = {
     .name = "serve",

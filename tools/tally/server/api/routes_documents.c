@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "bucket/bucket.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "output/out.h"
@@ -340,6 +341,16 @@ const struct route route_put_document = {
 
 /* ---- purge ---- */
 
+/* The caller learns why a bucket refuses. Failures of the server's disk stay in its log. */
+static enum tally_err delete_erased(struct call *call, const struct document_id *id)
+{
+    const struct bucket *bucket = call->api->documents->bucket;
+    const uint64_t failures = bucket == NULL ? 0 : bucket->failures;
+    const enum tally_err err = erased_delete(call, id);
+
+    return bucket != NULL && bucket->failures > failures ? of_store(call, err) : err;
+}
+
 static enum tally_err post_purge(struct call *call)
 {
     struct document_id id;
@@ -352,7 +363,7 @@ static enum tally_err post_purge(struct call *call)
         if (err == TALLY_OK && !erased)
             return refuse_stating(call, "present",
                                   call_refuse(call, 409, "the ledger has not erased it"));
-        if (err == TALLY_OK) err = erased_delete(call, &id);
+        if (err == TALLY_OK) err = delete_erased(call, &id);
         deleted = true;
     }
     if (err == TALLY_OK && !deleted) err = routes_drop_settled(call);

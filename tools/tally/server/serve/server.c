@@ -26,7 +26,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "bucket/bucket.h"
+#include "bucket/diagnosis.h"
 #include "client/documents/inventory.h"
 #include "client/gate/result.h"
 #include "crypto/hash.h"
@@ -782,7 +782,7 @@ static enum tally_err refuse_any(void *context, const struct document_id *id)
     return TALLY_E_CONFLICT;
 }
 
-/* Warns of versioning, and of an empty store. It can be slow, and the process may exit during
+/* Warns of retention, and of an empty store. It can be slow, and the process may exit during
  * it, so it uses nothing that server_run() closes. */
 static enum tally_err check_store(void *context)
 {
@@ -793,7 +793,7 @@ static enum tally_err check_store(void *context)
     bool lacks = false;
 
     if (api->settings.bucket != NULL)
-        bucket_warn_of_versions(api->settings.bucket, api->output);
+        bucket_warn_of_retention(api->settings.bucket, api->output);
     if (documents_list(api->documents, refuse_any, NULL, &diag) == TALLY_OK &&
         api_take_client(api, &client, &diag) == TALLY_OK)
         (void)!inventory_read(&named, cluster_of(client), SAMPLED_RECORDS, &diag);
@@ -915,7 +915,8 @@ static void warn_unscoped(const struct server *server)
                         callers[i]);
 }
 
-enum tally_err server_check(struct output *output, const struct server_settings *settings)
+enum tally_err server_check(struct output *output, const struct server_settings *settings,
+                            bool with_probe)
 {
     struct server server = {.output = output, .settings = settings};
     const struct http_server_options options = dispatch_options(&server);
@@ -931,7 +932,11 @@ enum tally_err server_check(struct output *output, const struct server_settings 
     if (err == TALLY_OK) warn_unscoped(&server);
     if (err == TALLY_OK && settings->api.bucket != NULL) {
         err = api_open_documents(server.api);
-        if (err == TALLY_OK) bucket_warn_of_versions(settings->api.bucket, output);
+        if (err == TALLY_OK) {
+            /* The probe comes first, because its replies can reveal versioning. */
+            if (with_probe) err = bucket_run_probe(settings->api.bucket, output);
+            bucket_warn_of_retention(settings->api.bucket, output);
+        }
     }
     close_parts(&server);
     return err;

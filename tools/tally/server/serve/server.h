@@ -9,8 +9,10 @@
 TALLY_NODISCARD enum tally_err server_run(struct output *output,
                                           const struct server_settings *settings);
 /* Reads the files that the settings name. It binds no address, contacts no node and uses no
- * state folder, so it may run beside the server. Errors are printed. */
+ * state folder, so it may run beside the server. It writes to a bucket only if `with_probe`
+ * is set. Errors are printed. */
 TALLY_NODISCARD enum tally_err server_check(struct output *output,
-                                            const struct server_settings *settings);
+                                            const struct server_settings *settings,
+                                            bool with_probe);
 
 #endif
