@@ -281,6 +281,7 @@ void manifest_root(const struct tally_manifest_file *files, size_t count,
 static enum tally_err hash_files(const struct walk *walk, struct tally_manifest *manifest)
 {
     const size_t count = walk->files_count;
+    const uint64_t size_max = walk->options->hashed_size_max;
     struct tally_manifest_file *files = arena_zalloc(walk->arena, count, sizeof *files);
     struct tally_manifest_file *rest = walk->files;
     size_t rest_count = 0;
@@ -293,6 +294,7 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
             walk->options->known == NULL ? NULL
                                          : manifest_find(walk->options->known, files[i].path);
 
+        if (size_max > 0 && files[i].size > size_max) continue;
         if (known == NULL)
             rest[rest_count++] = files[i];
         else

@@ -20,6 +20,8 @@ struct manifest_options {
     const struct tally_manifest *copy;  /* for manifest_copy_ignores(), or NULL */
     const struct tally_manifest *known; /* digests that were just read there, or NULL */
     const char *only;                   /* the one file of the folder that is read, or NULL */
+    /* Unless it is 0, a file of more bytes gets no digest, and the root has no meaning. */
+    uint64_t hashed_size_max;
 };
 
 /* As tally_manifest_read_model(), for options->how.directory. */

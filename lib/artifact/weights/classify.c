@@ -14,6 +14,7 @@
 #include "artifact/weights/tensors.h"
 #include "base/bytes.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
 
@@ -338,5 +339,27 @@ enum tally_err classify_file(int root, const char *location,
     const enum tally_err err = classify_content(fd, file, ret_class);
 
     (void)close(fd);
+    return err;
+}
+
+enum tally_err classify_has_weights(const char *location, const struct tally_manifest *manifest,
+                                    bool *ret_found, struct tally_diag *diag)
+{
+    const int root = location_open_root(location);
+    enum tally_err err = TALLY_OK;
+
+    *ret_found = false;
+    if (root < 0) return fail(diag, TALLY_E_IO, "%.150s: cannot read the folder", location);
+    for (size_t i = 0; err == TALLY_OK && !*ret_found && i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+        enum file_class found = CLASS_OTHER;
+
+        if (classify_is_auxiliary(manifest, file->path) || faults_ends(file->path, ".npy .zip"))
+            continue;
+        err = classify_file(root, location, file, &found);
+        if (err != TALLY_OK) tally_diag_set(diag, "%.150s: cannot read the file", file->path);
+        *ret_found = found == CLASS_MODEL || found == CLASS_TENSORS;
+    }
+    (void)close(root);
     return err;
 }

@@ -22,6 +22,12 @@ enum file_class {
 TALLY_NODISCARD enum tally_err classify_file(int root, const char *location,
                                              const struct tally_manifest_file *file,
                                              enum file_class *ret_class);
+/* Is one of a location's files a model file? Auxiliary files do not count, nor do a NumPy
+ * array, which is usually data, and a .zip file, which a server usually unpacks. Errors:
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err classify_has_weights(const char *location,
+                                                    const struct tally_manifest *manifest,
+                                                    bool *ret_found, struct tally_diag *diag);
 /* Is it a README, a licence, a model card or the like? */
 bool classify_is_documentation(const char *path);
 /* Is it a README, a licence, a model card or an image for one, which the behaviour digest

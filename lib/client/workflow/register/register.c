@@ -18,6 +18,7 @@
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
+#include "artifact/weights/classify.h"
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
@@ -491,18 +492,24 @@ static enum tally_err add_inputs(struct workflow_run *run, const char *option, c
 
 /* Check that the folder is a complete adapter, because a registration is permanent. --any-files
  * skips the checks for completeness. */
-static enum tally_err check_adapter(const struct command_context *context,
-                                    const struct adapter *adapter, const struct kind_view *kind)
+static enum tally_err check_adapter(struct workflow_run *run, const struct adapter *adapter,
+                                    const struct kind_view *kind)
 {
+    const struct command_context *context = run->context;
     const struct adapter_view *config = &adapter->config;
     const struct adapter_weights *broken = adapter_broken(adapter);
-    const bool weights =
-        adapter->weights_count + adapter->pickles_count > 0 || kind->gguf != NULL;
+    bool weights = adapter->weights_count + adapter->pickles_count > 0 || kind->gguf != NULL;
 
     if (broken != NULL)
         return context_failf(context, broken->err, "%s: %s; save or copy the file again",
                              broken->path, broken->fault);
     if (kind->whole != NULL || context_flag(context, "any-files")) return TALLY_OK;
+    if (!weights) {
+        const enum tally_err err =
+            classify_has_weights(context->directory, &run->manifest, &weights, &run->diag);
+
+        if (err != TALLY_OK) return context_fail(context, err, &run->diag);
+    }
     if (!weights)
         return context_failf(
             context, TALLY_E_INVALID,
@@ -668,22 +675,39 @@ static void advise_on_sources(struct workflow_run *run, enum kind kind)
                      "register it as a new version with --quantises=MODEL/VERSION");
 }
 
+/* Read what the files of run->manifest are, and refuse them unless they are a model. */
+static enum tally_err inspect_files(struct workflow_run *run, struct adapter *adapter,
+                                    struct kind_view *view)
+{
+    const char *directory = run->context->directory;
+    struct tally_diag diag = {""};
+    enum tally_err err = adapter_read(directory, &run->manifest, run->arena, adapter, &diag);
+
+    if (err == TALLY_OK)
+        err = kind_find(directory, &run->manifest, adapter, run->arena, view, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    return check_adapter(run, adapter, view);
+}
+
+enum tally_err register_check_version(struct workflow_run *run)
+{
+    struct adapter adapter = {.pickles_count = 0};
+    struct kind_view view = {.calls_count = 0};
+    enum kind kind = KIND_UNKNOWN;
+    const enum tally_err err = inspect_files(run, &adapter, &view);
+
+    return err == TALLY_OK ? choose_kind(run, &view, &kind) : err;
+}
+
 /* With --run, the directory's manifest root must be the run's recorded output. */
 static enum tally_err inspect_directory(struct workflow_run *run, struct adapter *adapter,
                                         struct kind_view *view)
 {
-    const char *directory = run->context->directory;
-    struct tally_diag diag = {""};
     struct found_subject made;
     const bool has_output = ask_about_run(run, &made) && made.has_root;
     enum tally_err err = workflow_folder(run, "adapter", has_output ? made.root.bytes : NULL);
 
-    if (err != TALLY_OK) return err;
-    err = adapter_read(directory, &run->manifest, run->arena, adapter, &diag);
-    if (err == TALLY_OK)
-        err = kind_find(directory, &run->manifest, adapter, run->arena, view, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    return check_adapter(run->context, adapter, view);
+    return err == TALLY_OK ? inspect_files(run, adapter, view) : err;
 }
 
 /* ---- the event --------------------------------------------------------------------------- */

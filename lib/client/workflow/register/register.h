@@ -9,6 +9,10 @@
 /* The implementations of workflow_begin() and workflow_make() for workflow_register. */
 TALLY_NODISCARD enum tally_err register_subject(struct workflow_run *run);
 TALLY_NODISCARD enum tally_err register_make(struct workflow_run *run);
+/* Checks as register_make() does that run->manifest is one model of the kind that the options
+ * give. The run needs only a context, an arena and that manifest. Errors, reported:
+ * TALLY_E_INVALID, and those of adapter_read(). */
+TALLY_NODISCARD enum tally_err register_check_version(struct workflow_run *run);
 
 #define REGISTER_HOSTED_ARGUMENT "PROVIDER:ID"
 
