@@ -317,7 +317,7 @@ def test_a_base_is_recorded_without_credentials_and_with_its_subfolder(site, led
     bases = {"s3://bucket/a?token=1": "s3://bucket/a", "hf://acme/all@1/b": "acme/all/b"}
 
     @contextlib.contextmanager
-    def files(location):
+    def files(location, _registered=""):
         folder = Path(location)
         if location in bases:
             folder = Path(uuid.uuid4().hex)

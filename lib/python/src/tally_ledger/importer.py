@@ -6,6 +6,7 @@ The package installs it as `tally-import`.
 from __future__ import annotations
 
 import argparse
+import dataclasses
 import json
 import logging
 import os
@@ -15,7 +16,7 @@ import sys
 import time
 from collections import Counter, defaultdict
 from pathlib import Path
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, NoReturn, TextIO
 
 from ._calls import setting
 from ._command import run_process
@@ -29,11 +30,13 @@ from .errors import InvalidError, NotFoundError, SystemRefusedError, TallyError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from ._import.plan import Row
+    from ._import.plan import Found, Row
+    from ._import.tree import Skipped
 
 _USAGE, _INTERRUPTED = 64, 130  # exit statuses
 _ACCESS = ("ca", "trust", "documents", "cert", "cert_key")  # options for connect()
 _REPORT_S = 2  # between two reports of progress
+_SKIPPED_PATHS = 20  # the paths that are named for each group of skipped files
 _EXAMPLES = 3  # the rows that are named for a problem that many share
 
 
@@ -124,6 +127,29 @@ def _list(heading: str, notes: Iterable[tuple[Row, str]], *, brief: bool = False
         print(_inert(f"  {note}"), *(_inert(f"    {one}") for one in shown + more), sep="\n")
 
 
+def _size(count: int) -> str:
+    for unit, size in (("TB", 1e12), ("GB", 1e9), ("MB", 1e6), ("kB", 1e3)):
+        if count >= size:
+            return f"{count / size:.1f} {unit}"
+    return f"{count} bytes"
+
+
+def _skipped_lines(groups: Sequence[Skipped]) -> Iterator[str]:
+    if groups:
+        yield "Skipped files, which belong to no row:"
+    for group in groups:
+        files = "1 file" if group.files == 1 else f"{group.files} files"
+        yield f"  {group.reason} ({files}, {_size(group.bytes)})"
+        yield from (f"    {path}" for path in group.paths[:_SKIPPED_PATHS])
+        if len(group.paths) > _SKIPPED_PATHS:
+            yield f"    and {len(group.paths) - _SKIPPED_PATHS} more, which --json lists"
+
+
+def _list_skipped(groups: Sequence[Skipped], to: TextIO) -> None:
+    for line in _skipped_lines(groups):
+        print(_inert(line), file=to)
+
+
 def _report(
     review: Review,
     unapproved: dict[Row, str],
@@ -136,8 +162,12 @@ def _report(
     )
     bases = (row for row in review.having("new") if row.is_base)
     _list("Bases to register first", ((row, f"from {row.source}") for row in bases))
+    unread = (row for row in review.having("new") if not row.manifest_root)
+    remote = (row for row in unread if sources.is_url(row.source))
+    later = "--apply downloads and checks the files, and may refuse them"
+    _list("Not checked yet", ((row, later) for row in remote), brief=True)
     _list("Incomplete", ((row, row.note) for row in review.having("incomplete")), brief=True)
-    for status in ("failed", "changed", "missing", "retracted"):
+    for status in ("undecided", "failed", "changed", "missing", "retracted"):
         _list(status.capitalize(), ((row, row.note) for row in review.having(status)))
     _list("Ignored edits", ((row, why) for row in review.plan.rows for why in row.ignored))
     _list("Approved, but no longer live in the source", not_live.items())
@@ -153,6 +183,8 @@ def _report(
         step = f"review {plan}, and run: tally import --apply {plan}"
     elif counts["failed"]:
         step = f"repair each failed row or clear its version; then run: tally import --apply {plan}"
+    elif counts["undecided"]:
+        step = f"answer each undecided row of {plan} in the column take, or clear its version"
     elif any(map(review.unknown_environments, unapproved)):
         step = f"correct the column environment of {plan}, or see: tally help environment register"
     elif any(row.status == "recorded" and row.environment for row in unapproved):
@@ -167,6 +199,7 @@ def _report_json(
     unapproved: dict[Row, str],
     not_live: dict[Row, str],
     notes: list[tuple[Row, str]],
+    skipped: list[Skipped],
 ) -> None:
     for row, note in notes:
         _say(f"note: {_title(row)}: {note}")
@@ -178,7 +211,8 @@ def _report_json(
         for row in review.plan.rows
     ]
     counts = Counter(row.status for row in review.plan.rows)
-    print(json.dumps({"plan": str(review.plan.path), "counts": counts, "rows": rows}, indent=2))
+    answer = {"plan": str(review.plan.path), "counts": counts, "rows": rows}
+    print(json.dumps(answer | {"skipped": list(map(dataclasses.asdict, skipped))}, indent=2))
 
 
 def _apply(review: Review, withhold: str | None) -> None:
@@ -190,6 +224,14 @@ def _apply(review: Review, withhold: str | None) -> None:
     total = len(review.having("new"))
     for done, row in enumerate(recorder.run(), 1):
         _say(f"[{done}/{total}] {row.version}: {row.status}")
+
+
+def _find(options: argparse.Namespace, plan: Plan) -> tuple[list[Found], list[Skipped]]:
+    if not options.source:
+        return [], []
+    if sources.is_tree(options.source):
+        return sources.search(options.source, plan)
+    return sources.find(options.source, options.live, plan.rows), []
 
 
 def _import(options: argparse.Namespace, progress: _Progress) -> int:
@@ -206,8 +248,11 @@ def _import(options: argparse.Namespace, progress: _Progress) -> int:
     access = {name: getattr(options, name) for name in _ACCESS}
     with connect(options.cluster, key=key, **access) as ledger:
         review = Review(plan, ledger, progress.steps)
-        found = sources.find(options.source, options.live, plan.rows) if options.source else []
+        if options.source:
+            review.undo_late_choices()
+        found, skipped = _find(options, plan)
         if not found and not plan.rows:
+            _list_skipped(skipped, sys.stderr)
             raise NotFoundError(f"no models were found in {options.source}")
         for one in found:
             if one.former and review.known.model(one.former).owner:
@@ -222,7 +267,11 @@ def _import(options: argparse.Namespace, progress: _Progress) -> int:
         finally:
             plan.save()
     notes = [(row, note) for row, note in progress.notes if row.status != "failed"]
-    (_report_json if options.json else _report)(review, unapproved, not_live, notes)
+    _list_skipped(skipped, sys.stderr if options.json else sys.stdout)
+    if options.json:
+        _report_json(review, unapproved, not_live, notes, skipped)
+    else:
+        _report(review, unapproved, not_live, notes)
     refused = options.apply and review.having("incomplete")
     return 1 if refused or review.having("failed", "changed") else 0
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     ModelKey = str | naming.Parts  # a model in its source: its stated name, or else its family
 
 EDITED = ("version", "owner", "risk_tier", "base", "environment", "licence")
-COLUMNS = (*EDITED, "status", "note", "name", "live", "source", "manifest_root")
+COLUMNS = (*EDITED, "status", "note", "name", "live", "source", "manifest_root", "take")
 STATUSES = (
     "new",
     "incomplete",
@@ -49,6 +49,7 @@ class Row:
     live: str = ""
     source: str = ""
     manifest_root: str = ""  # of the source's files, when they were planned or found to be recorded
+    take: str = ""  # one of choice.CHOICES
     number: int = 0  # as a spreadsheet shows it
     others: dict[int, str] = field(default_factory=dict)  # people's own cells, by position
     ignored: list[str] = field(default_factory=list)  # why edits have no effect, in this run
@@ -72,6 +73,11 @@ class Row:
         """The environments in which the version is live."""
         mapped = {word.partition("=")[2] for word in self.live.split()} - {""}
         return set(self.environment.split()) or mapped
+
+    @property
+    def was_recorded(self) -> bool:
+        """Whether the latest review found the row's registration."""
+        return self.status in ("recorded", "changed", "missing", "retracted")
 
     def cell(self, name: str) -> str:
         """Return the text of a column. The note includes the ignored edits."""
@@ -138,6 +144,7 @@ class Plan:
                     setattr(row, name, unguarded(cell.strip()))
                 else:
                     row.others[position] = cell
+            row.take = row.take.lower()
             self.rows.append(row)
         self._table.headings += [name for name in COLUMNS if name not in present]
 

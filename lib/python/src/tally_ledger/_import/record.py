@@ -12,10 +12,9 @@ from .._mlflow.events import (
     base_of,
     create_placeholder,
     root_of,
-    version_options,
 )
 from ..errors import ConflictError, DeniedError, InvalidError, MismatchError
-from . import sources
+from . import choice, sources
 from .bases import hub_name
 from .known import Base
 from .plan import Row
@@ -95,7 +94,7 @@ class Recorder:
 
     def _base(self, row: Row) -> str:
         bases = self._known.bases
-        with sources.files(self._review.location(row)) as found:
+        with self._review.files(row) as found:
             root = manifest_root(found.folder)
             if same := next((subject for subject in bases if bases[subject].root == root), None):
                 row.version = same
@@ -120,6 +119,12 @@ class Recorder:
         bases[row.subject] = Base(root_of(event), licence=row.licence)
         return root_of(event)
 
+    def _is_as_planned(self, row: Row, root: str) -> bool:
+        if row.manifest_root in ("", root):
+            return True
+        # A person may have chosen the top of a folder after the whole folder was planned.
+        return row.take == choice.TOP and self._review.whole_root(row) == row.manifest_root
+
     def _version(self, row: Row) -> str:
         base, model = self._review.bases.subject(row.base), self._known.model(row.model)
         of_base = self._review.bases.row(base)
@@ -128,7 +133,7 @@ class Recorder:
             self._known.bases[base] = Base(NO_BASE_ROOT)
         if base not in self._known.bases or (of_base and of_base.status != "recorded"):
             raise InvalidError(f"its base {base} has not been recorded")
-        with sources.files(self._review.location(row)) as found:
+        with self._review.files(row) as found:
             event = self._ledger.draft(
                 "register",
                 found.folder,
@@ -136,9 +141,9 @@ class Recorder:
                 version=row.subject.rpartition("/")[2],
                 source=found.origin if sources.is_url(row.source) else None,
                 withhold=self._withhold,
-                **version_options(found.folder, base),
+                **choice.register_options(found.folder, base, row.take),
             )
-        if row.manifest_root not in ("", root_of(event)):
+        if not self._is_as_planned(row, root_of(event)):
             row.base = row.manifest_root = ""
             raise MismatchError(
                 "its files have changed since they were planned",

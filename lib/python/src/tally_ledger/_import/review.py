@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import contextlib
 from collections import Counter
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .._folder import manifest_root
 from .._gate import Gate
+from .._locations import Fetched
 from .._present import Question
 from ..errors import AccessError, NotFoundError, TallyError, UnknownKeyError, WrongLedgerError
-from . import names, sources
+from . import choice, names, sources
 from .bases import Bases
 from .known import Known
 from .plan import STATUSES
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     Steps = Callable[[str, Sequence[Row]], Iterator[Row]]
 
 TIERS = ("low", "medium", "high")
+_SOME_BASE = "base/unresolved"  # the check of a version's files is the same for every real base
 FATAL = (AccessError, UnknownKeyError, WrongLedgerError)
 
 
@@ -39,6 +42,9 @@ def attempt(row: Row, status: str) -> Iterator[None]:
         text = str(error)
         if "--any-files" in text or "--prompts-for" in text:
             text += " (with `tally register`, under the name in the plan)"
+            text += "; if the files are one model, enter all in the column take"
+        elif "--kind=full contradicts" in text:
+            text += "; the base none is for whole models, so enter the adapter's base"
         row.remark(text, status)
 
 
@@ -52,6 +58,15 @@ class Review:
 
     def location(self, row: Row) -> str:
         return sources.absolute(row.source, self.plan.path.parent)
+
+    @contextlib.contextmanager
+    def files(self, row: Row, registered: str = "") -> Iterator[Fetched]:
+        """Provide the files that a row stands for. `registered` is their root, if it is known."""
+        with (
+            sources.files(self.location(row), registered) as found,
+            choice.taken(found.folder, row.take) as folder,
+        ):
+            yield Fetched(folder, found.origin)
 
     def having(self, *statuses: str) -> list[Row]:
         return [row for row in self.plan.rows if row.status in statuses]
@@ -81,10 +96,28 @@ class Review:
             with attempt(row, "failed"):
                 self._compare(row)
         self._check_rows()
+        self._check_bases()
         self._warn()
+        self._warn_of_overlaps()
         for model, rows in self.plan.models().items():
             for column in ("owner", "risk_tier"):
                 self._check_model(model, rows, column, given.get(column, ""))
+
+    def undo_late_choices(self) -> None:
+        """Clear `top` in the rows that are recorded whole, before a search acts on it."""
+        for row in self.plan.rows:
+            if row.take != choice.TOP or not self.is_confirmed(row):
+                continue
+            with contextlib.suppress(TallyError, OSError), self.files(row) as found:
+                if manifest_root(found.folder) != row.manifest_root == self.whole_root(row):
+                    row.take = ""
+                    row.ignore("top in the column take is ignored; the whole folder is recorded")
+
+    def whole_root(self, row: Row) -> str:
+        """Return the root of a row's source with its subfolders, or "" if it has none."""
+        with contextlib.suppress(TallyError), sources.files(self.location(row)) as found:
+            return manifest_root(found.folder)
+        return ""
 
     def is_confirmed(self, row: Row) -> bool:
         """Tell whether a row's files were the registered ones when they were last accepted."""
@@ -107,25 +140,81 @@ class Review:
             row.remark(why, "incomplete")
         elif self.known.root(row.subject):
             row.status = "recorded"
+            if row.take not in ("", choice.ASK, choice.ALL, choice.TOP):
+                row.ignore(f"{row.take} in the column take is ignored, because the row is recorded")
         elif index := self.known.retraction(row.subject):
             row.remark(
                 f"its registration was retracted in record {index}, and the name cannot be used "
                 "again; to register the files, correct the row and enter a new name",
                 "retracted",
             )
+        elif row.take not in choice.CHOICES:
+            row.remark(f"the column take must be all, top or each, not {row.take}", "incomplete")
 
     def _read(self, row: Row, default_base: str) -> None:
-        """Find a new version's base and manifest root. Only its base is worth a download."""
+        """Check a new version, and find its base and root. Only its base is worth a download."""
         location = self.location(row)
         sources.check(location)
-        if not row.base or not (row.manifest_root or sources.is_url(location)):
-            named, row.manifest_root = sources.inspect(location)
-            row.base = row.base or named or default_base
+        if row.take == choice.EACH:
+            row.remark(choice.pending_split(Path(location)), "undecided")
+        elif sources.is_url(location) and row.base and row.take != choice.ASK:
+            return
+        elif location.startswith(sources.MLFLOW):  # its versions are not meant to change
+            row.base = row.base or sources.sampled_hint(location) or default_base
+        else:
+            with sources.files(location) as found:
+                self._read_files(row, found.folder, default_base)
+
+    def _read_files(self, row: Row, source: Path, default_base: str) -> None:
+        with choice.taken(source, row.take) as folder:
+            base = row.base or sources.hint(folder) or default_base
+            if not sources.is_url(row.source):  # a refused download is read again in the next run
+                row.manifest_root = row.manifest_root if row.base else ""
+                row.base = base
+            if row.take == choice.ASK:
+                if why := choice.question(source, divisible=source == Path(self.location(row))):
+                    row.remark(why, "undecided")
+                    return
+                row.take = ""
+            if base:
+                choice.register_options(folder, self.bases.subject(base) or _SOME_BASE, row.take)
+            if not row.base or not row.manifest_root:
+                row.base, row.manifest_root = base, manifest_root(folder)
+        if note := choice.caution(source, row.take):
+            row.remark(note)
+
+    def _check_bases(self) -> None:
+        """Check the files of the new local bases. The versions of a refused one fail with it."""
+        local = [
+            row for row in self.having("new") if row.is_base and not sources.is_url(row.source)
+        ]
+        for row in self.steps("reading new bases", local):
+            with attempt(row, "failed"), self.files(row) as found:
+                choice.check_files(found.folder)
+        for row in self.having("new"):
+            if row.model and (base := self.bases.row(row.base)) and base.status == "failed":
+                row.remark(f"the row of its base {base.version} has failed", "failed")
+
+    def _warn_of_overlaps(self) -> None:
+        """Note the new rows whose source contains that of another row, or lies inside it."""
+        local = (row for row in self.plan.rows if row.source and not sources.is_url(row.source))
+        rows = {Path(self.location(row)): row for row in local if row.status != "left out"}
+        others: dict[Row, Row] = {}
+        for path, inner in rows.items():
+            for above in path.parents:
+                outer = rows.get(above)
+                if outer and (
+                    outer.take != choice.TOP or (above == path.parent and path.is_file())
+                ):
+                    others[inner], others[outer] = outer, inner
+        for row, other in others.items():
+            if not row.was_recorded:
+                row.remark(f"it shares files with {other.version}")
 
     def _compare(self, row: Row) -> None:
         registered = self.known.root(row.subject)
         try:
-            with sources.files(self.location(row), registered) as found:
+            with self.files(row, registered) as found:
                 root = manifest_root(found.folder)
         except NotFoundError as error:
             row.remark(error.why, "missing")
@@ -232,10 +321,10 @@ class Review:
                         f"the {label} {getattr(row, column)} is ignored, because {has}; only "
                         "`tally model update` changes it"
                     )
-            elif problem:
-                row.remark(problem, "incomplete")
-            else:
+            elif not problem:
                 setattr(row, column, value)
+            elif row.status != "undecided":
+                row.remark(problem, "incomplete")
 
     def unapproved(self) -> dict[Row, str]:
         """Return the rows that are live in the source without an approval, with the reasons."""

@@ -19,24 +19,22 @@ from .._locations_download import Download, needs
 from .._mlflow.events import STANDALONE, flavours_of
 from ..errors import InvalidError, NotFoundError
 from . import naming
-from .names import natural, spell, tidy
+from .names import spell, tidy
 from .plan import EDITED, Found, Row
 from .table import column, parse, unguarded
+from .tree import Search
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from types import ModuleType
 
+    from .plan import Plan
+    from .tree import Skipped
+
 log = logging.getLogger("tally_ledger")
 MLFLOW = "mlflow:"
 HINT_FILES = ("adapter_config.json", "MLmodel", "config.json", "README.md")
 HINT_SIZE = 1 << 20  # the most that is read of each
-_MARKERS = {"adapter_config.json", "MLmodel", "model_index.json", "saved_model.pb"}
-_WEIGHTS = re.compile(
-    r"\.(safetensors|gguf|bin|pt|pth|ckpt|onnx|pkl|pickle|joblib|skops|h5|keras|tflite|ubj|cbm"
-    r"|npz|msgpack|nemo|pmml)$"
-)
-_PART_OF_GGUF = re.compile(r"-\d{5}-of-\d{5}|mmproj")
 _LOCATION_COLUMNS = ("location", "source", "path", "uri", "url")
 
 
@@ -51,7 +49,7 @@ def _registry() -> ModuleType:
 
 
 def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
-    """List the versions of a source. `rows` are those that the plan already has."""
+    """List the versions of a registry or a list. `rows` are those that the plan already has."""
     if source.startswith(MLFLOW):
         return list(_registry().find(without_credentials(source).rstrip("/"), live, rows))
     if is_remote(source):
@@ -59,8 +57,6 @@ def find(source: str, live: Mapping[str, str], rows: list[Row]) -> list[Found]:
             "--from is a URL",
             "write mlflow:URI for an MLflow registry, or put other locations into a CSV file",
         )
-    if source != "-" and Path(source).is_dir():
-        return _in_tree(Path(source).resolve())
     found = _in_list(source)
     listed = {one.row.source for one in found}
     for row in rows:  # a plan may have several lists, so such a row keeps its environment
@@ -138,16 +134,10 @@ def check(location: str) -> None:
         raise NotFoundError(f"{location} does not exist", how if "?" in location else "")
 
 
-def inspect(location: str) -> tuple[str, str]:
-    """Return what the files at a location call their base, and their manifest root.
-
-    Either may be "". The versions of MLflow are not meant to change, so they are only sampled.
-    """
-    if location.startswith(MLFLOW):
-        with _registry().sampled(location, HINT_FILES) as folder:
-            return _hint(folder), ""
-    with files(location) as found:
-        return _hint(found.folder), manifest_root(found.folder)
+def sampled_hint(location: str) -> str:
+    """Return what a version of MLflow calls its base, without downloading its weights."""
+    with _registry().sampled(location, HINT_FILES) as folder:
+        return hint(folder)
 
 
 # ---- what the files say ----
@@ -171,7 +161,8 @@ def _setting(path: Path, *keys: str) -> str:
     return next((value.strip() for value in values if value and isinstance(value, str)), "")
 
 
-def _hint(folder: Path) -> str:
+def hint(folder: Path) -> str:
+    """Return what the files of a version call their base, or ""."""
     top = folder / "adapter_config.json"
     whole = (folder / "config.json").exists()  # an adapter below a whole model is a checkpoint
     for config in [top, *([] if whole else sorted(folder.glob("*/adapter_config.json")))]:
@@ -189,36 +180,6 @@ def _hint(folder: Path) -> str:
 # ---- a folder tree ----
 
 
-def _models_below(folder: Path, seen: set[Path]) -> list[Path]:
-    """Return the folders and GGUF files that hold one model each."""
-    if folder.resolve() in seen:
-        return []
-    seen.add(folder.resolve())
-    if not os.access(folder, os.R_OK | os.X_OK):
-        log.warning("%s was not searched, because you may not read it", folder)
-        return []
-    entries = [path for path in folder.iterdir() if not path.name.startswith((".", "__"))]
-    entries.sort(key=lambda path: (path.is_symlink(), natural(path.name)))
-    present = {path.name for path in entries}
-    weights = [path for path in entries if _WEIGHTS.search(path.name) and not path.is_dir()]
-    if present & _MARKERS or (weights and "config.json" in present):
-        return [folder]
-    below = []
-    for path in entries:
-        # A link within the tree, such as `latest`, is only another name of a version.
-        if path.is_dir() and not (path.is_symlink() and seen & set(path.resolve().parents)):
-            below += _models_below(path, seen)
-    alone = [one for one in weights if one.suffix == ".gguf"]
-    if any(_PART_OF_GGUF.search(one.name) for one in alone):
-        alone = []
-    if weights and not below and (len(alone) < len(weights) or len(alone) == 1):
-        return [folder]
-    for path in weights:
-        if path not in alone:
-            log.warning("%s is not listed, because its folder also holds other models", path)
-    return alone + below
-
-
 def in_tree(top: Path, path: Path) -> Found:
     """Propose the row of a folder or a file in a tree."""
     reading = naming.read(str(path))
@@ -226,8 +187,30 @@ def in_tree(top: Path, path: Path) -> Found:
     return Found(row, tidy(row.name), tidy(reading.version), reading.family)
 
 
-def _in_tree(top: Path) -> list[Found]:
-    return [in_tree(top, path) for path in _models_below(top, set())]
+def is_tree(source: str) -> bool:
+    return source != "-" and not is_url(source) and Path(source).is_dir()
+
+
+def search(source: str, plan: Plan) -> tuple[list[Found], list[Skipped]]:
+    """List the versions and the skipped files of a tree, and remove the rows that are split."""
+    top = Path(source).resolve()
+    local = [row for row in plan.rows if row.source and not is_url(row.source)]
+    result = Search(top, {Path(absolute(row.source, plan.path.parent)): row for row in local})
+    found = []
+    for path, row in result.kept.items():
+        found.append(in_tree(top, path))
+        found[-1].row.source = row.source  # as the plan spells it
+    for path, take in result.new.items():
+        found.append(in_tree(top, path))
+        row = found[-1].row
+        row.take = take
+        for above in result.split.keys() & {path, *path.parents}:
+            whole = result.split[above]
+            row.owner, row.risk_tier = whole.owner, whole.risk_tier
+            row.base = whole.base if path == above or not hint(path) else ""
+    replaced = set(result.split.values())
+    plan.rows = [row for row in plan.rows if row not in replaced]
+    return found, list(result.skipped.values())
 
 
 # ---- a list of locations ----
