@@ -206,6 +206,33 @@ START_TEST(only_proven_votes_are_said_to_count)
 }
 END_TEST
 
+/* With more than three answers, the verdict has only counts. */
+START_TEST(a_live_version_that_may_not_run_is_in_the_headline)
+{
+    cli_fleet_deploy("a/1", "");
+    for (uint32_t i = 3; i <= 4; i++) {
+        prepare(region_printf(region, "a/%u", i), i + 1);
+        cli_fleet_approve(region_printf(region, "a/%u", i));
+    }
+    (void)record("revoke --version=a/2 --cause=safety --with=approver");
+    (void)record(_i == 0 ? "revoke --version=a/1 --cause=safety --with=approver"
+                         : "withdraw --approval --version=a/1 " PRODUCTION);
+    make("live", "--version=a/1");
+    cli_must_print("verdict    " A1 " may not run in production but is still live there");
+    says("This version may not run in production. It is still live there.");
+    ck_assert_int_eq(cli_run("verify --json --trust=trust live"), 0);
+    cli_must_print("\"must_stop\": true");
+
+    make("all", PRODUCTION);
+    cli_must_print(", and 1 may not run but is still live, as of");
+    says("2 may not. 1 version that may not run is still live.");
+
+    make("ended", "--version=a/2");
+    ck_assert_ptr_null(strstr(cli_run_out, "still live"));
+    omits("is still live");
+}
+END_TEST
+
 /* Removes a receipt from the pack of a/1, and writes the page that matches the rest. */
 static void omit_record(const char *folder, uint64_t index)
 {
@@ -550,7 +577,7 @@ int main(void)
 {
     Suite *suite = suite_create("pack_service");
     TCase *story = tcase_create("story"), *random = tcase_create("random");
-    TCase *plain = tcase_create("plain");
+    TCase *plain = tcase_create("plain"), *headline = tcase_create("headline");
 
     tcase_add_checked_fixture(story, setup_story, teardown);
     tcase_add_loop_test(story, a_version_answers_the_four_questions, 0, 2);
@@ -563,6 +590,9 @@ int main(void)
     tcase_add_test(story, nothing_is_proven_after_the_checkpoint);
     tcase_add_test(story, a_long_history_stays_out);
     suite_add_tcase(suite, story);
+    tcase_add_checked_fixture(headline, setup_story, teardown);
+    tcase_add_loop_test(headline, a_live_version_that_may_not_run_is_in_the_headline, 0, 2);
+    suite_add_tcase(suite, headline);
     tcase_add_checked_fixture(plain, setup, teardown);
     tcase_add_test(plain, results_that_no_rule_needed_are_shown);
     suite_add_tcase(suite, plain);

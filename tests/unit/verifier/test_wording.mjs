@@ -170,6 +170,17 @@ test('an open incident is in the headline, whatever the answers are', async () =
   assert.equal(label, 'Yes, but an incident is open');
 });
 
+test('a live version that may not run is in the headline, whatever the other answers are', async () => {
+  const live = entry({ reason: 'revoked', must_stop: true });
+  const version = 'model/other/version/2';
+  for (const others of [[], [entry({ environment: 'staging' })], [entry({ version })], [{ ...live, version }]]) {
+    const { tone, label, statements } = await ofPack([...others, live]);
+    assert.deepEqual([tone, label], ['bad', 'Still live without permission']);
+    assert.match(statements[2].text, /still live/);
+  }
+  assert.doesNotMatch(JSON.stringify(await ofPack([{ ...live, must_stop: false }])), /still live/i);
+});
+
 test('only a person whose vote is known to have counted is called an approver', async () => {
   assert.deepEqual((await ofPack([entry({ votes_counted: true })])).notes, ['approved by ann']);
   assert.deepEqual((await ofPack([entry({ votes_counted: false })])).notes, ['approved after ann voted for it']);

@@ -5,7 +5,8 @@ import { capital, counted, listOf, nameOf, personOf, timeOf } from './words.js';
  * @typedef {import('./examine.js').Findings} Findings
  * @typedef {import('./verdict.js').Line} Line
  * @typedef {{version: string, environment: string, yes: boolean, reason: string, why: string, recipe: string,
- *   approvers: string[], votes_counted?: boolean, warnings: string[], incident: boolean, until: string | null}} Answer
+ *   approvers: string[], votes_counted?: boolean, warnings: string[], incident: boolean, until: string | null,
+ *   must_stop?: boolean}} Answer
  */
 
 /** @type {Record<string, string>} */
@@ -57,7 +58,8 @@ export function predicateOf(answer) {
   const { environment, yes, reason, warnings, until } = answer;
   if (reason === 'verdict_expired')
     return `could run in ${environment}, but that answer has expired${until ? ` (it held until ${timeOf(until)} at most)` : ''}`;
-  if (!yes) return `may not run in ${environment}${REASONS[reason] ? `, because ${REASONS[reason]}` : ''}`;
+  const live = answer.must_stop ? ', but is still live there' : '';
+  if (!yes) return `may not run in ${environment}${REASONS[reason] ? `, because ${REASONS[reason]}` : ''}${live}`;
   const warned = warnings.length > 0 ? `, but with ${counted(warnings.length, 'warning')}` : '';
   return `may run in ${environment}, ${approvalOf(answer)}${warned}`;
 }

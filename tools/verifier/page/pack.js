@@ -86,6 +86,19 @@ function summaryOf(subject, answers) {
   return `${nameOf(answers[0].version)} ${parts.join(', and ')}`;
 }
 
+/**
+ * Returns a sentence, after a space, about what is live although it may not run; or ''.
+ * @type {(answers: Answer[]) => string}
+ */
+function stillLiveOf(answers) {
+  const live = answers.filter((answer) => answer.must_stop);
+  if (live.length === 0) return '';
+  if (live.some(({ version }) => version !== live[0].version))
+    return ` ${capital(counted(live.length, 'version'))} that may not run are still live.`;
+  const places = listOf(live.map(({ environment }) => environment));
+  return ` ${capital(nameOf(live[0].version))} is still live in ${places}, where it may not run.`;
+}
+
 /** @type {(json: any, answers: Answer[]) => Statement} */
 function eligibilityOf({ subject, as_of: time, matches }, answers) {
   if (answers.length === 0) {
@@ -93,7 +106,7 @@ function eligibilityOf({ subject, as_of: time, matches }, answers) {
     const about = /^environment\//.test(version) ? 'any version' : nameOf(version);
     return { term: 'No answer', text: `This pack of ${timeOf(time)} does not prove whether ${about} may run.` };
   }
-  const text = `As of ${timeOf(time)}, ${summaryOf(subject, answers)}.`;
+  const text = `As of ${timeOf(time)}, ${summaryOf(subject, answers)}.${stillLiveOf(answers)}`;
   if (answers.some(({ yes }) => yes)) return { term: 'May run', text };
   return { term: answers.every(isRefusal) ? 'May not run' : 'Expired', text };
 }
@@ -103,6 +116,7 @@ function eligibilityOf({ subject, as_of: time, matches }, answers) {
 /** @type {(subject: string, answers: Answer[]) => Pick<Verdict, 'tone' | 'label'>} */
 function gradeOf(subject, answers) {
   if (answers.length === 0) return { tone: 'plain', label: 'Records only' };
+  if (answers.some((answer) => answer.must_stop)) return { tone: 'bad', label: 'Still live without permission' };
   const places = answers.filter(({ yes }) => yes).map(({ environment }) => environment);
   if (places.length === 0 || !answers.some(isRefusal)) {
     const lines = answers.map(lineOf);

@@ -10,6 +10,7 @@
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
 #include "evidence/pack/pack_service.h"
+#include "evidence/pack/pack_terms.h"
 #include "formats/event/event_types.h"
 #include "log/recoveries.h"
 #include "output/out.h"
@@ -34,6 +35,7 @@ static void put_answer(struct text *text, const struct pack_verdict *verdict)
 
     if (!is_yes(verdict)) {
         text_put(text, "may not run in %s", verdict->environment);
+        if (pack_must_stop(verdict)) text_put(text, " but is still live there");
         return;
     }
     text_put(text, "%s in %s", verdict->expired ? "was permitted" : "may run",
@@ -63,7 +65,7 @@ static void put_answers(struct text *text, const struct pack *pack)
 static void put_counts(struct text *text, const struct pack *pack)
 {
     const bool of_version = event_subject_kind(pack->question.subject, NULL) == SUBJECT_VERSION;
-    uint32_t running = 0, expired = 0;
+    uint32_t running = 0, expired = 0, must_stop = 0;
     uint64_t first_end_ms = UINT64_MAX;
 
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
@@ -71,6 +73,7 @@ static void put_counts(struct text *text, const struct pack *pack)
         const uint64_t until_ms = verdict->answer->valid_until_ms;
 
         expired += verdict->expired;
+        must_stop += pack_must_stop(verdict);
         if (!is_yes(verdict) || verdict->expired) continue;
         running++;
         if (until_ms != 0 && until_ms < first_end_ms) first_end_ms = until_ms;
@@ -86,6 +89,11 @@ static void put_counts(struct text *text, const struct pack *pack)
     else if (running > 0)
         text_put(text, " with no end date");
     if (expired > 0) text_put(text, ", and the verdict has expired for %u", expired);
+    if (must_stop > 0 && of_version)
+        text_put(text, ", and it is still live in %u where it may not run", must_stop);
+    else if (must_stop > 0)
+        text_put(text, ", and %u may not run but %s still live", must_stop,
+                 must_stop == 1 ? "is" : "are");
 }
 
 static void put_concerns(struct text *text, const struct pack *pack)

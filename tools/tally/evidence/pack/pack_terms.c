@@ -1,5 +1,6 @@
 #include "evidence/pack/pack_terms.h"
 
+#include "evidence/pack/pack.h"
 #include "governance/eligibility/verdict.h"
 
 struct pack_pass *pack_terms_pass(const struct pack_terms *terms, uint64_t index)
@@ -7,6 +8,12 @@ struct pack_pass *pack_terms_pass(const struct pack_terms *terms, uint64_t index
     for (uint32_t i = 0; i < terms->passes_count; i++)
         if (terms->passes[i].index == index) return &terms->passes[i];
     return NULL;
+}
+
+bool pack_must_stop(const struct pack_verdict *verdict)
+{
+    if (verdict->reason[0] == '\0' || verdict->terms == NULL) return false;
+    return verdict->terms->live_count > 0;
 }
 
 /* The state lists a result once for each requirement that it met. */

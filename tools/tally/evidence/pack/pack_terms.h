@@ -10,6 +10,7 @@
 #include "formats/event/threshold.h"
 #include "program/region.h"
 
+struct pack_verdict;
 struct verdict;
 
 struct pack_vote {
@@ -38,5 +39,8 @@ struct pack_terms {
 const struct pack_terms *pack_terms_copy(const struct verdict *verdict, struct region *region);
 /* Return the pass with this record, or NULL if the approval was not based on it. */
 struct pack_pass *pack_terms_pass(const struct pack_terms *terms, uint64_t index);
+/* Return whether the proof shows that a version which may not run is live in the environment.
+ * It never does below edition 5. */
+bool pack_must_stop(const struct pack_verdict *verdict);
 
 #endif

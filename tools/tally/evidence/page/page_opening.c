@@ -166,14 +166,22 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
         page_put(page, " This permission ends on %s UTC.", PAGE_TIME(answer->valid_until_ms));
 }
 
+/* A version's pack also answers for environments in which nobody wanted to run it. */
+static bool is_merely_unapproved(const struct pack_verdict *verdict)
+{
+    return strcmp(verdict->reason, "not_approved") == 0 && !pack_must_stop(verdict);
+}
+
 static void put_verdict(struct page *page, const struct pack_verdict *verdict)
 {
     const bool yes = verdict->reason[0] == '\0';
-    const char *no = strcmp(verdict->reason, "not_approved") == 0 ? "open" : "stopped";
+    const char *no = is_merely_unapproved(verdict) ? "open" : "stopped";
 
     put_headline(page, yes ? "yes" : no, verdict->version, yes ? "may run" : "may not run",
                  verdict->environment,
                  page->pack->edition >= 3 ? verdict->answer->valid_until_ms : 0);
+    if (pack_must_stop(verdict))
+        page_put(page, " <b class=incident>It is still live there.</b>");
     if (page->pack->edition >= 5 && has_incident(verdict))
         page_put(page, " <b class=incident>An incident is open.</b>");
     page_put(page, "</p>\n");
@@ -228,25 +236,31 @@ static bool lacks_proof(const struct page *page, const struct page_event *event)
 static uint32_t rank_of(const struct pack_verdict *verdict)
 {
     if (verdict->reason[0] == '\0') return verdict->answer->warnings_count > 0 ? 1 : 2;
-    return strcmp(verdict->reason, "not_approved") == 0 ? 3 : 0;
+    return is_merely_unapproved(verdict) ? 3 : 0;
 }
 
 static void put_totals(struct page *page)
 {
     const struct pack *pack = page->pack;
     uint64_t first_ms = 0;
-    uint32_t yes = 0, incidents = 0;
+    uint32_t yes = 0, incidents = 0, must_stop = 0;
 
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
         const uint64_t until_ms = pack->verdicts[i].answer->valid_until_ms;
 
         yes += pack->verdicts[i].reason[0] == '\0';
+        must_stop += pack_must_stop(&pack->verdicts[i]);
         incidents += has_incident(&pack->verdicts[i]);
         if (until_ms != 0 && (first_ms == 0 || until_ms < first_ms)) first_ms = until_ms;
     }
     page_put(page, "<p class=lead>This pack has a proof for ");
     page_amount(page->to, pack->verdicts_count, "version");
     page_put(page, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
+    if (must_stop > 0) {
+        page_put(page, " <b class=incident>");
+        page_amount(page->to, must_stop, "version");
+        page_put(page, " that may not run %s still live.</b>", must_stop == 1 ? "is" : "are");
+    }
     if (pack->edition >= 3 && first_ms != 0)
         page_put(page, " The first permission ends on %s UTC.", PAGE_TIME(first_ms));
     if (pack->edition >= 5 && incidents > 0)
