@@ -32,6 +32,12 @@ struct show_environment {
     struct next_steps steps;
 };
 
+/* A version that is live at the endpoint although it may not run. */
+struct show_refusal {
+    const char *version, *environment;
+    const char *reason, *why; /* of the node's answer */
+};
+
 struct show {
     struct cli *cli;
     struct tally_gate gate;
@@ -49,6 +55,8 @@ struct show {
     struct next_steps lineage_steps; /* for that warning */
     struct service_page periods;
     const char *endpoint; /* that is shown in place of a version, or NULL */
+    struct show_refusal *refusals;
+    size_t refusals_count;
 };
 
 /* ---- reading ---- */
@@ -167,6 +175,32 @@ static enum tally_err add_periods(struct show *show)
     return service_reader_list(&reader, &query, &show->periods);
 }
 
+static void add_if_refused(struct show *show, const struct tally_serving *item)
+{
+    struct region *region = show->cli->region;
+
+    if (item->how != TALLY_SERVING_LIVE || item->answer->check.answer == TALLY_OK) return;
+    const struct show_refusal refusal = {
+        .version = region_strdup(region, item->version),
+        .environment = region_strdup(region, item->environment),
+        .reason = region_strdup(region, item->answer->reason),
+        .why = region_strdup(region, item->answer->check.why),
+    };
+
+    REGION_APPEND(region, show->refusals, show->refusals_count, refusal);
+}
+
+static enum tally_err add_refusals(struct show *show)
+{
+    const struct tally_serving_query query = {.endpoint = show->endpoint};
+    struct pages pages = {show->cli->cluster, .diag = &show->diag};
+
+    while (pages_serving(&pages, query))
+        for (size_t i = 0; i < pages.serving->items_count; i++)
+            add_if_refused(show, &pages.serving->items[i]);
+    return pages.err;
+}
+
 /* An argument such as dataset/x is first read as MODEL/VERSION, because a model can have the
  * name "dataset". If none has, the user meant a subject of another kind. */
 static bool names_other_subject(const char *argument, const struct catalog *catalog)
@@ -183,7 +217,10 @@ static enum tally_err read_other_subject(struct show *show, const char *subject)
                     "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
                     subject, subject);
     show->endpoint = subject;
-    return add_periods(show);
+    const enum tally_err err = add_periods(show);
+
+    if (err != TALLY_OK || show->periods.count == 0) return err;
+    return add_refusals(show);
 }
 
 static enum tally_err show_read(struct show *show)
@@ -245,10 +282,22 @@ static json_t *version_json(const struct show *show)
     return object;
 }
 
+static json_t *endpoint_json(const struct show *show)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < show->refusals_count; i++) {
+        const struct show_refusal *each = &show->refusals[i];
+
+        out_push_pack(list, "{s:s, s:s, s:s, s:s}", "version", each->version, "environment",
+                      each->environment, "reason", each->reason, "why", each->why);
+    }
+    return json_pack("{s:s, s:o}", "endpoint", show->endpoint, "must_stop", list);
+}
+
 static json_t *show_json(const struct show *show)
 {
-    json_t *object = show->endpoint == NULL ? version_json(show)
-                                            : json_pack("{s:s}", "endpoint", show->endpoint);
+    json_t *object = show->endpoint == NULL ? version_json(show) : endpoint_json(show);
 
     out_put(object, "service_periods", service_page_json(&show->periods));
     out_put(object, "has_older_service_periods", json_boolean(show->periods.next != 0));
@@ -258,8 +307,17 @@ static json_t *show_json(const struct show *show)
 static void print_endpoint(struct output *output, const struct show *show)
 {
     out_line(output, "endpoint", "%s", text_last_segment(show->endpoint));
-    if (show->periods.count == 0) out_line(output, "service", "no service period is recorded");
+    if (show->periods.count == 0)
+        out_line(output, "service", "no service period is recorded");
+    else
+        out_line(output, "  in", "%s", show->periods.items[0].environment);
     service_page_print(output, &show->periods);
+    for (size_t i = 0; i < show->refusals_count; i++) {
+        const struct show_refusal *each = &show->refusals[i];
+
+        out_line(output, "warning", "%.*s%s is still live but may not run in %s: %s",
+                 CATALOG_SHORT(each->version), each->environment, each->why);
+    }
 }
 
 static void print_environment(struct output *output, const struct show_environment *environment)
@@ -364,7 +422,7 @@ const struct cli_command command_show = {
         "person.\n\n"
         "The table 'service' has the 20 newest periods in which the version was live, as "
         "deployers recorded them. With the argument endpoint/NAME, the command shows only that "
-        "table, for all versions at the endpoint.",
+        "table, for all versions at the endpoint, and warns of live versions that may not run.",
     .examples = "tally show credit-scorer/7\ntally show endpoint/scoring",
     CLI_EXITS(exits),
     .run = run,
