@@ -64,6 +64,25 @@ static bool is_open_breach(const struct tally_answer *answer, uint64_t index)
     return false;
 }
 
+/* Returns the version, or another with its weights, whose artifact has this root; or NULL. */
+static const char *version_with_root(const struct dossier *facts, const struct tally_hash *root)
+{
+    if (hash_equal(&facts->manifest_root, root)) return facts->version;
+    for (size_t i = 0; i < facts->history.same_weights_count; i++)
+        if (hash_equal(&facts->history.same_weights[i].manifest_root, root))
+            return facts->history.same_weights[i].version;
+    return NULL;
+}
+
+/* A rollback names only an artifact, which may have been deployed as another version. */
+static void describe_rollback(const struct dossier *facts, const struct event *event,
+                              struct text *text)
+{
+    const char *version = version_with_root(facts, &event->deployment.manifest_root);
+
+    if (version != NULL) text_put(text, ", taking the artifact of %s out of service", version);
+}
+
 /* Writes what an event says, without the values that differ each time. */
 static enum tally_err describe(const struct search *search, const struct event *event,
                                struct text *text)
@@ -81,6 +100,8 @@ static enum tally_err describe(const struct search *search, const struct event *
 
     if (err != TALLY_OK) return err;
     text_put(text, "%s of %s", event_type_name(event->type), event->subject);
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        describe_rollback(search->facts, event, text);
     for (uint32_t i = 0; i < count; i++)
         if (values[i].text != NULL && text_among(values[i].name, fields, COUNT(fields)))
             text_put(text, ", %s %s", values[i].name, values[i].text);
@@ -115,12 +136,9 @@ static enum tally_err add_entry(struct search *search, const struct history_even
 
 /* ---- which records concern the version ---- */
 
-/* Is this the root of the version's artifact, or of another with its weights? */
 static bool has_root(const struct dossier *facts, const struct tally_hash *root)
 {
-    for (size_t i = 0; i < facts->history.same_weights_count; i++)
-        if (hash_equal(&facts->history.same_weights[i].manifest_root, root)) return true;
-    return hash_equal(&facts->manifest_root, root);
+    return version_with_root(facts, root) != NULL;
 }
 
 static bool is_in_scope(const struct search *search, const char *subject)
