@@ -107,6 +107,57 @@ START_TEST(findings_and_time_alone_refuse_parts_of_a_period)
 }
 END_TEST
 
+START_TEST(the_future_ends_no_refusal_and_allows_nothing)
+{
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_wait(2);
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    cli_fleet_export();
+
+    const json_t *rows = rows_of("live --from=2023-11-18 --to=+1d");
+
+    expect(rows, 0, "may_run", "no");
+    expect(parts_of(rows, 0), 0, "reason", "revoked");
+    ck_assert_str_eq(out_text_in(json_array_get(parts_of(rows, 0), 0), "until"), "");
+    expect(parts_of(rows_of("live --to=2023-11-18"), 0), 0, "until", "2023-11-18");
+
+    rows = rows_of("live --periods --on=2200-01-01");
+    expect(parts_of(rows, 0), 0, "reason", "revoked");
+    ck_assert_str_eq(out_text_in(json_array_get(rows, 0), "may_run"), "");
+
+    ck_assert_int_eq(cli_run("report live --from=2023-11-18 --from-log=log --trust=trust"), 0);
+    cli_must_print("from 2023-11-18T00:00:00.000Z onwards (revoked)");
+    cli_must_print("to the end of the log");
+}
+END_TEST
+
+START_TEST(an_endpoint_warns_of_a_live_version_that_may_not_run)
+{
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_deploy("a/2", "--add");
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    ck_assert_int_eq(cli_run("show endpoint/e --cluster=u"), 0);
+    cli_must_print("a/1 is still live but may not run in production: this artifact is revoked");
+
+    const json_t *refused = printed(cli_run("show endpoint/e --json --cluster=u"), "must_stop");
+
+    ck_assert_uint_eq(json_array_size(refused), 1);
+    expect(refused, 0, "reason", "revoked");
+}
+END_TEST
+
+/* A renewal and a decided review list the later records with the same code. */
+START_TEST(a_review_names_what_a_rollback_took_down)
+{
+    cli_fleet_deploy("a/1", "");
+    cli_fleet_deploy("a/2", "");
+    DO("deploy rollback --endpoint=e --cause=health");
+    DO("request --version=a/2 --environment=production");
+    ck_assert_int_eq(cli_run("pending a/2 --cluster=u"), 0);
+    cli_must_print("endpoint/e, taking the artifact of model/a/version/2 out of service");
+}
+END_TEST
+
 START_TEST(sentences_name_the_versions)
 {
     static const char rollback[] =
@@ -246,6 +297,9 @@ int main(void)
 
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, findings_and_time_alone_refuse_parts_of_a_period);
+    tcase_add_test(all, the_future_ends_no_refusal_and_allows_nothing);
+    tcase_add_test(all, an_endpoint_warns_of_a_live_version_that_may_not_run);
+    tcase_add_test(all, a_review_names_what_a_rollback_took_down);
     tcase_add_test(all, sentences_name_the_versions);
     tcase_add_loop_test(all, the_periods_agree_with_each_moment, 0, SEEDS);
     suite_add_tcase(suite, all);

@@ -277,6 +277,18 @@ static void judge_row(const struct report *report, struct period_row *row)
         row->may_run = refused_ms < until_ms - from_ms ? MAY_RUN_PARTLY : MAY_RUN_NO;
 }
 
+/* Nothing has been allowed in the future, and no refusal ends because the interval does. */
+static void leave_future_open(const struct report *report, struct period_row *row)
+{
+    const uint64_t now_ms = report_now(report);
+
+    if (report->from_ms > now_ms) row->may_run = MAY_RUN_UNASKED;
+    if (!report->has_to || report->to_ms <= now_ms || row->not_allowed.count == 0) return;
+    struct row_refusal *last = &row->not_allowed.items[row->not_allowed.count - 1];
+
+    if (last->until_ms == report->to_ms) last->until_ms = UINT64_MAX;
+}
+
 static enum tally_err add_row(struct report *report, const struct service_period *period)
 {
     const bool has_ended = period->end != SERVICE_NOT_ENDED;
@@ -290,6 +302,7 @@ static enum tally_err add_row(struct report *report, const struct service_period
                              .until_index = {has_ended, period->until.index}};
 
     judge_row(report, &row);
+    leave_future_open(report, &row);
     return report_add(report, &row);
 }
 

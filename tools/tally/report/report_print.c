@@ -176,9 +176,10 @@ static void print_covers(const struct report *report, const struct source *sourc
         (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");
     if (report->has_from || report->has_to)
-        (void)fprintf(to, "interval   from %s to before %s: %llu records\n",
+        (void)fprintf(to, "interval   from %s to %s%s: %llu records\n",
                       report->has_from ? OUT_TIME_MS(report->from_ms) : "genesis",
-                      report->has_to ? OUT_TIME_MS(report->to_ms) : "the end",
+                      report->has_to ? "before " : "",
+                      report->has_to ? OUT_TIME_MS(report->to_ms) : "the end of the log",
                       (unsigned long long)report->inside);
     print_verified(report, result, to);
     if (source->trust != NULL) {

@@ -113,7 +113,8 @@ const char *row_refusal_text(const struct row_refusal *refusal, struct region *r
     const char *from = time_text(&refusal->from_ms, region);
 
     if (refusal->until_ms == UINT64_MAX)
-        return region_printf(region, "since %s (%s): %s", from, refusal->reason, refusal->why);
+        return region_printf(region, "from %s onwards (%s): %s", from, refusal->reason,
+                             refusal->why);
     return region_printf(region, "from %s until %s (%s): %s", from,
                          time_text(&refusal->until_ms, region), refusal->reason, refusal->why);
 }
