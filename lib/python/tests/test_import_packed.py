@@ -18,9 +18,9 @@ from tally_ledger import _archives, errors, manifest_root
 from tally_ledger._import import sources
 
 
-def zipped(files, prefix=""):
+def zipped(files, prefix="", method=zipfile.ZIP_STORED):
     out = io.BytesIO()
-    with zipfile.ZipFile(out, "w") as archive:
+    with zipfile.ZipFile(out, "w", method) as archive:
         for name, data in files.items():
             archive.writestr(prefix + name, data)
     return out.getvalue()
@@ -91,6 +91,33 @@ def test_each_limit_is_reported(unpacked, monkeypatch, limits):
         monkeypatch.setattr(_archives, name, value)
     with pytest.raises(errors.InvalidError, match=r"more than .* unpack it yourself"):
         unpacked("m.tar", tar(FILES))
+
+
+def test_the_layers_of_a_kit_are_limited_together(push, monkeypatch):
+    monkeypatch.setattr(_archives, "SIZE_FREE", 8)
+    monkeypatch.setattr(_archives, "RATIO_MAX", 0)
+    push(kit(model={"model.bin": b"12345"}, docs={"README.md": b"12345"}))
+    with pytest.raises(errors.InvalidError, match="more than"), sources.files(ARTIFACT + ":1"):
+        pass
+
+
+def test_links_are_limited_too(unpacked, monkeypatch):
+    def chain(length):
+        return tar({"0": b"1"} | {str(n + 1): (tarfile.SYMTYPE, str(n)) for n in range(length)})
+
+    assert len(unpacked("m.tar", chain(40))) == 41
+    with pytest.raises(errors.MalformedError, match="is a link to"):
+        unpacked("m.tar", chain(41))
+    monkeypatch.setattr(_archives, "SIZE_FREE", 8)
+    monkeypatch.setattr(_archives, "RATIO_MAX", 0)
+    with pytest.raises(errors.InvalidError, match="more than 8 bytes"):
+        unpacked("m.tar", chain(8))
+
+
+@pytest.mark.parametrize("method", [zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
+def test_a_compression_without_a_memory_limit_is_refused(unpacked, method):
+    with pytest.raises(errors.InvalidError, match="other than Deflate"):
+        unpacked("m.zip", zipped(FILES, method=method))
 
 
 @pytest.mark.parametrize(

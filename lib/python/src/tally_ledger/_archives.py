@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 CHUNK = 1 << 20
 ENTRIES_MAX, DEPTH_MAX, LINK_SIZE_MAX = 100_000, 64, 4096
+LINK_CHAIN_MAX = 40  # as in Linux
 SIZE_FREE, RATIO_MAX = 1 << 30, 200  # the ratio limits only files of more bytes than this in all
 HEADERS_SIZE_MAX = 256 << 20  # bytes of a tar archive that are not the content of a file
 # PyTorch's checkpoints are often named .pth.tar, but they are not tar archives.
@@ -81,29 +82,43 @@ def _relative(name: str) -> str:
 
 
 class Extraction:
-    """Writes the entries of one or more archives. Only the free disk space limits it.
+    """Writes the entries of one or more archives, which have `packed` bytes together.
 
     Attributes:
         names: The paths of the files and links so far, in order.
+        size: The bytes of the files so far.
     """
 
-    def __init__(self, download: Download) -> None:
+    def __init__(self, download: Download, packed: int, entries_max: int) -> None:
         self.names: list[str] = []
+        self.size = self._entries = 0
+        self._size_max, self._entries_max = max(SIZE_FREE, RATIO_MAX * packed), entries_max
         self._download = download
         self._links: dict[str, str] = {}
 
-    def admit(self, name: str, size: int) -> None:
+    def _admit(self, name: str, size: int) -> None:
         """Raise an error if an entry exceeds a limit. Each entry is passed once."""
+        self._entries += 1
+        if self._entries > self._entries_max:
+            raise InvalidError(f"it has more than {self._entries_max} entries", _BY_HAND)
+        if name.count("/") > DEPTH_MAX:
+            raise InvalidError(f"it has more than {DEPTH_MAX} levels of folders", _BY_HAND)
+        self._add_size(size)
+
+    def _add_size(self, size: int) -> None:
+        self.size += max(size, 0)
+        if self.size > self._size_max:
+            raise InvalidError(f"its files have more than {self._size_max} bytes", _BY_HAND)
 
     def add_file(self, name: str, size: int, stream: Any) -> None:
-        self.admit(name, size)
+        self._admit(name, size)
         self._download.demand_space(size)
         with self._download.place(_relative(name)).open("xb") as file:
             shutil.copyfileobj(stream, file, CHUNK)
         self.names.append(_relative(name))
 
     def _add_link(self, name: str, target: str, *, symbolic: bool) -> None:
-        self.admit(name, 0)
+        self._admit(name, 0)
         start = posixpath.dirname(name) if symbolic else ""
         self._links[_relative(name)] = posixpath.normpath(posixpath.join(start, target))
         self.names.append(_relative(name))
@@ -115,7 +130,7 @@ class Extraction:
             elif member.issym() or member.islnk():
                 self._add_link(member.name, member.linkname, symbolic=member.issym())
             elif member.isdir():
-                self.admit(member.name, 0)
+                self._admit(member.name, 0)
             else:
                 why = f"{member.name!r} is not a regular file"
                 raise MalformedError(why, "remove it at the source")
@@ -125,9 +140,12 @@ class Extraction:
             name = _zip_name(member)
             if member.flag_bits & 1:
                 raise InvalidError("it is encrypted", _BY_HAND)
+            # zipfile expands the other methods in memory, whatever size the entry states.
+            if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+                raise InvalidError("it uses a compression other than Deflate", _BY_HAND)
             with archive.open(member) as stream:
                 if name.endswith("/"):
-                    self.admit(name, 0)
+                    self._admit(name, 0)
                 elif stat.S_ISLNK(member.external_attr >> 16):
                     self._add_link(name, os.fsdecode(stream.read(LINK_SIZE_MAX)), symbolic=True)
                 else:
@@ -137,16 +155,17 @@ class Extraction:
         """Let a link count as the file that it names, as it does in a local folder."""
         files = set(self.names) - set(self._links)
         for name, first in self._links.items():
-            target, seen = first, set()
-            while target in self._links and target not in seen:
-                seen.add(target)
-                target = self._links[target]
+            target = name
+            for _ in range(LINK_CHAIN_MAX):
+                target = self._links.get(target, target)
             if target not in files:
                 raise MalformedError(
                     f"{name!r} is a link to {first!r}, which is not a file of the artifact",
                     "pack a copy of the folder that `cp -rL` made",
                 )
-            self._download.place(name).hardlink_to(self._download.folder / target)
+            file = self._download.folder / target
+            self._add_size(file.stat().st_size)  # a manifest reads the file once for each name
+            self._download.place(name).hardlink_to(file)
 
 
 def _zip_name(member: zipfile.ZipInfo) -> str:
@@ -158,29 +177,10 @@ def _zip_name(member: zipfile.ZipInfo) -> str:
     return name.replace("\\", "/") if member.create_system == 0 else name  # from Windows
 
 
-class _Limited(Extraction):
-    """The extraction of one archive of `packed` bytes."""
-
-    def __init__(self, download: Download, packed: int) -> None:
-        super().__init__(download)
-        self.size = self._entries = 0
-        self._size_max = max(SIZE_FREE, RATIO_MAX * packed)
-
-    def admit(self, name: str, size: int) -> None:
-        self.size += max(size, 0)
-        self._entries += 1
-        if self._entries > ENTRIES_MAX:
-            raise InvalidError(f"it has more than {ENTRIES_MAX} entries", _BY_HAND)
-        if name.count("/") > DEPTH_MAX:
-            raise InvalidError(f"it has more than {DEPTH_MAX} levels of folders", _BY_HAND)
-        if self.size > self._size_max:
-            raise InvalidError(f"its files have more than {self._size_max} bytes", _BY_HAND)
-
-
 class _Metered:
     """The stream of a tar archive. It limits the headers, which tarfile holds in memory."""
 
-    def __init__(self, stream: Any, extraction: _Limited) -> None:
+    def __init__(self, stream: Any, extraction: Extraction) -> None:
         self._stream, self._extraction = stream, extraction
         self.seek, self.tell = stream.seek, stream.tell
         self.last = b""  # the result of the latest read
@@ -192,7 +192,7 @@ class _Metered:
         return self.last
 
 
-def _add_whole_tar(file: Any, extraction: _Limited) -> None:
+def _add_whole_tar(file: Any, extraction: Extraction) -> None:
     stream: Any = _Metered(decompressed(file), extraction)
     with tarfile.open(fileobj=stream, mode="r:") as archive:
         extraction.add_tar(archive)
@@ -210,7 +210,7 @@ def unpack(path: Path, download: Download) -> Path:
     Every failure is a `TallyError` that names the file.
     """
     try:
-        extraction = _Limited(download, path.stat().st_size)
+        extraction = Extraction(download, path.stat().st_size, ENTRIES_MAX)
         with path.open("rb") as file:
             if path.suffix.lower() == ".zip":
                 extraction.add_zip(zipfile.ZipFile(file))

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ._locations_download import Download
 
 TIMEOUT_S, CHUNK, MANIFEST_SIZE_MAX = 60, 1 << 20, 4 << 20
+ENTRIES_MAX = 10_000_000  # as for a local folder, because an artifact can be a data set
 ACCEPT = (
     "application/vnd.oci.image.manifest.v1+json, application/vnd.oci.image.index.v1+json, "
     "application/vnd.docker.distribution.manifest.v2+json"
@@ -153,8 +154,9 @@ def unpack(get: Callable[[str], Any], reference: str, download: Download) -> str
     if "manifests" in manifest:
         raise InvalidError("it is an index of several artifacts", "name one by its digest")
     layers = [one for one in manifest["layers"] if not one["mediaType"].endswith("empty.v1+json")]
-    download.expect(sum(layer["size"] for layer in layers))
-    extraction = Extraction(download)
+    packed = sum(layer["size"] for layer in layers)
+    download.expect(packed)
+    extraction = Extraction(download, packed, ENTRIES_MAX)
     of_model: list[str] = []
     for layer in layers:
         name, is_archive = _describe(layer)
