@@ -159,6 +159,9 @@ def test_every_file_is_in_one_row_or_one_skipped_group(tmp_path, seed):
         ("m/unet/model.bin m/text_encoder/model.bin", "m?"),
         ("m/notes.txt m/1/model.rds m/2/model.rds", "m/1? m/2?"),
         ("m/meta.json m/ner/model data/x.npy docs/README.md", "data? m?"),
+        ("m/churn.pkl m/fraud.tar.gz", "m?"),
+        ("m/churn.pkl m/fraud/output/model.tar.gz", "m?"),
+        ("m/MLmodel m/model.pkl m/code/source.zip", "m"),
         ("churn.pkl m/model.engine", "churn.pkl? m"),
         ("models--a/blobs/b.bin models--a/snapshots/1/model.bin", "models--a/snapshots/1"),
     ],
@@ -170,6 +173,13 @@ def test_rows_and_questions(tmp_path, files, expected):
         for path in Search(tmp_path, {}).new
     ]
     assert found == expected.split()
+
+
+def test_an_archive_beside_weights_is_noted_and_can_be_divided(tmp_path):
+    put(tmp_path, "m/config.json m/model.bin m/model.tar.gz s/a.pkl s/b.zip s/c/model.tar.gz")
+    assert "archives (model.tar.gz)" in choice.caution(tmp_path / "m", "")
+    top = tmp_path / "s"
+    assert set(Search(top, {top: Row("s/1", take="each")}).new) == set(below(top))
 
 
 def test_what_cannot_be_read_is_listed_and_a_link_is_followed_once(tmp_path):

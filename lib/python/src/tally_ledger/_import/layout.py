@@ -11,6 +11,8 @@ import re
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from .._archives import is_archive
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -76,6 +78,12 @@ def _inner(folder: Entry) -> list[Entry]:
     return [one for one in folder.folders if not one.is_checkpoint and holds_model(one)]
 
 
+def _archives(folder: Entry) -> list[Entry]:
+    """Return the archives in a folder or below it, other than those of training checkpoints."""
+    below = (file for one in folder.folders if not one.is_checkpoint for file in _archives(one))
+    return [*(file for file in folder.files if is_archive(file.name)), *below]
+
+
 def is_described(folder: Entry) -> bool:
     """Tell whether a folder has the configuration from which a library loads a model."""
     names = {file.name for file in folder.files}
@@ -128,6 +136,8 @@ def ambiguity(folder: Entry) -> str:
         others = [one for one in others if one.name not in _EXPORTS]
     if others:
         return f"it has subfolders that may be separate models ({_named(others)})"
+    if not described and (archives := _archives(folder)):
+        return f"it has archives that may be separate models ({_named(archives)})"
     sets = weight_sets(folder)
     packaged = parts or any(file.name in _PACKAGES for file in folder.files)
     if len(sets) > 1 and not packaged and not (described and _MAIN & set(sets)):
@@ -142,6 +152,7 @@ def surplus(folder: Entry) -> str:
     found = {"training checkpoints": [one for one in others if one.is_checkpoint]}
     if not is_described(folder):
         found["subfolders"] = [one for one in others if one.is_folder and not one.is_checkpoint]
+    found["archives"] = [one for one in others if one.is_file and is_archive(one.name)]
     if _MAIN & set(sets):
         found["further weights"] = [files[0] for name, files in sets.items() if name not in _MAIN]
     return " and ".join(f"{what} ({_named(some)})" for what, some in found.items() if some)
