@@ -39,6 +39,8 @@ def merged(plan, locations):
         {"s3://b/churn/2024-03/output/model.tar.gz": "churn/2024-03", "s/llama-3.1": "llama-3.1/1"},
         {"s/2024-churn": "2024-churn/1", "s/best-ranker.gguf": "best-ranker/1"},
         {"jobs/17/model": "jobs-17/1", "jobs/18/model": "jobs-18/1"},
+        {"models/v1-churn": "models-v1-churn/1", "models/v2-fraud": "models-v2-fraud/1"},
+        {"models/v1.2-rc1": "models/v1.2-rc1", "scorer/v2-hotfix": "scorer/v2-hotfix"},
         {"eu/scorer": "eu-scorer/1", "us/scorer": "us-scorer/1"},
         {"hf://acme/ranker@refs/pr/3": "ranker/pr-3", "hf://acme/ranker": "ranker/1"},
         {"oci://r.test:5000/acme/scorer:v4": "scorer/v4", "s/--force": "force/1"},

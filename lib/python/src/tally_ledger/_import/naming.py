@@ -42,6 +42,12 @@ def is_version(name: str) -> bool:
     return bool(_NUMBERED.match(name) or _VERSION.fullmatch(name))
 
 
+def _is_only_numbered(name: str) -> bool:
+    """Tell whether a name calls itself a version and says nothing else: v2, but not v2-churn."""
+    start = _NUMBERED.match(name)
+    return bool(start and _VERSION.fullmatch(name, start.end() - 1))
+
+
 @dataclass(frozen=True)
 class Reading:
     """What a location says about its model.
@@ -71,7 +77,7 @@ def _of_path(whole: Parts, *, is_folder: bool, revision: str = "") -> Reading:
     last = whole[-1] if is_folder else _FILE_SUFFIX.sub("", SUFFIX.sub(".tar", whole[-1]))
     parts = _unwrapped((*whole[:-1], last))
     if len(parts) > 1 and is_version(parts[-1]):
-        if _NUMBERED.match(parts[-1]) or not _COLLECTION.fullmatch(parts[-2]):
+        if _is_only_numbered(parts[-1]) or not _COLLECTION.fullmatch(parts[-2]):
             return Reading(parts[:-1], _unwrapped(parts[:-1]), parts[-1])
         return Reading(whole, parts)
     if revision in ("", "main", "latest"):
