@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tally_ledger._import.registry_search import RegistryError, Version, search
+from tally_ledger._import.registry_search import RegistryError, Version, search, tracking_uri
 
 
 class Page(list):
@@ -100,3 +100,10 @@ def test_an_outage_is_not_an_empty_model(kind):
     client = kind({"a.b.c": [Version(1, "READY")]}, {"a.b.c": ValueError("the token has expired")})
     with pytest.raises(RegistryError, match=f"{kind.uri}: the token has expired"):
         search(kind.uri, client)
+
+
+def test_artifacts_are_resolved_on_the_host_of_the_registry():
+    assert tracking_uri("databricks-uc") == "databricks"
+    assert tracking_uri("databricks-uc://profile") == "databricks://profile"
+    server = "https://databricks-uc.corp.test"
+    assert tracking_uri(server) == tracking_uri(f"uc:{server}") == server

@@ -18,7 +18,7 @@ from .._mlflow.names import environments, model_segment, segment, stages
 from .._mlflow.tags import BASE_TAG, TIER_TAG
 from ..errors import InvalidError
 from .plan import Found, Row
-from .registry_search import MANAGED, asking, search
+from .registry_search import MANAGED, asking, search, tracking_uri
 from .sources import MLFLOW, log, without_credentials
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def _client(registry: str) -> Any:
         )
     with asking(registry):
         # MLflow resolves the URIs of artifacts with these global settings.
-        mlflow.set_tracking_uri(uri.removeprefix("uc:").replace("databricks-uc", "databricks", 1))
+        mlflow.set_tracking_uri(tracking_uri(uri))
         mlflow.set_registry_uri(uri)
         return mlflow.MlflowClient()
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import re
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -54,6 +55,11 @@ def asking(registry: str) -> Iterator[None]:
             f"cannot read {registry}: {error}",
             "check the address, and the credentials that MLflow's client is set up with",
         ) from error
+
+
+def tracking_uri(uri: str) -> str:
+    """Return the tracking URI on the same host as a registry's URI."""
+    return re.sub(r"^databricks-uc(?=$|:)", "databricks", uri.removeprefix("uc:"))
 
 
 def search(registry: str, client: Any) -> dict[str, list[Version] | None]:
