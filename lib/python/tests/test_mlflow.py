@@ -741,12 +741,13 @@ def test_a_registry_is_imported_by_its_client_and_then_gated(
 
 @pytest.mark.parametrize(("name", "imported"), [("模型", False), ("评分", True)])
 def test_a_name_in_another_script_is_linked_until_it_is_retracted(
-    server, source, ledger, cluster, capsys, monkeypatch, name, imported
+    server, logged, ledger, cluster, capsys, monkeypatch, name, imported
 ):
     plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
     monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)
-    plain.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
-    plain.create_model_version(name, f"runs:/{source.run}/adapter", source.run)
+    files = logged()  # a retraction concerns every version with the same files
+    plain.create_registered_model(name)
+    plain.create_model_version(name, files.uri, files.run)
     model = segment(name) if imported else f"x{segment(name)}"
     if imported:  # by an earlier release
         ledger.command("model create", model=model, owner="author", risk_tier="low")
