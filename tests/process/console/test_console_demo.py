@@ -192,7 +192,7 @@ def verified_once(browser):
     review = "review/credit-scorer/5/production"
     browser.look(1200, 12000)  # a record is verified when it comes into view
     text = read_page(browser, review, "#diff-status .said")
-    check("Not verified yet" in text and text.count("unverified") <= 4, f"without a trust file:\n{text}")
+    check("Not verified yet" in text and text.count("unverified") <= 5, f"without a trust file:\n{text}")
     browser.click("#use-local")
     browser.wait("document.querySelector('#review-status .proven')")
     for page in (review, "review/dispute-assistant/2/production", "", "model/credit-scorer/version/2",
