@@ -2,6 +2,7 @@
 
 # ruff: noqa: F811
 
+import json
 import os
 import random
 import shutil
@@ -40,7 +41,8 @@ def merged(plan, locations):
         {"s/2024-churn": "2024-churn/1", "s/best-ranker.gguf": "best-ranker/1"},
         {"jobs/17/model": "jobs-17/1", "jobs/18/model": "jobs-18/1"},
         {"models/v1-churn": "models-v1-churn/1", "models/v2-fraud": "models-v2-fraud/1"},
-        {"models/v1.2-rc1": "models/v1.2-rc1", "scorer/v2-hotfix": "scorer/v2-hotfix"},
+        {"models/v1.2-rc1": "models/v1.2-rc1", "m/epoch=3-step=90.ckpt": "m/epoch-3-step-90"},
+        {"team/v1-churn": "team-v1-churn/1", "team/v2-fraud": "team-v2-fraud/1"},
         {"eu/scorer": "eu-scorer/1", "us/scorer": "us-scorer/1"},
         {"hf://acme/ranker@refs/pr/3": "ranker/pr-3", "hf://acme/ranker": "ranker/1"},
         {"oci://r.test:5000/acme/scorer:v4": "scorer/v4", "s/--force": "force/1"},
@@ -92,6 +94,34 @@ def test_an_approval_is_listed_when_its_version_is_no_longer_live(site, cluster)
         assert "approved for staging" in not_live(line)
     shutil.rmtree(folder)
     assert "missing" in not_live(f"{folder},staging")
+
+
+@pytest.mark.parametrize("renamed", ["{}/v2", "{}-b/v1", ""])
+def test_an_approval_is_listed_after_its_row_is_renamed(site, cluster, capsys, renamed):
+    version = f"{site.team}/v1"
+    folder, subject = site.add(version), names.subject_of(version)
+    site.run(site.source, "--apply", *FILL)
+    for who, step in (("author", "request"), ("approver", "approve"), ("deployer", "promote")):
+        with tally_ledger.connect(key=cluster.key(who)) as ledger:
+            ledger.command(step, version=version, environment="staging")
+    (folder / "README.md").write_text("edited")
+    site.run(site.source, status=1)
+    site.edit(version, version=renamed.format(site.team))
+    assert main([str(site.plan)]) == 0
+    assert f"staging, but the plan has no row for it\n    {subject}" in capsys.readouterr().out
+    if renamed == "{}/v2":
+        site.run("--apply")
+        assert main(["--json", str(site.plan)]) == 0
+        assert list(json.loads(capsys.readouterr().out)["approved_without_row"]) == [subject]
+
+
+def test_an_adapter_is_asked_for_a_real_base(site):
+    version = f"{site.team}/v1"
+    site.add(version, None)
+    assert "none" not in site.run(site.source, *FILL)[version]["note"]
+    note = site.run("--base=none", status=1)[version]["note"]
+    assert "enter the base" in note
+    assert "--kind" not in note
 
 
 def test_every_ignored_edit_is_reported(site, capsys):

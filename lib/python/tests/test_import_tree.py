@@ -67,6 +67,10 @@ class Site:
         }
         return {path: row["status"] for path, row in self.rows.items()}
 
+    def printed(self):
+        assert main([f"--from={self.tree}", *self.options]) == 0
+        return self.capsys.readouterr().out
+
     def edit(self, path, **new):
         source = str(self.top / path)
         rows = [row | new if row["source"] == source else row for row in cells(self.plan)]
@@ -267,6 +271,53 @@ def test_a_recorded_row_is_not_divided(site, take):
     assert site.has_root_of("m")
     assert "is ignored" in site.rows["m"]["note"]
     assert not site.skipped
+
+
+@pytest.mark.parametrize("take", ["all", ""])
+def test_a_widened_row_names_the_column_take(site, take):
+    put(site.top, "m/model.bin m/checkpoint-1/model.bin")
+    site.run()
+    site.edit("m", take="top")
+    site.run("--apply")
+    site.edit("m", take=take)
+    assert site.run(status=1) == {"m": "changed"}
+    assert "enter top in the column take" in site.rows["m"]["note"]
+    site.edit("m", take="top")
+    assert site.run() == {"m": "recorded"}
+
+
+def test_what_is_added_to_a_left_out_row_is_proposed_or_printed(site):
+    put(site.top, "misc/x.dat flat/x.dat packed/x.dat m/v1/model.bin c/config.json c/model.bin")
+    for path in site.run():
+        site.edit(path, version="")
+    put(site.top, "misc/new/model.bin flat/model.bin packed/a/b.zip m/v2/model.bin c/de/model.bin")
+    out = site.printed()
+    for text in f"{site.top}/m/v2", "it holds a model", "models (b.zip)", "models (de)":
+        assert text in out
+    statuses = site.run()
+    assert (statuses["misc/new"], statuses["m/v2"]) == ("new", "left out")
+
+
+def test_dividing_a_row_keeps_or_reports_its_edits(site):
+    put(site.top, "m/config.json m/model.bin m/de/model.bin s/a.pkl s/b.pkl")
+    for path in site.run():
+        site.edit(path, take="each", version=f"our-{path}/7", environment="staging")
+    assert set(site.run()) == {"m", "m/de", "s/a.pkl", "s/b.pkl"}
+    assert {row["environment"] for row in site.rows.values()} == {"staging"}
+    assert site.rows["m"]["version"] == "our-m/7"
+    assert "our-s/7 is ignored" in site.rows["s/a.pkl"]["note"]
+
+
+def test_the_report_explains_its_names_and_counts(site):
+    put(site.top, "要約/model.bin m/model/model.bin")
+    (site.top / ".x").write_text("x")
+    site.run()
+    site.edit("要約", environment="staging")
+    put(site.top, "m/v2/model.bin")
+    before, _, live = site.printed().partition("Live in the source without an approval")
+    assert "(1 file, 1 byte)" in before
+    assert f"already has a model {site.top.name}-m;" in before
+    assert "要約" in live
 
 
 def test_overlapping_rows_are_noted(site):

@@ -111,14 +111,15 @@ class _Progress(logging.Handler):
 
 
 def _title(row: Row) -> str:
-    return f"row {row.number} ({row.version or row.source})"
+    title = f"row {row.number} ({row.version or row.source})"
+    return f"{title}: {row.name}" if row.model and row.name not in ("", row.model) else title
 
 
-def _list(heading: str, notes: Iterable[tuple[Row, str]], *, brief: bool = False) -> None:
-    """Print the rows by their note. With `brief`, only the first few of each are named."""
+def _list(heading: str, notes: Iterable[tuple[Row | str, str]], *, brief: bool = False) -> None:
+    """Print rows or subjects by their note. With `brief`, only the first few of each are named."""
     grouped = defaultdict(list)
     for row, note in notes:
-        grouped[note].append(_title(row))
+        grouped[note].append(row if isinstance(row, str) else _title(row))
     if grouped:
         print(f"\n{heading}:")
     for note, titles in grouped.items():
@@ -131,7 +132,7 @@ def _size(count: int) -> str:
     for unit, size in (("TB", 1e12), ("GB", 1e9), ("MB", 1e6), ("kB", 1e3)):
         if count >= size:
             return f"{count / size:.1f} {unit}"
-    return f"{count} bytes"
+    return "1 byte" if count == 1 else f"{count} bytes"
 
 
 def _skipped_lines(groups: Sequence[Skipped]) -> Iterator[str]:
@@ -153,7 +154,7 @@ def _list_skipped(groups: Sequence[Skipped], to: TextIO) -> None:
 def _report(
     review: Review,
     unapproved: dict[Row, str],
-    not_live: dict[Row, str],
+    not_live: dict[Row | str, str],
     notes: list[tuple[Row, str]],
 ) -> None:
     plan = shlex.quote(str(review.plan.path))
@@ -169,11 +170,11 @@ def _report(
     _list("Incomplete", ((row, row.note) for row in review.having("incomplete")), brief=True)
     for status in ("undecided", "failed", "changed", "missing", "retracted"):
         _list(status.capitalize(), ((row, row.note) for row in review.having(status)))
+    cleared = (row for row in review.plan.rows if not row.version)
+    _list("Left out", ((row, row.note) for row in cleared if row.note))
     _list("Ignored edits", ((row, why) for row in review.plan.rows for why in row.ignored))
     _list("Approved, but no longer live in the source", not_live.items())
-    waiting = {row for row in unapproved if row.status in ("new", "incomplete")}
-    listed = [(row, why) for row, why in unapproved.items() if row not in waiting]
-    _list("Live in the source without an approval", listed)
+    _list("Live in the source without an approval", unapproved.items())
     counts = Counter(row.status for row in review.plan.rows)
     summary = ", ".join(f"{count} {status}" for status, count in sorted(counts.items()))
     print("\n" + _inert(f"{plan}: {summary}; {len(unapproved)} live without an approval"))
@@ -197,7 +198,7 @@ def _report(
 def _report_json(
     review: Review,
     unapproved: dict[Row, str],
-    not_live: dict[Row, str],
+    not_live: dict[Row | str, str],
     notes: list[tuple[Row, str]],
     skipped: list[Skipped],
 ) -> None:
@@ -212,6 +213,9 @@ def _report_json(
     ]
     counts = Counter(row.status for row in review.plan.rows)
     answer = {"plan": str(review.plan.path), "counts": counts, "rows": rows}
+    answer["approved_without_row"] = {
+        subject: why for subject, why in not_live.items() if isinstance(subject, str)
+    }
     print(json.dumps(answer | {"skipped": list(map(dataclasses.asdict, skipped))}, indent=2))
 
 

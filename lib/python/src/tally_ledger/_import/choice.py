@@ -73,6 +73,18 @@ def question(path: Path, *, divisible: bool) -> str:
     return ""
 
 
+def overlooked(path: Path, take: str) -> str:
+    """Return what a folder that was left out has that a person may want to record, or ""."""
+    source = Entry(path)
+    if take == TOP or not source.is_folder or layout.is_collection(source):
+        return ""
+    if why := layout.ambiguity(source):
+        return f"{why}; to record them, enter a version, and each in the column take"
+    if take == ASK and layout.is_model(source):
+        return "it holds a model; enter a version to record it"
+    return ""
+
+
 def pending_split(path: Path) -> str:
     """Return the note of a row that has the answer `each`, but has not been replaced."""
     if Entry(path).is_folder:

@@ -53,16 +53,32 @@ def _compare_licence(review: Review, row: Row, base: str) -> None:
         )
 
 
-def not_live(review: Review) -> dict[Row, str]:
-    """Return the rows that are approved where the source does not have them live, with reasons."""
+def _without_row(review: Review) -> dict[str, str]:
+    """Return the approved versions of the plan's models that have no row, with reasons."""
+    known, planned = review.known, {row.subject for row in review.plan.rows}
+    former = filter(None, map(known.version_with, review.former_roots))
     found = {}
+    for model in sorted({*review.plan.models(), *(subject.split("/")[1] for subject in former)}):
+        for subject in known.model(model).roots:
+            if subject not in planned and (approved := known.approvals(model).get(subject)):
+                places = ", ".join(sorted(approved))
+                found[subject] = f"it is approved for {places}, but the plan has no row for it"
+    return found
+
+
+def not_live(review: Review) -> dict[Row | str, str]:
+    """Return the rows that are approved where the source does not have them live, with reasons.
+
+    The key of a version that has no row is its subject.
+    """
+    found: dict[Row | str, str] = {}
     rows = [row for row in review.plan.rows if row.model and review.is_confirmed(row)]
     for row in review.steps("listing approvals", rows):
         approved = review.known.approvals(row.model).get(row.subject, set())
         if row.status == "missing":
             why = "its files are missing from the source"
         elif row.status == "changed":
-            why = "the source now has other files"
+            why = "its row now stands for other files"
         elif row.unlisted:
             why = "this list does not have it"
         elif row.live and not row.places:
@@ -73,4 +89,5 @@ def not_live(review: Review) -> dict[Row, str]:
             found[row] = f"it is approved for {', '.join(sorted(approved))}, but {why}"
             if row.status == "recorded":
                 row.remark(found[row])
+    found.update(_without_row(review).items())
     return found

@@ -110,6 +110,11 @@ def is_model(folder: Entry) -> bool:
     return len(weights) == 1 or not all(map(stands_alone, weights))
 
 
+def is_collection(folder: Entry) -> bool:
+    """Tell whether a folder holds recognised models, but is not one itself."""
+    return not is_model(folder) and holds_model(folder)
+
+
 def has_model_at_top(folder: Entry) -> bool:
     """Tell whether the files directly in a folder are one model that needs several of them."""
     sets = weight_sets(folder)

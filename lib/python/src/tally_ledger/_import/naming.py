@@ -38,14 +38,13 @@ _SNAPSHOT = re.compile(r"(.*)/models--([^/]+)/snapshots/([0-9a-f]{40})(/.*)?")
 
 
 def is_version(name: str) -> bool:
-    """Tell whether a name is only that of a version: v2 or 2024-03, but not 2024-churn."""
+    """Tell whether a name may be that of a version: v2-fix or 2024-03, but not 2024-churn."""
     return bool(_NUMBERED.match(name) or _VERSION.fullmatch(name))
 
 
 def _is_only_numbered(name: str) -> bool:
     """Tell whether a name calls itself a version and says nothing else: v2, but not v2-churn."""
-    start = _NUMBERED.match(name)
-    return bool(start and _VERSION.fullmatch(name, start.end() - 1))
+    return bool(_NUMBERED.match(name) and _VERSION.fullmatch(_NUMBERED.sub("0", name)))
 
 
 @dataclass(frozen=True)
@@ -77,7 +76,8 @@ def _of_path(whole: Parts, *, is_folder: bool, revision: str = "") -> Reading:
     last = whole[-1] if is_folder else _FILE_SUFFIX.sub("", SUFFIX.sub(".tar", whole[-1]))
     parts = _unwrapped((*whole[:-1], last))
     if len(parts) > 1 and is_version(parts[-1]):
-        if _is_only_numbered(parts[-1]) or not _COLLECTION.fullmatch(parts[-2]):
+        is_plain = _VERSION.fullmatch(parts[-1]) and not _COLLECTION.fullmatch(parts[-2])
+        if is_plain or _is_only_numbered(parts[-1]):
             return Reading(parts[:-1], _unwrapped(parts[:-1]), parts[-1])
         return Reading(whole, parts)
     if revision in ("", "main", "latest"):

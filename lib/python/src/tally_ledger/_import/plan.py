@@ -53,6 +53,7 @@ class Row:
     number: int = 0  # as a spreadsheet shows it
     others: dict[int, str] = field(default_factory=dict)  # people's own cells, by position
     ignored: list[str] = field(default_factory=list)  # why edits have no effect, in this run
+    naming_note: str = ""  # why the row did not get the expected name, in the run that adds it
     unlisted: bool = False  # it was live in a list, but the list of this run lacks it
 
     @property
@@ -212,9 +213,20 @@ class Plan:
                     model_of.setdefault(key, row.model)
                 elif not row.version and key not in kept:
                     left_out.add(key)
+        # A model inside a folder that was left out is not a further version of that folder.
+        folders = tuple(
+            row.source.rstrip("/") + "/" for row in self.rows if row.source and not row.version
+        )
+        wanted = []
         for one in new:
             one.row.version = ""
-        self._name([one for one in new if one.key not in left_out], model_of)
+            if one.key not in left_out or (one.family and one.row.source.startswith(folders)):
+                wanted.append(one)
+            else:
+                one.row.naming_note = (
+                    "it is new, but its model was left out; enter a version to record it"
+                )
+        self._name(wanted, model_of)
         self.rows += [one.row for one in new]
         return [one.row for one in new]
 
@@ -227,6 +239,11 @@ class Plan:
         for one in sorted(new, key=lambda one: one.model != one.row.name):
             if one.key not in model_of:
                 model_of[one.key] = names.unique(one.model, versions)
+                if one.family and one.model in versions:
+                    one.row.naming_note = (
+                        f"the plan already has a model {one.model}; if this is a version of it, "
+                        "rename the row"
+                    )
             model = model_of[one.key]
             taken = versions.setdefault(model, set())
             version = names.unique(one.version, taken)

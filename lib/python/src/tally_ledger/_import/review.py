@@ -43,9 +43,16 @@ def attempt(row: Row, status: str) -> Iterator[None]:
         if "--any-files" in text or "--prompts-for" in text:
             text += " (with `tally register`, under the name in the plan)"
             text += "; if the files are one model, enter all in the column take"
-        elif "--kind=full contradicts" in text:
-            text += "; the base none is for whole models, so enter the adapter's base"
+        elif evidence := text.partition("--kind=full contradicts the files: ")[2]:
+            text = f"the base none is for whole models, but {evidence}; enter the base"
         row.remark(text, status)
+
+
+def _top_root(folder: Path) -> str:
+    """Return the root of a folder without its subfolders, or "" if it has none."""
+    with contextlib.suppress(TallyError), choice.taken(folder, choice.TOP) as top:
+        return manifest_root(top)
+    return ""
 
 
 class Review:
@@ -55,6 +62,8 @@ class Review:
         self.plan, self.ledger, self.steps = plan, ledger, steps
         self.known = Known(ledger)
         self.bases = Bases(plan, self.known)
+        self.former_roots: set[str] = set()  # of recorded rows that were renamed since the last run
+        self._adapters: set[Row] = set()  # among the new rows whose files were read
 
     def location(self, row: Row) -> str:
         return sources.absolute(row.source, self.plan.path.parent)
@@ -99,6 +108,8 @@ class Review:
         self._check_bases()
         self._warn()
         self._warn_of_overlaps()
+        if compare:
+            self._warn_of_left_out()
         for model, rows in self.plan.models().items():
             for column in ("owner", "risk_tier"):
                 self._check_model(model, rows, column, given.get(column, ""))
@@ -125,11 +136,13 @@ class Review:
 
     def _begin(self, row: Row) -> None:
         keeps_name = self.is_confirmed(row) or self.known.retraction(row.subject)
+        if row.was_recorded and not keeps_name:
+            self.former_roots.add(row.manifest_root)
         if row.status in ("changed", "missing", "retracted") and not keeps_name:
             row.manifest_root = ""  # it has a new name, for other files
         if row.status and row.status not in STATUSES:
             row.ignore(f"the status {row.status} is ignored; clear the version to skip a row")
-        row.status, row.note = "new", ""
+        row.status, row.note = "new", row.naming_note
         row.owner = row.owner.lower().removeprefix("principal/")
         row.risk_tier = row.risk_tier.lower()
         row.environment = " ".join(row.environment.lower().replace(",", " ").split())
@@ -168,6 +181,8 @@ class Review:
     def _read_files(self, row: Row, source: Path, default_base: str) -> None:
         with choice.taken(source, row.take) as folder:
             base = row.base or sources.hint(folder) or default_base
+            if (folder / "adapter_config.json").exists():
+                self._adapters.add(row)
             if not sources.is_url(row.source):  # a refused download is read again in the next run
                 row.manifest_root = row.manifest_root if row.base else ""
                 row.base = base
@@ -195,6 +210,12 @@ class Review:
             if row.model and (base := self.bases.row(row.base)) and base.status == "failed":
                 row.remark(f"the row of its base {base.version} has failed", "failed")
 
+    def _warn_of_left_out(self) -> None:
+        for row in self.plan.rows:
+            if row.version or row.note or not row.source or sources.is_url(row.source):
+                continue
+            row.note = choice.overlooked(Path(self.location(row)), row.take)
+
     def _warn_of_overlaps(self) -> None:
         """Note the new rows whose source contains that of another row, or lies inside it."""
         local = (row for row in self.plan.rows if row.source and not sources.is_url(row.source))
@@ -216,11 +237,18 @@ class Review:
         try:
             with self.files(row, registered) as found:
                 root = manifest_root(found.folder)
+                has_same_top = root != registered and _top_root(found.folder) == registered
         except NotFoundError as error:
             row.remark(error.why, "missing")
             return
         if root == registered:
             row.manifest_root = root
+        elif row.manifest_root == registered and has_same_top:
+            row.remark(
+                "the registered files are unchanged, but the row now includes subfolders; enter "
+                "top in the column take, or a new version name to record them too",
+                "changed",
+            )
         elif row.manifest_root == registered:
             row.remark(
                 "the files are no longer the registered ones; restore them, or enter a new "
@@ -240,6 +268,8 @@ class Review:
                 row.remark("no new version has this base", "left out")
             elif not row.source:
                 row.remark(self._lacks_source(row), "incomplete")
+            elif row in self._adapters and not row.base:
+                row.remark("enter the base on which this adapter was trained", "incomplete")
             elif row.model and not row.base:
                 row.remark("enter the base, or none if it was trained from scratch", "incomplete")
             elif row.model and not self.bases.subject(row.base):

@@ -191,6 +191,17 @@ def is_tree(source: str) -> bool:
     return source != "-" and not is_url(source) and Path(source).is_dir()
 
 
+def _inherit(part: Row, whole: Row, proposed_base: str) -> None:
+    """Give a part of a divided row the cells of that row."""
+    part.owner, part.risk_tier, part.licence = whole.owner, whole.risk_tier, whole.licence
+    part.environment, part.others = whole.environment, dict(whole.others)
+    own_base = hint(Path(part.source))
+    if not own_base:
+        part.base = whole.base
+    elif whole.base not in ("", own_base, proposed_base):
+        part.ignore(f"the base {whole.base} is ignored, because this part's files name {own_base}")
+
+
 def search(source: str, plan: Plan) -> tuple[list[Found], list[Skipped]]:
     """List the versions and the skipped files of a tree, and remove the rows that are split."""
     top = Path(source).resolve()
@@ -200,15 +211,19 @@ def search(source: str, plan: Plan) -> tuple[list[Found], list[Skipped]]:
     for path, row in result.kept.items():
         found.append(in_tree(top, path))
         found[-1].row.source = row.source  # as the plan spells it
+    replaced = set(result.split.values())
     for path, take in result.new.items():
         found.append(in_tree(top, path))
         row = found[-1].row
         row.take = take
-        for above in result.split.keys() & {path, *path.parents}:
-            whole = result.split[above]
-            row.owner, row.risk_tier = whole.owner, whole.risk_tier
-            row.base = whole.base if path == above or not hint(path) else ""
-    replaced = set(result.split.values())
+        if whole := result.split.get(path):  # the row stays, for the model at the folder's top
+            row.source, whole.take, whole.manifest_root = whole.source, take, ""
+            replaced.remove(whole)
+        elif above := next((one for one in path.parents if one in result.split), None):
+            whole, proposed = result.split[above], in_tree(top, above)
+            _inherit(row, whole, hint(above))
+            if above not in result.new and whole.version != spell(proposed.model, proposed.version):
+                row.ignore(f"the name {whole.version} is ignored, because its row was divided")
     plan.rows = [row for row in plan.rows if row not in replaced]
     return found, list(result.skipped.values())
 

@@ -118,8 +118,7 @@ class Search:
         self.kept[entry.path] = row
         # A folder that was left out does not hide the models that are put below it later.
         left_out = not row.version or (row.is_base and row.status == "left out")
-        hides = left_out and row.take != TOP and not layout.is_model(entry)
-        if hides and any(map(layout.holds_model, entry.folders)):
+        if left_out and row.take != TOP and entry.is_folder and layout.is_collection(entry):
             return False
         self._give(entry, row.take)
         return True
