@@ -276,11 +276,18 @@ def test_what_cannot_be_judged_is_refused(proxy, monkeypatch):
             proxy.module._Hook()
 
 
+def test_the_rust_gateway_is_refused(proxy, monkeypatch):
+    monkeypatch.setenv("_LITELLM_GATEWAY_SUPERVISED", "{}")
+    with pytest.raises(errors.InvalidError, match="unset LITELLM_RUST_FIRST"):
+        proxy.module._Hook()
+
+
 def test_the_tested_version_is_the_upper_bound(proxy, monkeypatch, caplog):
     tested, tests = proxy.module._TESTED, Path(__file__).parent
-    assert f"litellm[proxy]=={tested}\n" in (tests / "requirements-litellm.txt").read_text()
-    assert f',<={tested}"]' in (tests.parent / "pyproject.toml").read_text()
-    for version, warns in ((tested, False), ("1.99.0", False), ("1.1000.0rc1", True)):
+    oldest = (tests / "requirements-litellm.txt").read_text().split("==")[1].strip()
+    untested = f"1.{int(tested.removeprefix('1.')) + 1}"
+    assert f'>={oldest},<{untested}"]' in (tests.parent / "pyproject.toml").read_text()
+    for version, warns in ((oldest, False), (f"{tested}.9", False), (f"{untested}.0rc1", True)):
         monkeypatch.setattr(proxy.module.metadata, "version", lambda _, version=version: version)
         proxy.module._Hook()
         assert ("is tested" in caplog.text) == warns

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import os
 import re
 from importlib import metadata
 from typing import TYPE_CHECKING, Any
@@ -47,7 +48,8 @@ _WITHOUT_MODEL = frozenset(
     """.split()  # noqa: SIM905
 )
 _HOOKS = ("async_pre_call_hook", "async_pre_call_deployment_hook", "async_filter_deployments")
-_TESTED = "1.108.22"  # the newest version of LiteLLM with which the hook is tested
+_BEHIND_RUST = "_LITELLM_GATEWAY_SUPERVISED"  # LiteLLM sets it for the Python server
+_TESTED = "1.115"  # the newest minor release of LiteLLM with which the hook is tested
 
 
 class _Hook(CustomLogger):  # type: ignore[misc]
@@ -61,6 +63,11 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         for name in _HOOKS:
             if not hasattr(CustomLogger, name):
                 raise InvalidError(f"this release of LiteLLM lacks {name}", "upgrade LiteLLM")
+        if _BEHIND_RUST in os.environ:
+            raise InvalidError(
+                "LiteLLM's Rust gateway receives each call first, so the gate might not see it",
+                "unset LITELLM_RUST_FIRST",
+            )
         _warn_if_untested()
         stop_within = seconds("TALLY_STOP_WITHIN") or Settings.stop_within
         self._answers = Answers(str(setting("TALLY_ENVIRONMENT")), stop_within)
@@ -124,7 +131,7 @@ class _Hook(CustomLogger):  # type: ignore[misc]
 def _warn_if_untested() -> None:
     with contextlib.suppress(metadata.PackageNotFoundError):
         version = metadata.version("litellm")
-        found, tested = ([*map(int, re.findall(r"\d+", one)[:3])] for one in (version, _TESTED))
+        found, tested = ([*map(int, re.findall(r"\d+", one)[:2])] for one in (version, _TESTED))
         if found > tested:
             _log.warning(
                 "LiteLLM %s may have routes or parameters that the gate does not see: install %s, "

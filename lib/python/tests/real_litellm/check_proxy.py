@@ -115,6 +115,7 @@ def configuration(api_base, folder):
             bedrock("unset", "amazon.nova-micro-v1:0"),
             deployment("cloud", "azure/cloud", hosted=f"openai:{GOOD}"),
             deployment("stale", "anthropic/claude-sonnet-5", version="local/1"),
+            deployment("native", "anthropic/claude-opus-5", hosted=f"openai:{DOOMED}"),
             deployment("good", f"openai/{GOOD}"),
             deployment("doomed", f"openai/{DOOMED}"),
             deployment(GOOD, f"openai/{UNKNOWN}"),
@@ -233,6 +234,8 @@ def test_the_proxy_calls_only_what_may_run(proxy, cluster, capsys):
     for model, name in (("free", "free"), ("by-folder", "two"), (f"any/{DOOMED}", DOOMED)):
         assert reaches(proxy, model, name).is_success
     reaches(proxy, "by-folder", "two", ROUTES[8])
+    for route in ROUTES[8:10]:  # newer releases send these from Rust
+        reaches(proxy, "native", "claude-opus-5", route)
     for model in (GOOD, f"any/{UNKNOWN}"):  # an alias and a wildcard grant nothing
         refused(proxy, model, UNKNOWN)
     refused(proxy, "unnamed", "hosted_vllm:three")
@@ -261,6 +264,8 @@ def test_the_proxy_calls_only_what_may_run(proxy, cluster, capsys):
     for route in ROUTES:
         refused(proxy, "doomed", "revoked", route)
     refused(proxy, "by-version", "revoked", RERANK)
+    for route in ROUTES[8:10]:
+        refused(proxy, "native", "revoked", route)
     until(lambda: send(proxy, "by-folder")[0].status_code == 403, "a refusal of the folder")
     for model in (f"any/{DOOMED}", f"any/{DOOMED.replace('ft:gpt', 'FT:GPT')}"):
         refused(proxy, model, "revoked", model_info={"tally": {"governed": False}})
