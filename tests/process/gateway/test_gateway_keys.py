@@ -25,7 +25,7 @@ BUILDERS = "server/console/*.c cluster/*.c explain/*.c status/deadlines.c ../../
 OTHER_DATA = ("verify/", "ui/markdown.js")
 # Properties of the browser's objects and of the OpenAPI description, and the end of an event type in a template.
 NOT_KEYS = """aborted children clipboard credentials del hostname iterator ok pathname port raw response span style
-    paths rolled_back"""
+    validity paths rolled_back"""
 
 ARGUMENT = r'(?:[^(),"]|\((?:[^()]|\([^()]*\))*\))+'
 C_READ = re.compile(rf'\b(?:out_(?:\w+_in|text_or_null|is)|json_object_get)\({ARGUMENT},\s*"(\w+)"')

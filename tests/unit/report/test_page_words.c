@@ -30,6 +30,7 @@ static const enum event_type types[] = {
 };
 
 static struct fixture fixture;
+static const struct pack newest = {.edition = PACK_EDITION};
 static struct page page;
 
 static void setup(void)
@@ -180,6 +181,7 @@ START_TEST(fields)
     const char *key;
     json_t *value;
 
+    page.pack = &newest;
     page.edition = page_edition(PACK_EDITION);
     ck_assert_int_eq(message_json_text(event_example(type), true, fixture.arena, &text),
                      TALLY_OK);
