@@ -25,8 +25,7 @@ GET = {
     /api/record?index={index} /api/records /api/review?version=fine/1&environment=production
     /api/states?version={version}&environments=production /api/status /api/story?subject={version} /api/strict-status
     /api/subject?subject={version} /api/trust /api/version?version={version} /api/adverse /api/policy
-    /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/service-change?index={index} /api/undone-releases
-    /api/verifier
+    /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/undone-releases /api/verifier
     /api/pack/state?id={pack} /api/pack/file?id={pack} /api/pack/start?subject=fine/1""",
     "tiles": """/checkpoint /latest /metrics /tile/0/000.p/{size} /tile/entries/000.p/{size} /chain/1.tlog-proof
     /status?environment=production&root={root}""",
@@ -94,6 +93,7 @@ def check_complete(services, lines):
     for source in pathlib.Path(SOURCE, "tools/tally").glob("**/console/*.c"):
         wanted += ["console GET " + path for path in re.findall(r'"(/api/[a-z/-]+)"', source.read_text())]
     wanted.remove("console GET /api/verifier/file")  # an installation may lack its file
+    wanted.remove("console GET /api/service-change")  # these ledgers have no deployment
     for route in wanted:
         check(re.search(re.escape(route) + "[?:]", tried), f"{route} has no request in tests/released/http_names.py")
 
