@@ -92,7 +92,9 @@ class Browser:
 
     def notice(self, event: str, parameters: Message) -> None:
         if event == "Network.requestWillBeSent":
-            self.requests.append(parameters["request"]["url"])
+            url = parameters["request"]["url"]
+            if not url.startswith("data:image/svg+xml;base64,"):  # Chromium's own icon in a field for a date
+                self.requests.append(url)
         elif event == "Runtime.exceptionThrown":
             self.complaints.append(json.dumps(parameters["exceptionDetails"])[:500])
         elif event == "Runtime.consoleAPICalled" and parameters["type"] in ("error", "warning", "assert"):
