@@ -1,0 +1,161 @@
+package tally
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const (
+	maxResponseSize = 32 << 20    // in bytes, after decompression
+	requestTimeout  = time.Minute // longer than the server's longest wait
+)
+
+// A Client uses the HTTP API of "tally serve" or "tally gateway", and verifies the
+// responses against a trust file. It is safe for concurrent use, and needs no closing.
+type Client struct {
+	url   string
+	trust *Trust
+	token string
+	http  http.Client
+	now   func() time.Time
+}
+
+// An Option configures a [Client].
+type Option func(*Client)
+
+// WithToken sets the bearer token, which "tally gateway token" creates.
+func WithToken(token string) Option {
+	return func(c *Client) { c.token = strings.TrimSpace(token) }
+}
+
+// WithHTTPClient sends requests through a copy of client, for example to present a
+// certificate. The copy follows no redirects. By default, a request uses
+// [http.DefaultTransport] and times out after one minute.
+func WithHTTPClient(client *http.Client) Option {
+	return func(c *Client) {
+		if client != nil {
+			c.http = *client
+		}
+	}
+}
+
+// NewClient returns a client of the server at serverURL, such as
+// "https://tally.acme.example". It sends no request.
+func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, error) {
+	parsed, err := url.Parse(serverURL)
+	if err != nil || parsed.Host == "" || strings.ContainsAny(serverURL, "?#") ||
+		(parsed.Scheme != "http" && parsed.Scheme != "https") {
+		// The message omits the URL, which may contain a password.
+		return nil, errorf(ErrInvalid, "the server's URL is not http[s]://HOST[:PORT][/PATH]; "+
+			"give the URL of 'tally serve' or 'tally gateway', and not that of a node")
+	}
+	if trust == nil || len(trust.text) == 0 {
+		return nil, errorf(ErrInvalid, "the client has no trust file; read one with LoadTrust")
+	}
+	c := &Client{
+		url:   strings.TrimSuffix(strings.TrimRight(serverURL, "/"), "/v1"),
+		trust: trust,
+		http:  http.Client{Timeout: requestTimeout},
+		now:   time.Now,
+	}
+	for _, option := range options {
+		option(c)
+	}
+	c.http.CheckRedirect = func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse
+	}
+	return c, nil
+}
+
+// call sends one request. The body in is nil, raw bytes, or a value to encode as JSON.
+// Unless out is nil, it receives the JSON response, even that of an error.
+func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
+	request, err := c.newRequest(ctx, method, path, in)
+	if err != nil {
+		return errorf(ErrInvalid, "cannot make the request for %s: %w", path, err)
+	}
+	response, err := c.http.Do(request)
+	if err != nil {
+		return transportError(err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize+1))
+	if err != nil {
+		return transportError(err)
+	}
+	if len(body) > maxResponseSize {
+		return errorf(ErrTooLarge, "the response to %s exceeds %d MiB", path, maxResponseSize>>20)
+	}
+	if out != nil {
+		err = json.Unmarshal(body, out)
+	}
+	if response.StatusCode/100 != 2 {
+		return responseError(path, response.StatusCode, body)
+	}
+	if err != nil {
+		return errorf(ErrMalformed, "cannot decode the response to %s: %v", path, err)
+	}
+	return nil
+}
+
+func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*http.Request, error) {
+	header := http.Header{}
+	body, raw := in.([]byte)
+	if raw {
+		header.Set("Content-Type", "application/octet-stream")
+	} else if in != nil {
+		var err error
+		if body, err = json.Marshal(in); err != nil {
+			return nil, err
+		}
+		header.Set("Content-Type", "application/json")
+	}
+	if c.token != "" {
+		header.Set("Authorization", "Bearer "+c.token)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header = header
+	return request, nil
+}
+
+func transportError(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errorf(ErrTimeout, "the server did not respond in time: %w", err)
+	}
+	return errorf(ErrIO, "the request to the server failed: %w", err)
+}
+
+// responseError converts the server's problem (RFC 9457), or the error page of a proxy.
+func responseError(path string, status int, body []byte) error {
+	var problem Error
+	if json.Unmarshal(body, &problem) == nil && problem.Code > 0 {
+		problem.HTTPStatus = status
+		return &problem
+	}
+	code := ErrIO
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		code = ErrAccess
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		code = ErrBusy
+	case http.StatusGatewayTimeout:
+		code = ErrTimeout
+	}
+	return &Error{
+		Code:       code,
+		HTTPStatus: status,
+		Detail:     fmt.Sprintf("the response to %s has status %d, and is not Tally's", path, status),
+		Remedy:     "check the server's URL and any proxy",
+	}
+}
