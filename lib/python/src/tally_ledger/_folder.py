@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import sys
 import time
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Generic, TextIO, TypeVar, cast
 
 from ._calls import call, chars, digest, text, waits
 from ._files import without_secret
+from ._notes import routine_log
 from ._tally import ffi, lib
 from .errors import InvalidError, MismatchError
 
@@ -165,9 +165,7 @@ class Manifest:
                 context,
             )
         for path in self.ignored():
-            logging.getLogger("tally_ledger").warning(
-                "%s was not copied, because it is not part of the artifact", path
-            )
+            routine_log.info("%s was not copied, because it is not part of the artifact", path)
 
 
 @dataclass

@@ -905,11 +905,6 @@ class Ledger:
             lib.tally_event_free(made[0])
 
 
-@ffi.def_extern()  # type: ignore[untyped-decorator]
-def on_note(_context: Any, note: Any) -> None:
-    log.warning("%s", text(note))
-
-
 @hides_seeds
 def connect(
     cluster: str | None = None,

@@ -25,6 +25,7 @@ from ._import.plan import COLUMNS, Plan
 from ._import.record import Recorder
 from ._import.review import TIERS, Review
 from ._ledger import connect
+from ._notes import routine_log
 from .errors import InvalidError, NotFoundError, SystemRefusedError, TallyError
 
 if TYPE_CHECKING:
@@ -289,6 +290,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = _parser().parse_args(arguments)
     progress, log = _Progress(), logging.getLogger("tally_ledger")
     log.addHandler(progress)
+    level = routine_log.level
+    routine_log.setLevel(logging.INFO)  # the report lists routine notes too
     try:
         return _import(options, progress)
     except KeyboardInterrupt:
@@ -303,6 +306,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         _say(f"tally import: {error}")
         return SystemRefusedError.code
     finally:
+        routine_log.setLevel(level)
         log.removeHandler(progress)
 
 
