@@ -21,7 +21,7 @@ from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
 from ._locations import localised, set_source
 from ._options import Option, option
-from ._pages import Cursor, Pages
+from ._pages import Closure, Cursor, Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
 from ._receipt import Receipt, trusted, verify
@@ -94,6 +94,7 @@ class Ledger:
         self._lock = threading.Lock()
         self._turns: dict[tuple[str, str], threading.Lock] = {}  # see _deployments.py
         self._opened: Service | None = None
+        self._closure = Closure()
         if outbox:
             self._service()  # sends the events that an earlier process left
 
@@ -110,7 +111,11 @@ class Ledger:
 
     @waits
     def close(self) -> None:
-        """Close the connections. Without an outbox, first wait for the posted events."""
+        """End each `follow()` that waits for new records, and close the connections.
+
+        Without an outbox, the method waits for the posted events. Any thread may call it.
+        """
+        self._closure.close()
         if self._opened:
             self._opened.close()
         for clients in (*self._idle.values(), self._idle_brief):
@@ -739,7 +744,9 @@ class Ledger:
             start: The index at which to start, or a cursor, which the iterator advances. Only a
                 cursor detects every recovery that happened before the call.
             subject: Yield only records about this subject or about one below it.
-            wait: If True, keep waiting for new records. If False, stop at the end of the log.
+            wait: If True, keep waiting for new records until `close()` ends the iteration; one that
+                begins after `close()` raises `InvalidError`. If False, stop only at the end of the
+                log.
         """
         pages = Pages(self, start, subject, wait=wait)
         while (page := waits(pages.read)()) is not None:

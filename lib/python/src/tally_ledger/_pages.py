@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
+from concurrent import futures
 from dataclasses import astuple, dataclass
 from typing import TYPE_CHECKING, Any
 
-from ._calls import ask, chars
+from ._calls import ask, background, chars
 from ._receipt import record_of
 from ._seeds import hides_seeds
 from ._tally import ffi, lib
-from .errors import DeadlineError, LostError
+from .errors import DeadlineError, InvalidError, LostError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -41,13 +43,38 @@ class Cursor:
     first_recovery: int = 0
 
 
+class Closure:
+    """Tells the followers of a Ledger, in any thread, that it was closed."""
+
+    def __init__(self) -> None:
+        self.closed = False  # read without a lock, because a signal handler may call close()
+        self._done: futures.Future[Any] = futures.Future()
+
+    def close(self) -> None:
+        self.closed = True
+        with contextlib.suppress(futures.InvalidStateError):  # it was closed before
+            self._done.set_result(None)
+
+    def interrupts(self, work: futures.Future[Any]) -> bool:
+        """Wait until `work` is done or the Ledger is closed, and return whether it is closed."""
+        futures.wait([work, self._done], return_when=futures.FIRST_COMPLETED)
+        return self.closed
+
+
 class Pages:
-    """Reads the log one page at a time."""
+    """Reads the log one page at a time.
+
+    Closing the Ledger ends only a reader that waits. The caller of any other would take an early
+    end for the end of the log.
+    """
 
     @hides_seeds
     def __init__(
         self, ledger: Ledger, start: int | Cursor, subject: str, *, wait: bool, fresh: bool = False
     ) -> None:
+        self._closure = ledger._closure if wait else Closure()
+        if self._closure.closed:
+            raise InvalidError("the Ledger object is closed", "call connect() again")
         self._client = ledger.open_client(fresh=fresh)
         self._subject = subject  # for hides_seeds
         self._keep: list[Any] = []
@@ -60,13 +87,19 @@ class Pages:
         self._end = False
 
     def read(self) -> Iterator[dict[str, Any]] | None:
-        """Return the next page, which may be empty, or None at the end if `wait` is False."""
-        if self._end:
+        """Return the next page, which may be empty, or None at the end."""
+        if self._end or self._closure.closed:
             return None
         after = ffi.new("struct tally_log_cursor *", astuple(self._cursor))
+        # The request cannot be cancelled. If it is abandoned, it changes only `after`.
+        request = background(
+            ask, self._take, lib.tally_client_follow, self._client, self._query, after
+        )
+        if self._closure.interrupts(request):
+            return None
         records = []
         try:
-            records = ask(self._take, lib.tally_client_follow, self._client, self._query, after)
+            records = request.result()
         except DeadlineError:  # an election may be in progress; the next read continues here
             if not self._query.wait_ms:
                 raise
@@ -88,6 +121,8 @@ class Pages:
 
     def _yield(self, records: list[dict[str, Any]], after: Any) -> Iterator[dict[str, Any]]:
         for record in records:
+            if self._closure.closed:
+                return
             self._move(after, record["index"] + 1)
             yield record
         self._move(after, after.next)
