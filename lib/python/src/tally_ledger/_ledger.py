@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from concurrent.futures import Future
     from datetime import timedelta
+    from types import EllipsisType
 
     from typing_extensions import Self
 
@@ -187,8 +188,9 @@ class Ledger:
     @waits
     def watch(
         self,
-        folder: str | os.PathLike[str] | None = None,
+        folder: str | os.PathLike[str] | EllipsisType | None = ...,
         *,
+        root: str | EllipsisType = ...,
         hosted: str | None = None,
         any_prompt: bool = False,
         environment: str | None = None,
@@ -209,6 +211,7 @@ class Ledger:
         while the watch runs.
 
         Args:
+            root: As in `check()`, which also describes a question by `version` alone.
             any_prompt: As in `check()`. Without a folder, the watch's `folder` is "".
             max_age: How long the yes lasts while no node confirms it; by default ten minutes. It
                 needs no `cache`, but a `cache` requires it.
@@ -226,6 +229,7 @@ class Ledger:
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         ).at_provider(hosted, any_prompt)
         gate = Gate(self._trust, cache, None if cache is None else max_age)
+        folder = question.identify(folder, root)
         source = Resolved(folder or "")
         copy = None if copy is None else Resolved(copy).path
         with question.staging(copy, copy_base), contextlib.ExitStack() as on_error:
@@ -242,8 +246,9 @@ class Ledger:
     @waits
     def check(
         self,
-        folder: str | os.PathLike[str] | None = None,
+        folder: str | os.PathLike[str] | EllipsisType | None = ...,
         *,
+        root: str | EllipsisType = ...,
         hosted: str | None = None,
         any_prompt: bool = False,
         environment: str | None = None,
@@ -256,10 +261,15 @@ class Ledger:
         cache: str | os.PathLike[str] | None = None,
         max_age: timedelta | None = None,
     ) -> Answer:
-        """Ask whether a folder's artifact may run, and return the answer even if it is no.
+        """Ask whether an artifact may run, and return the answer even if it is no.
 
         The arguments are those of `approved()`. With `proof=True`, the answer includes a status
         proof, which anyone with the trust file can verify with `check_proof()`.
+
+        To ask without the files, omit `folder`, and pass the manifest root as `root`, or only
+        `version`. The answer is then about the registered artifact, and says nothing about any
+        files that you hold. `folder` is never read as a version or a root, and None in its place
+        does not select `version`. A `cache` needs the folder or the root.
 
         With `hosted`, the folder is optional, and only a version without one matches if it is
         omitted. `any_prompt=True` instead accepts every approved version with this identifier, so
@@ -269,7 +279,7 @@ class Ledger:
         question = Question(**names, version=version, strict=strict, proof=proof)
         question.at_provider(hosted, any_prompt)
         gate = Gate(self._trust, cache, max_age)
-        return self._check(question, folder, base, gate).answer
+        return self._check(question, question.identify(folder, root), base, gate).answer
 
     def _answer(
         self, gate: Gate, question: Question, permits: Callable[[Answer], bool] | None = None

@@ -20,6 +20,7 @@ from .errors import BY_CODE, InvalidError, MismatchError, RefusedError, StaleErr
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from types import EllipsisType
 
 NO_DIGEST = bytes(32)  # separates the weight digests of an artifact from those of its base
 DAY = timedelta(days=1)
@@ -212,6 +213,16 @@ def is_root(base: str | os.PathLike[str]) -> bool:
     )
 
 
+def checked_root(root: object) -> str:
+    """Return the argument `root` in lower case. It is never read as a path."""
+    if not isinstance(root, str) or not re.fullmatch(r"[0-9a-fA-F]{64}", root):
+        raise InvalidError(
+            "root is not a string of 64 hexadecimal digits",
+            "pass a result of manifest_root(), or pass the folder as the first argument instead",
+        )
+    return root.lower()
+
+
 def _hosted_base(base: str) -> str:
     """Return the manifest root of a hosted base, or else `base`. A cached hub id has priority."""
     with contextlib.suppress(TallyError):
@@ -241,6 +252,7 @@ class Question:
         self.hosted: str | None = None
         self._any_prompt = False
         self._hosted_digests = b""
+        self._root = self._version = ""  # one of them identifies an artifact without its files
 
     @contextlib.contextmanager
     def staging(
@@ -276,7 +288,7 @@ class Question:
 
     def name(self, folder: str | os.PathLike[str] | None) -> str | os.PathLike[str]:
         """Return what messages call the artifact."""
-        return self.hosted or folder or ""
+        return self.hosted or folder or self._root or self._version
 
     def at_provider(self, hosted: str | None, any_prompt: bool) -> Question:
         """Make the question one about a hosted model, unless `hosted` is None."""
@@ -285,12 +297,34 @@ class Question:
         self.hosted, self._any_prompt = hosted, any_prompt
         return self
 
+    def identify(
+        self, folder: str | os.PathLike[str] | EllipsisType | None, root: str | EllipsisType
+    ) -> str | os.PathLike[str] | None:
+        """Take the caller's `folder` and `root`, which are `...` if omitted; return the folder.
+
+        The version identifies the artifact only if both are omitted. None may come from a setting
+        that is missing, and the caller would then take the yes for one about its own files.
+        """
+        if root is not ...:
+            if folder is not ... and folder is not None:
+                raise InvalidError("both a folder and root were given", "pass only one of them")
+            self._root = checked_root(root)
+        elif folder is ... and self.struct.check.version:
+            self._version = text(self.struct.check.version)
+        return None if folder is ... else folder
+
     def manifests(self, folder: str | os.PathLike[str] | None) -> Iterator[Manifest | None]:
         """Yield the manifests that the artifact may have been registered with."""
         if self.hosted is not None:
             return iter([None if folder is None else next(manifests(folder, stage=self._stage))])
+        if self._root or self._version:
+            return iter([None])
         if folder is None:
-            raise InvalidError("no artifact was given", "pass a folder, or hosted=PROVIDER:ID")
+            raise InvalidError(
+                "no artifact was given",
+                "pass a folder, or omit that argument of check(), watch() or check_proof() and "
+                "pass root=HEX, version=MODEL/VERSION or hosted=PROVIDER:ID",
+            )
         return manifests(folder, for_gate=not self.struct.strict, stage=self._stage)
 
     def about(self, artifact: Files | None, base: Files | None = None) -> Question:
@@ -353,6 +387,8 @@ class Question:
     ) -> Answer:
         """Call `answer` with the struct. A base's folder is also tried with its leftovers."""
         artifact = None if manifest is None else Files.of(manifest, copied=self.copied)
+        if self._root:
+            artifact = Files(self._root)
         if isinstance(base, str) and not os.path.lexists(base):
             base = _hosted_base(base)
         if base is None or is_root(base):
@@ -370,8 +406,9 @@ class Question:
 @waits
 def check_proof(
     proof: bytes | str | os.PathLike[str],
-    folder: str | os.PathLike[str] | None = None,
+    folder: str | os.PathLike[str] | EllipsisType | None = ...,
     *,
+    root: str | EllipsisType = ...,
     hosted: str | None = None,
     any_prompt: bool = False,
     environment: str | None = None,
@@ -383,7 +420,7 @@ def check_proof(
     max_age: timedelta = DAY,
     trust: str | os.PathLike[str] | None = None,
 ) -> Answer:
-    """Verify a status proof offline, and return its answer for a folder.
+    """Verify a status proof offline, and return its answer for an artifact.
 
     A no is returned and not raised, so check `approved` in the result. Give either `environment`
     or `endpoint`. That name, `model` and `version` must be those for which the proof was made, but
@@ -393,6 +430,7 @@ def check_proof(
     Args:
         proof: The status proof, or the path of a file that contains it.
         folder: The folder that contains the artifact.
+        root: As in `Ledger.check()`, which also describes a question by `version` alone.
         hosted: As in `Ledger.check()`, together with `any_prompt`.
         max_age: The age of the oldest proof to accept. The default is one day.
         trust: The trust file. The default is the environment variable TALLY_TRUST.
@@ -428,7 +466,7 @@ def check_proof(
         call(lib.tally_status_check_age, status, int(now * 1000), max_age_ms)
         return replace(answer_of(result), ignored=question.ignored())
 
-    candidates = question.manifests(folder)
+    candidates = question.manifests(question.identify(folder, root))
     try:
         return question.ask(next(candidates), base, verified)
     except MismatchError:
