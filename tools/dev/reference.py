@@ -348,7 +348,7 @@ def py_class(prefix: str, node: ast.ClassDef) -> Entry:
                 body.append(f"{name} = {value!r}")
             case ast.Assign(
                 targets=[ast.Name(id=name)],
-                value=ast.Call(func=ast.Name(id="_awaited" | "_awaited_recording")),
+                value=ast.Call(func=ast.Name(id="_awaited" | "_awaited_recording" | "_awaited_command")),
             ):
                 awaited.append(f"`Ledger.{name}()`")
             case ast.FunctionDef(name="__init__") if "\nArgs:\n" in entry.text:
@@ -382,7 +382,8 @@ def py_module(path: Path, prefix: str = "") -> dict[str, Entry]:
                 comment = list(itertools.takewhile(lambda line: line.startswith("#: "), above))
                 if comment:
                     text = "\n".join(line[3:] for line in reversed(comment))
-                    entries[name] = Entry(prefix + name, text, ast.unparse(node))
+                    code = "\n".join(lines[node.lineno - 1 : node.end_lineno])
+                    entries[name] = Entry(prefix + name, text, code)
     return entries
 
 

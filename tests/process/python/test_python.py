@@ -21,7 +21,8 @@ from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
     "calls", "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving",
-    "import_packed", "import_plan", "import_registry", "import_tree", "trainer", "transformers", "truth", "vllm", "watch")]
+    "import_packed", "import_plan", "import_registry", "import_tree", "trainer", "transformers", "truth", "vllm", "watch",
+    "registry_service")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 FILES["mlflow"] = ["test_mlflow.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
@@ -56,7 +57,8 @@ def main():
         install(programs, make_sdist(programs, folder / "source"), folder)
         good(programs / "ruff", "check", "--no-cache", PACKAGE)
         good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
-        good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
+        good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", "tests/typed_calls.py",
+             cwd=PACKAGE, timeout=600)
     else:
         install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", ""))
     os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"

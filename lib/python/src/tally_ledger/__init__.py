@@ -11,6 +11,7 @@ Example:
 """
 
 from . import errors
+from ._command_types import Command
 from ._dry_run import DryRun
 from ._effects import Effect, Effects
 from ._folder import manifest_root
@@ -29,6 +30,7 @@ from .errors import DeniedError, RefusedError, TallyError
 __all__ = [
     "Answer",
     "AnswerWarning",
+    "Command",
     "Cursor",
     "DeniedError",
     "DryRun",

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from . import _deployments, _recording
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
+from ._command_types import Command, commands
 from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
 from ._files import rereadable
@@ -599,10 +600,10 @@ class Ledger:
         """
         return _deployments.remove(self, version, endpoint, more)
 
-    @records
+    @commands
     def command(
         self,
-        name: str,
+        name: Command,
         folder: str | os.PathLike[str] | None = None,
         /,
         **options: Option,
@@ -634,7 +635,7 @@ class Ledger:
     @waits
     def draft(
         self,
-        name: str,
+        name: Command,
         folder: str | os.PathLike[str] | None = None,
         /,
         **options: Option,

@@ -322,8 +322,8 @@ class Question:
         if folder is None:
             raise InvalidError(
                 "no artifact was given",
-                "pass a folder, or omit that argument of check(), watch() or check_proof() and "
-                "pass root=HEX, version=MODEL/VERSION or hosted=PROVIDER:ID",
+                "pass a folder, or omit that argument of check() or watch() and pass "
+                "root=HEX, version=MODEL/VERSION or hosted=PROVIDER:ID",
             )
         return manifests(folder, for_gate=not self.struct.strict, stage=self._stage)
 
@@ -406,7 +406,7 @@ class Question:
 @waits
 def check_proof(
     proof: bytes | str | os.PathLike[str],
-    folder: str | os.PathLike[str] | EllipsisType | None = ...,
+    folder: str | os.PathLike[str] | None = None,
     *,
     root: str | EllipsisType = ...,
     hosted: str | None = None,
@@ -430,7 +430,7 @@ def check_proof(
     Args:
         proof: The status proof, or the path of a file that contains it.
         folder: The folder that contains the artifact.
-        root: As in `Ledger.check()`, which also describes a question by `version` alone.
+        root: The manifest root, instead of `folder`. `version` alone is not enough.
         hosted: As in `Ledger.check()`, together with `any_prompt`.
         max_age: The age of the oldest proof to accept. The default is one day.
         trust: The trust file. The default is the environment variable TALLY_TRUST.
@@ -442,6 +442,8 @@ def check_proof(
         MismatchError: The proof was made for a different artifact or question.
         LevelError: `endpoint` is given, and the proof is of a feature level below 5.
     """
+    if folder is None and root is ... and hosted is None:
+        raise InvalidError("no artifact was given", "pass a folder, root=HEX or hosted=PROVIDER:ID")
     data = proof if isinstance(proof, bytes) else read(proof)
     trust_data = ffi.from_buffer(trusted(trust))
     gate = ffi.new("struct tally_gate *", {"trust": trust_data, "trust_size": len(trust_data)})

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
+    from ._command_types import AwaitedCommanding, Commanding
     from ._dry_run import AwaitedRecording, Recording
     from ._present import Answer
 
@@ -101,6 +102,10 @@ def _awaited(
 
 def _awaited_recording(method: Recording[P]) -> AwaitedRecording[P]:
     return cast("AwaitedRecording[P]", _awaited(cast("Any", method)))
+
+
+def _awaited_command(method: Commanding) -> AwaitedCommanding:
+    return cast("AwaitedCommanding", _awaited(cast("Any", method)))
 
 
 class Watch:
@@ -186,7 +191,7 @@ class Ledger:
     withdraw_approval = _awaited_recording(_ledger.Ledger.withdraw_approval)
     add_version = _awaited_recording(_ledger.Ledger.add_version)
     remove_version = _awaited_recording(_ledger.Ledger.remove_version)
-    command = _awaited_recording(_ledger.Ledger.command)
+    command = _awaited_command(_ledger.Ledger.command)
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
     delegations = _awaited(_ledger.Ledger.delegations)

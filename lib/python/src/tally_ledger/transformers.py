@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
+    from ._command_types import Command
     from ._ledger import Ledger
     from ._options import Option
     from ._receipt import Receipt
@@ -185,7 +186,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
                 raise
             log.error("cannot record the end of run %s: %s", self.name, problem)
 
-    def _end(self, command: str, **options: Option) -> Receipt | None:
+    def _end(self, command: Command, **options: Option) -> Receipt | None:
         if self._state is None:
             return None
         once = bool(self._took) and command == "run complete" and not options.get("commit")

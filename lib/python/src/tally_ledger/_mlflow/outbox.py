@@ -57,6 +57,7 @@ if TYPE_CHECKING:
     from sqlalchemy import Row
     from sqlalchemy.orm import Session
 
+    from .._command_types import Command
     from .._ledger import Ledger
     from .._receipt import Receipt
 
@@ -420,7 +421,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         return self._draft_change(ledger, change.command, change.name, change.version, change.alias)
 
     def _draft_change(
-        self, ledger: Ledger, command: str, name: str, number: int | None, alias: str | None
+        self, ledger: Ledger, command: Command, name: str, number: int | None, alias: str | None
     ) -> dict[str, Any] | None:
         model = self._subject(name)
         version = f"{model}/{number}"
