@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/host_hash.h"
 #include "artifact/location.h"
 #include "artifact/stage.h"
 #include "base/assert.h"
@@ -106,6 +107,8 @@ enum {
     AHEAD_SIZE = 8 * 1024 * 1024, /* read-ahead requested from the kernel */
     THREADS_PAY_SIZE = 2 * 1024 * 1024 /* below this, threads cost more than they save */
 };
+
+const struct host_hasher *host_hasher;
 
 struct hashing {
     const struct manifest_hash *how;
@@ -215,6 +218,32 @@ static int hash_content(struct hashing *hashing, int fd, const struct stat *stat
     return 0;
 }
 
+/* Selects the file at the host, and returns whether the host hashes it. A stage and a claim
+ * need its bytes here. */
+static bool start_at_host(const struct manifest_hash *how, const char *path, uint64_t size)
+{
+    const struct manifest_reader *reader = how->reader;
+
+    if (host_hasher == NULL) return false;
+    host_hasher->select(how->directory, path);
+    if (reader != NULL && (reader->stage != NULL || reader->claims != NULL)) return false;
+    return host_hasher->start(0, size);
+}
+
+/* If the host takes the file, the second reader does its work meanwhile. */
+static enum host_hashed hash_at_host(struct hashing *hashing, struct second *second,
+                                     struct tally_manifest_file *file)
+{
+    if (!start_at_host(hashing->how, file->path, second->size)) return HOST_DECLINED;
+    (void)read_second(second);
+    second->reader = NULL;
+    const enum host_hashed hashed = host_hasher->finish(0, second->size, &file->digest);
+
+    file->size = second->size;
+    if (hashed == HOST_HASHED) add_done(hashing, file->size);
+    return hashed;
+}
+
 static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
                                      struct tally_manifest_file *file,
                                      struct claim_check *check, struct tally_diag *why)
@@ -226,9 +255,11 @@ static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *b
     if (!S_ISREG(before.st_mode)) return fail(why, TALLY_E_INVALID, "not a regular file");
     const uint64_t size = (uint64_t)before.st_size;
     struct second second = {hashing->reader, file->path, fd, size, TALLY_OK};
+    const enum host_hashed hashed = hash_at_host(hashing, &second, file);
     const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
                         pthread_create(&thread, NULL, read_second, &second) == 0;
-    const int error = hash_content(hashing, fd, &before, buffer, file, check);
+    const int error =
+        hashed == HOST_DECLINED ? hash_content(hashing, fd, &before, buffer, file, check) : 0;
 
     if (beside)
         pthread_join(thread, NULL);
@@ -236,7 +267,7 @@ static enum tally_err hash_open_file(struct hashing *hashing, int fd, uint8_t *b
         (void)read_second(&second);
     if (error != 0) return fail(why, TALLY_E_IO, "%s", strerror(error));
     if (fstat(fd, &after) != 0) return fail(why, TALLY_E_IO, "%s", strerror(errno));
-    if (!same_file(&before, &after) || file->size != size)
+    if (!same_file(&before, &after) || file->size != size || hashed == HOST_FILE_CHANGED)
         return fail(why, TALLY_E_MISMATCH,
                     "the file changed while it was being read; try again");
     if (second.err == TALLY_OK) return TALLY_OK;
@@ -383,6 +414,7 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
     if (reader != NULL && reader->begin != NULL)
         reader = reader->begin(reader->context, how, files, count);
     if (reader != NULL && reader->read != NULL) hashing.reader = reader;
+    for (size_t i = 0; i < count; i++) (void)start_at_host(how, order[i]->path, order[i]->size);
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);
     work_on_threads(&hashing, threads_for(how, count));

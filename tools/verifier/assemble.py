@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """assemble.py BUILD_DIR: write tally-verify.html from page/, the module and the licences of its libraries.
+The licences are also written to NOTICES, which accompanies the module alone.
 
 Browsers do not load modules from file://, so the modules that each program imports are joined into one script. They
 share its scope, and a name that two of them declare is a syntax error."""
@@ -49,10 +50,12 @@ def main(build: Path) -> None:
     page, relay = script("page.js"), script("relay.js")
     licences = (build / "sources" / name for name in LIBRARIES)
     notices = [f"{path.parent.name}\n\n{path.read_text(encoding='utf-8')}" for path in licences]
+    all_notices = "\n\n".join([*notices, RUNTIME])
+    (build / "NOTICES").write_bytes(all_notices.encode())
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
         hashes=f"{permission(page)} {permission(relay)}",
         style=(PAGE / "style.css").read_text(encoding="utf-8"),
-        licences=html.escape("\n\n".join([*notices, RUNTIME])),
+        licences=html.escape(all_notices),
         module=base64.b64encode((build / "tally-verify.wasm").read_bytes()).decode(),
         worker=script("worker.js"),
         relay=relay,

@@ -1,11 +1,7 @@
-/* The entry point of the WebAssembly module, which has three commands:
+/* The entry point of the WebAssembly module. docs/reference/wasm.md specifies its commands and
+ * imports, which are a supported interface.
  *
- *     verify [--OPTION[=VALUE]...] [ARGUMENT...]   'tally verify', with its output and status
- *     trust FILE                                   prints {fingerprint, ledger} of a trust file
- *     files model|whole DIR                        prints the {files} of a folder's manifest,
- *                                                  without or with leftovers, and reads none
- *
- * Only the page writes these command lines, so they are split here without popt. */
+ * Only programs write these command lines, so they are split here without popt. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +13,10 @@
 #include "formats/note/trust.h"
 #include "output/out.h"
 #include "program/allocated.h"
+#include "receipts.h"
+
+/* It changes only if a host that follows the specification would stop working. */
+enum { INTERFACE_VERSION = 1 };
 
 extern const struct cli_command command_verify;
 
@@ -32,8 +32,12 @@ static enum tally_err describe_trust(struct cli *cli, const char *path)
     if (err == TALLY_OK) err = disk_read(path, LIMIT_TRUST_FILE_SIZE, cli->arena, &text, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return out_json(cli->output,
-                    json_pack("{s:s, s:s}", "fingerprint", trust_fingerprint(text, fingerprint),
-                              "ledger", trust.logs[0].key.name));
+                    json_pack("{s:s, s:s, s:o, s:o, s:s, s:b}", "fingerprint",
+                              trust_fingerprint(text, fingerprint), "ledger",
+                              trust.logs[0].key.name, "ledger_id",
+                              out_json_hash(trust.ledger_id.bytes), "checkpoint_size",
+                              out_json_number(trust.checkpoint_size), "log_url", trust.log_url,
+                              "needs_witnesses", trust_needs_outsiders(&trust)));
 }
 
 /* It is called before any file is read, and ends the program so that none is. */
@@ -95,6 +99,10 @@ int main(int argc, char **argv)
     json_set_alloc_funcs(alloc_or_stop, free);
     if (arena_open(command_verify.arena_size_max, &cli.arena) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    if (argc == 2 && strcmp(argv[1], "interface") == 0)
+        return (int)cli_json(&cli, "{s:i}", "interface", INTERFACE_VERSION);
+    if (argc >= 4 && strcmp(argv[1], "receipts") == 0)
+        return (int)receipts_verify(&cli, argv[2], argv + 3);
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
     if (argc == 4 && strcmp(argv[1], "files") == 0)
         return (int)list_files(&cli, argv[3], strcmp(argv[2], "whole") == 0);

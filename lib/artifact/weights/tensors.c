@@ -23,6 +23,7 @@
 #include "artifact/file_names.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
+#include "artifact/host_hash.h"
 #include "base/alloc.h"
 #include "base/count.h"
 #include "base/map.h"
@@ -62,8 +63,12 @@ static const uint64_t exact_max = (UINT64_C(1) << 53) - 1; /* of an integer in J
 static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
                        struct tally_hash *ret_hash)
 {
+    /* manifest_hash() has selected the file at the host. */
+    const enum host_hashed hashed =
+        host_hasher == NULL ? HOST_DECLINED : host_hasher->finish(at, size, ret_hash);
     struct hash_state state;
 
+    if (hashed != HOST_DECLINED) return hashed == HOST_HASHED;
     hash_begin(&state);
     for (uint64_t done = 0; done < size;) {
         const size_t part = (size_t)min_u64(size - done, TENSORS_READ_SIZE);
@@ -545,12 +550,17 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
         struct span *span = &spans->items[i];
         const uint64_t at = data_at + span->at;
         const uint64_t end = i + 1 < spans->count ? data_at + span[1].at : size;
-        struct tally_hash data;
 
         if (at == end || span->size > end - at) return TALLY_E_MALFORMED;
-        if ((span->size_unknown && !find_size(fd, at, end, buffer, &span->size)) ||
-            !hash_range(fd, at, span->size, buffer, &data))
+        if (span->size_unknown && !find_size(fd, at, end, buffer, &span->size))
             return TALLY_E_IO;
+        if (host_hasher != NULL) (void)host_hasher->start(at, span->size);
+    }
+    for (size_t i = 0; i < spans->count; i++) {
+        const struct span *span = &spans->items[i];
+        struct tally_hash data;
+
+        if (!hash_range(fd, data_at + span->at, span->size, buffer, &data)) return TALLY_E_IO;
         tensors_digest(&span->description, &data, &file->digests[i]);
         if (span->listed != NULL &&
             json_object_set_new(span->listed, "data", json_string(OUT_HEX(data.bytes))) != 0)

@@ -11,6 +11,9 @@ import { System } from './system.js';
 // An invalid signature can lead the next run to others, so two runs are not always enough.
 const RUNS_MAX = 8;
 
+// Web Crypto cannot hash a file in pieces, so the module hashes files itself.
+const decline = () => 0;
+
 /**
  * Returns a function that runs commands, one at a time. They share the results for signatures.
  * @param {WebAssembly.Module} module
@@ -26,7 +29,7 @@ export function commandOf(module, files) {
         const parts = [0, 2, 4].map((i) => system.bytes(ranges[i], ranges[i + 1]));
         return signatures.answer(parts, run < RUNS_MAX);
       };
-      const status = await system.run(module, { verify });
+      const status = await system.run(module, { verify, sha256_start: decline, sha256_finish: decline });
       if (await signatures.settle()) continue;
       return { status, out: system.out.text(), err: system.err.text(), scratch: system.scratch };
     }

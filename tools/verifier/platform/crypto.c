@@ -1,6 +1,6 @@
 /* What lib/crypto takes from OpenSSL in the other builds.
  *
- * SHA-256 is libsodium's. P-256 and RSA are the browser's, which page/signatures.js calls. The
+ * SHA-256 is libsodium's. P-256 and RSA are the host's, such as page/signatures.js. The
  * ranges of a signature are checked here first, because Web Crypto accepts more than the nodes
  * do. */
 #include <sodium.h>
@@ -34,13 +34,13 @@ void hash_finish(struct hash_state *state, struct tally_hash *ret_hash)
 /* Is the signature valid? The size of the key selects the algorithm. Without a signature, it
  * tells whether the key is valid. */
 __attribute__((import_module("tally"), import_name("verify"))) bool
-browser_verify(const uint8_t *key, size_t key_size, const uint8_t *message, size_t message_size,
-               const uint8_t *signature, size_t signature_size);
+host_verify(const uint8_t *key, size_t key_size, const uint8_t *message, size_t message_size,
+            const uint8_t *signature, size_t signature_size);
 
 /* Web Crypto would also import the compressed and the hybrid form. */
 enum tally_err p256_point_check(const uint8_t point[P256_POINT_BYTES])
 {
-    return point[0] == 0x04 && browser_verify(point, P256_POINT_BYTES, NULL, 0, NULL, 0)
+    return point[0] == 0x04 && host_verify(point, P256_POINT_BYTES, NULL, 0, NULL, 0)
                ? TALLY_OK
                : TALLY_E_INVALID;
 }
@@ -49,8 +49,8 @@ enum tally_err p256_verify(const uint8_t point[P256_POINT_BYTES], struct bytes m
                            const uint8_t signature[P256_SIGNATURE_BYTES])
 {
     return p256_is_canonical(signature) && p256_point_check(point) == TALLY_OK &&
-                   browser_verify(point, P256_POINT_BYTES, message.data, message.size,
-                                  signature, P256_SIGNATURE_BYTES)
+                   host_verify(point, P256_POINT_BYTES, message.data, message.size, signature,
+                               P256_SIGNATURE_BYTES)
                ? TALLY_OK
                : TALLY_E_SIGNATURE;
 }
@@ -59,8 +59,8 @@ enum tally_err rs256_verify(const uint8_t modulus[RS256_BYTES], struct bytes mes
                             struct bytes signature)
 {
     return rs256_is_canonical(modulus, signature) &&
-                   browser_verify(modulus, RS256_BYTES, message.data, message.size,
-                                  signature.data, signature.size)
+                   host_verify(modulus, RS256_BYTES, message.data, message.size, signature.data,
+                               signature.size)
                ? TALLY_OK
                : TALLY_E_SIGNATURE;
 }

@@ -2,6 +2,8 @@
  * file systems lack these features too. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,9 +51,41 @@ ssize_t getrandom(void *to, size_t size, unsigned flags)
     return getentropy(to, size) == 0 ? (ssize_t)size : -1;
 }
 
-/* There are no links. */
+/* Appends `path` to `resolved`, which has no links and is empty for the root. */
+static bool resolve(const char *path, char resolved[PATH_MAX], int *links_left)
+{
+    if (path[0] == '/') resolved[0] = '\0';
+    for (size_t size; *(path += strspn(path, "/")) != '\0'; path += size) {
+        const size_t end = strlen(resolved);
+        char target[PATH_MAX];
+
+        size = strcspn(path, "/");
+        if (size <= 2 && strspn(path, ".") == size) {
+            if (size == 2 && end > 0) *strrchr(resolved, '/') = '\0';
+            continue;
+        }
+        errno = ENAMETOOLONG;
+        if (end + 1 + size >= PATH_MAX) return false;
+        (void)snprintf(resolved + end, PATH_MAX - end, "/%.*s", (int)size, path);
+        const ssize_t length = readlink(resolved, target, sizeof target - 1);
+
+        if (length < 0 && errno == ENOENT) return false;
+        if (length < 0) continue; /* it is no link, or the host has none */
+        target[length] = resolved[end] = '\0';
+        errno = ELOOP;
+        if (--*links_left < 0 || !resolve(target, resolved, links_left)) return false;
+    }
+    return true;
+}
+
+/* The working directory is the root. */
 char *realpath(const char *path, char *ret_path)
 {
+    char resolved[PATH_MAX] = "";
+    int links_left = 40; /* as on Linux */
+
+    if (!resolve(path, resolved, &links_left)) return NULL;
+    path = resolved[0] == '\0' ? "/" : resolved;
     return ret_path == NULL ? strdup(path) : strcpy(ret_path, path);
 }
 
