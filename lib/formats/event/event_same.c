@@ -1,0 +1,96 @@
+#include "formats/event/event_same.h"
+
+#include <jansson.h>
+
+#include "base/text/out_values.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
+
+static bool agree(const json_t *a, const json_t *b, const char *key)
+{
+    const json_t *in_a = json_object_get(a, key), *in_b = json_object_get(b, key);
+
+    return in_a == in_b || json_equal(in_a, in_b) != 0;
+}
+
+/* Does the list `all` have every item of the list `some`? An absent list is empty. */
+static bool includes(const json_t *all, const json_t *some)
+{
+    JSON_EACH (some, item)
+        if (!out_has(all, item)) return false;
+    return true;
+}
+
+/* Compares what the user stated, and not what the command looked up at the time. */
+static bool is_same_payload(enum event_type type, json_t *earlier, const json_t *wanted)
+{
+    static const char shares[] = "shares_files_with";
+
+    if (type == EVENT_STAGE_TRANSITIONED)
+        return agree(earlier, wanted, "environment") && agree(earlier, wanted, "recipe") &&
+               (json_object_get(wanted, "request") == NULL ||
+                agree(earlier, wanted, "request"));
+    if (type == EVENT_DATASET_REGISTERED &&
+        includes(json_object_get(earlier, shares), json_object_get(wanted, shares))) {
+        json_t *given = json_object_get(wanted, shares);
+
+        (void)(given == NULL ? json_object_del(earlier, shares)
+                             : json_object_set(earlier, shares, given));
+    }
+    json_t *before = json_object_get(earlier, "metrics"),
+           *now = json_object_get(wanted, "metrics");
+
+    /* A job that runs its tests in parallel can list the same metrics in another order. */
+    if (now != NULL && includes(before, now) && includes(now, before))
+        (void)json_object_set(earlier, "metrics", now);
+    return json_equal(earlier, wanted) != 0;
+}
+
+static bool are_same_artifacts(const json_t *earlier, const json_t *wanted)
+{
+    for (size_t i = 0; i < json_array_size(wanted); i++) {
+        const json_t *a = json_array_get(earlier, i), *b = json_array_get(wanted, i);
+
+        if (!agree(a, b, "role") || !agree(a, b, "manifest_root")) return false;
+    }
+    return json_array_size(earlier) == json_array_size(wanted);
+}
+
+static const char *difference_of(enum event_type type, const json_t *earlier,
+                                 const json_t *wanted)
+{
+    const char *name = event_payload_name(type);
+    const json_t *before = json_object_get(earlier, "refs"),
+                 *now = json_object_get(wanted, "refs");
+
+    if (json_object_get(wanted, name) == NULL) return "another type";
+    if (!agree(earlier, wanted, "subject")) return "another subject";
+    if (!are_same_artifacts(json_object_get(earlier, "artifacts"),
+                            json_object_get(wanted, "artifacts")))
+        return "other files";
+    if (!includes(before, now) || !includes(now, before)) return "other inputs";
+    if (!is_same_payload(type, json_object_get(earlier, name), json_object_get(wanted, name)))
+        return "other values";
+    if (!agree(earlier, wanted, "actor") || !agree(earlier, wanted, "on_behalf_of"))
+        return "another actor";
+    return NULL;
+}
+
+enum tally_err event_compare(struct bytes recorded, struct bytes wanted, struct arena *arena,
+                             const char **ret_difference)
+{
+    struct event event;
+    enum tally_err err = event_decode(wanted, arena, &event, NULL);
+
+    if (err == TALLY_OK) err = event_decode(recorded, arena, &event, NULL);
+    if (err != TALLY_OK) return err;
+    json_t *a = event_json_tree(recorded, arena), *b = event_json_tree(wanted, arena);
+
+    if (a == NULL || b == NULL)
+        err = TALLY_E_NO_MEMORY;
+    else
+        *ret_difference = difference_of(event.type, a, b);
+    json_decref(a);
+    json_decref(b);
+    return err;
+}
