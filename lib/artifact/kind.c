@@ -195,6 +195,17 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
     return err;
 }
 
+struct kind_view kind_by_names(const struct tally_manifest *manifest)
+{
+    struct kind_view view = {.calls_count = 0};
+    struct finding finding = {.view = &view};
+
+    for (size_t i = 0; i < manifest->files_count; i++)
+        look_at_name(&finding, manifest->files[i].path);
+    if (view.adapter == NULL) view.whole = finding.weights;
+    return view;
+}
+
 /* ---- deriving the kind --------------------------------------------------------------- */
 
 enum kind kind_of(const struct kind_view *view)

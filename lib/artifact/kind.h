@@ -33,6 +33,9 @@ TALLY_NODISCARD enum tally_err kind_find(const char *directory,
                                          const struct adapter *adapter, struct arena *arena,
                                          struct kind_view *ret_view, struct tally_diag *diag);
 
+/* Find the files that indicate a kind by their names alone. */
+struct kind_view kind_by_names(const struct tally_manifest *manifest);
+
 /* Returns KIND_UNKNOWN if the files indicate nothing, or both an adapter and a whole model. */
 enum kind kind_of(const struct kind_view *view);
 /* Return a file that contradicts `kind`, or NULL if there is none. */

@@ -243,6 +243,33 @@ static void say(void *context, enum tally_err err, const char *text)
     confined->given.say(confined->given.context, err, text);
 }
 
+/* An inspection holds only for the registration that it was made for. */
+static enum tally_err admit_inspection(const struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
+    const struct remote_artifact *artifact = context->remote->artifact;
+    const char *withhold = context_text(context, "withhold"), *needed = "version";
+
+    if (artifact == NULL || artifact->inspection == NULL) return TALLY_OK;
+    if (run->row->type == EVENT_BASE_MODEL_REGISTERED)
+        needed = "base";
+    else if (run->row->type != EVENT_VERSION_REGISTERED)
+        return context_failf(context, TALLY_E_INVALID,
+                             "only a version or a base takes 'inspection'");
+    else if (register_is_hosted(context) || context_text(context, PROMPTS_OPTION) != NULL)
+        needed = "prompts";
+    if (!text_same(artifact->inspection->describes, needed))
+        return context_failf(context, TALLY_E_INVALID,
+                             "'inspection' was made for another kind of registration; use "
+                             "'tally adapter root --describe=%s'",
+                             needed);
+    if (withhold != NULL && !text_same(withhold, artifact->inspection->withhold))
+        return context_failf(context, TALLY_E_INVALID,
+                             "'inspection' may contain the texts that 'withhold' names; give "
+                             "the same value to 'tally adapter root --withhold'");
+    return TALLY_OK;
+}
+
 enum tally_err remote_admit(struct workflow_run *run)
 {
     const struct command_context *context = run->context;
@@ -260,6 +287,7 @@ enum tally_err remote_admit(struct workflow_run *run)
                                     : "takes no artifact");
     enum tally_err err = workflow_check(context, run->row);
 
+    if (err == TALLY_OK) err = admit_inspection(run);
     for (size_t i = 0; err == TALLY_OK && i < count; i++) {
         options[i] = run->context->options[i];
         if (options[i].value != NULL) err = admit(run, &options[i]);

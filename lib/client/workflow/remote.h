@@ -13,11 +13,29 @@
 #include "client/documents/documents.h"
 #include "client/workflow/workflow.h"
 
+struct remote_document {
+    const char *kind; /* one of CONTENTS_KINDS */
+    struct bytes content;
+};
+
+/* What a caller has read from the files with description_make(). Its texts may be NULL. */
+struct remote_inspection {
+    const char *describes;                            /* "version", "base" or "prompts" */
+    const char *adapter, *whole, *merged, *quantised; /* as in struct kind_view */
+    const char *config_file, *config; /* the path, and the event's `config` as JSON */
+    const char *withhold;             /* the option with which the documents were made */
+    const struct remote_document *documents;
+    size_t documents_count;
+    struct tally_hash fingerprint; /* of the whole inspection */
+};
+
 /* A caller's description of a folder. */
 struct remote_artifact {
     struct tally_manifest manifest; /* only `root` is set if the caller listed no files */
     struct weight_digests weights;  /* `count` is 0 if the caller gave none */
     bool pickle;
+    const struct remote_inspection *inspection; /* or NULL */
+    bool is_draft; /* the caller compares the event with its own encoding, and signs it */
 };
 
 struct command_remote {

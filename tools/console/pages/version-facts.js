@@ -86,7 +86,7 @@ export function factsOf({ facts, registered }) {
     textFact('Rank', config.rank && String(config.rank)),
     textFact('Alpha', config.alpha && decimal(config.alpha)),
     textFact('Target modules', config.target_modules?.join(', ') ?? config.target_pattern),
-    textFact('Size', `${sizeText(size)} in ${counted(count, 'file')}`),
+    textFact('Size', count > 0 || hosted ? `${sizeText(size)} in ${counted(count, 'file')}` : 'Not recorded'),
     { label: 'Loading', view: pickle && badge('warning', 'Can execute code') },
   ];
 }

@@ -503,6 +503,11 @@ struct names {
 
 struct taking {
     struct workflow_run *run;
+    /* Reads a file. `data` stays NULL if a remote caller has not uploaded it. */
+    enum tally_err (*load)(struct workflow_run *run, const struct tally_manifest_file *file,
+                           struct document *ret_file);
+    contents_sink *sink;
+    void *sink_context;
     const struct tally_manifest *manifest;
     struct bytes list;                      /* of the manifest's files */
     bool *withheld;                         /* for each file of the manifest */
@@ -625,7 +630,18 @@ static json_t *withhold_credential(const struct taking *taking, const char *path
 
 /* ---- storing: texts ---------------------------------------------------------------------- */
 
-/* Reads a file of the manifest. `data` stays NULL if a remote caller has not uploaded it. */
+static enum tally_err load_upload(struct workflow_run *run,
+                                  const struct tally_manifest_file *file,
+                                  struct document *ret_file)
+{
+    const enum tally_err err = remote_file(run, file->path, ret_file);
+
+    if (ret_file->data == NULL || ret_file->size == file->size) return err;
+    document_free(ret_file);
+    return context_failf(run->context, TALLY_E_INVALID, "the listed size of %s is wrong",
+                         file->path);
+}
+
 static enum tally_err load_file(struct workflow_run *run,
                                 const struct tally_manifest_file *file,
                                 struct document *ret_file)
@@ -634,14 +650,6 @@ static enum tally_err load_file(struct workflow_run *run,
     char path[DISK_PATH_MAX + MANIFEST_PATH_MAX + 1];
 
     *ret_file = (struct document){0};
-    if (context->remote != NULL) {
-        const enum tally_err err = remote_file(run, file->path, ret_file);
-
-        if (ret_file->data == NULL || ret_file->size == file->size) return err;
-        document_free(ret_file);
-        return context_failf(context, TALLY_E_INVALID, "the listed size of %s is wrong",
-                             file->path);
-    }
     (void)location_path(context->directory, file->path, path, sizeof path);
     const enum tally_err err = document_load(path, NULL, ret_file, &run->diag);
     if (err != TALLY_OK) return context_fail(context, err, &run->diag);
@@ -669,11 +677,11 @@ static enum tally_err take_card(struct taking *taking)
                      file->path, MODEL_CARD_SIZE_MAX);
         return TALLY_OK;
     }
-    enum tally_err err = load_file(run, file, &card);
+    enum tally_err err = taking->load(run, file, &card);
     if (err != TALLY_OK || card.data == NULL) return err;
     if (!has_credential(taking, file, card.data, card.size, &leak)) { /* see take_text() */
-        err = workflow_commit_derived(
-            run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size), taking->list, false);
+        err = taking->sink(taking->sink_context, MODEL_CARD_KIND,
+                           bytes_of(card.data, (size_t)card.size));
         taking->card = file;
         add_name(&taking->stored, file->path);
     }
@@ -730,7 +738,7 @@ static enum tally_err take_text(struct taking *taking, const struct tally_manife
         add_name(&taking->too_large, file->path);
         return set_state(taking, file->path, CONTENT_TOO_LARGE);
     }
-    enum tally_err err = load_file(taking->run, file, &text);
+    enum tally_err err = taking->load(taking->run, file, &text);
     if (err != TALLY_OK) return err;
     const struct bytes bytes = bytes_of(text.data, (size_t)text.size);
     char *decoded = malloc(ENCODING_DECODED_SIZE(bytes.size));
@@ -778,7 +786,7 @@ static enum tally_err commit_document(const struct taking *taking, const char *k
                                       const char *text)
 {
     if (text == NULL) return context_fail(taking->run->context, TALLY_E_NO_MEMORY, NULL);
-    return workflow_commit_derived(taking->run, kind, text_bytes(text), taking->list, true);
+    return taking->sink(taking->sink_context, kind, text_bytes(text));
 }
 
 static enum tally_err take_texts(struct taking *taking)
@@ -881,10 +889,86 @@ static enum tally_err take_tensors(struct taking *taking, struct tensors *tensor
 
 /* ---- storing: the registration ----------------------------------------------------------- */
 
+static enum tally_err take_all(struct taking *taking, struct tensors *tensors)
+{
+    struct workflow_run *run = taking->run;
+
+    taking->list = file_list_of(&run->manifest, run->arena);
+    const bool listed = taking->list.data != NULL && taking->list.size <= MODEL_CARD_SIZE_MAX;
+    enum tally_err err = take_patterns(taking);
+
+    if (err == TALLY_OK) err = take_card(taking);
+    if (err == TALLY_OK && !listed)
+        context_note(run->context,
+                     "warning: the list of files is larger than %d bytes and is not stored, so "
+                     "a review cannot show which files change",
+                     MODEL_CARD_SIZE_MAX);
+    if (err == TALLY_OK && listed && workflow_may_commit(run, MODEL_CARD_FILES))
+        err = taking->sink(taking->sink_context, MODEL_CARD_FILES, taking->list);
+    if (err == TALLY_OK && listed && workflow_may_commit(run, CONTENTS_TEXTS))
+        err = take_texts(taking);
+    if (err == TALLY_OK && listed && tensors != NULL &&
+        workflow_may_commit(run, CONTENTS_TENSORS))
+        err = take_tensors(taking, tensors);
+    if (err != TALLY_OK) return err;
+    note_names(taking, &taking->stored, "text for the document store",
+               "; --withhold keeps a file out");
+    note_names(taking, &taking->kept_out, "withheld, so a review cannot show their text", "");
+    note_names(taking, &taking->too_large, "warning: too large for a review to show their text",
+               "");
+    note_names(taking, &taking->not_text, "not text, so a review cannot show them", "");
+    note_names(taking, &taking->guessed, "not UTF-8, so a review reads them as Windows-1252",
+               "; if that is wrong, save them as UTF-8");
+    note_names(taking, &taking->left_out,
+               "left out as vocabularies, data, hidden files or traces of training", "");
+    note_names(taking, &taking->absent, "not uploaded, so a review cannot show their text", "");
+    return TALLY_OK;
+}
+
+enum tally_err contents_describe(struct workflow_run *run, struct tensors *tensors,
+                                 contents_sink *sink, void *context)
+{
+    struct taking taking = {.run = run,
+                            .manifest = &run->manifest,
+                            .load = load_file,
+                            .sink = sink,
+                            .sink_context = context};
+
+    return take_all(&taking, tensors);
+}
+
+static enum tally_err stage_document(void *context, const char *kind, struct bytes content)
+{
+    const struct taking *taking = context;
+
+    return workflow_commit_derived(taking->run, kind, content, taking->list,
+                                   strcmp(kind, MODEL_CARD_KIND) != 0);
+}
+
+/* Readers check these documents as they check those of any other registrant. */
+static enum tally_err take_inspected(struct taking *taking,
+                                     const struct remote_inspection *inspection)
+{
+    enum tally_err err = TALLY_OK;
+
+    taking->list = file_list_of(taking->manifest, taking->run->arena);
+    for (size_t i = 0; err == TALLY_OK && i < inspection->documents_count; i++) {
+        const struct remote_document *document = &inspection->documents[i];
+
+        if (workflow_may_commit(taking->run, document->kind))
+            err = stage_document(taking, document->kind, document->content);
+    }
+    return err;
+}
+
 enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
 {
     const struct command_remote *remote = run->context->remote;
-    struct taking taking = {.run = run, .manifest = &run->manifest};
+    struct taking taking = {.run = run,
+                            .manifest = &run->manifest,
+                            .load = remote == NULL ? load_file : load_upload,
+                            .sink = stage_document,
+                            .sink_context = &taking};
 
     if (run->manifest.files_count == 0) return TALLY_OK;
     if (remote != NULL && (remote->store == NULL || !documents_writable(remote->store))) {
@@ -892,34 +976,7 @@ enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors)
                                    "review cannot show which files change");
         return TALLY_OK;
     }
-    taking.list = file_list_of(&run->manifest, run->arena);
-    const bool listed = taking.list.data != NULL && taking.list.size <= MODEL_CARD_SIZE_MAX;
-    enum tally_err err = take_patterns(&taking);
-
-    if (err == TALLY_OK) err = take_card(&taking);
-    if (err == TALLY_OK && !listed)
-        context_note(run->context,
-                     "warning: the list of files is larger than %d bytes and is not stored, so "
-                     "a review cannot show which files change",
-                     MODEL_CARD_SIZE_MAX);
-    if (err == TALLY_OK && listed && workflow_may_commit(run, MODEL_CARD_FILES))
-        err = workflow_commit_derived(run, MODEL_CARD_FILES, taking.list, taking.list, true);
-    if (err == TALLY_OK && listed && workflow_may_commit(run, CONTENTS_TEXTS))
-        err = take_texts(&taking);
-    if (err == TALLY_OK && listed && tensors != NULL &&
-        workflow_may_commit(run, CONTENTS_TENSORS))
-        err = take_tensors(&taking, tensors);
-    if (err != TALLY_OK) return err;
-    note_names(&taking, &taking.stored, "text for the document store",
-               "; --withhold keeps a file out");
-    note_names(&taking, &taking.kept_out, "withheld, so a review cannot show their text", "");
-    note_names(&taking, &taking.too_large, "warning: too large for a review to show their text",
-               "");
-    note_names(&taking, &taking.not_text, "not text, so a review cannot show them", "");
-    note_names(&taking, &taking.guessed, "not UTF-8, so a review reads them as Windows-1252",
-               "; if that is wrong, save them as UTF-8");
-    note_names(&taking, &taking.left_out,
-               "left out as vocabularies, data, hidden files or traces of training", "");
-    note_names(&taking, &taking.absent, "not uploaded, so a review cannot show their text", "");
-    return TALLY_OK;
+    if (remote != NULL && remote->artifact->inspection != NULL)
+        return take_inspected(&taking, remote->artifact->inspection);
+    return take_all(&taking, tensors);
 }

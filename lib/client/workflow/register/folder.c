@@ -224,8 +224,37 @@ static enum tally_err read_manifest(struct workflow_run *run, struct tensors *te
     return err;
 }
 
+enum tally_err folder_inspect(struct workflow_run *run, struct tensors *tensors,
+                              struct weight_digests *ret_weights)
+{
+    enum tally_err err = read_manifest(run, tensors, NULL);
+
+    if (err != TALLY_OK) return err;
+    err = weights_of_model(run->context->directory, &run->manifest, tensors, ret_weights,
+                           &run->diag);
+    return err == TALLY_OK ? err : context_fail(run->context, err, &run->diag);
+}
+
+void folder_warn_of_omitted(const struct command_context *context,
+                            const struct weight_digests *weights)
+{
+    if (weights->omitted > 0)
+        context_note(
+            context,
+            "warning: a registration holds %d weight digests, so %zu are left out, and "
+            "findings do not follow those files; register a folder with fewer model files "
+            "or checkpoints to avoid this",
+            WEIGHTS_DIGESTS_MAX, weights->omitted);
+}
+
 /* Below feature level 4, findings follow only the alias "weights", so it must stay. Below
  * level 6, a strict gate of release d97317c would refuse the digests of indexed files. */
+void folder_weights_at(uint32_t level, struct weight_digests *weights)
+{
+    if (level < LEVEL_APPLICATIONS) weights->indexed_count = 0;
+    if (level >= LEVEL_ELIGIBILITY) *weights = weights_follow(weights);
+}
+
 static enum tally_err follow_weights(struct workflow_run *run, struct weight_digests *weights)
 {
     uint32_t level = 0;
@@ -235,8 +264,7 @@ static enum tally_err follow_weights(struct workflow_run *run, struct weight_dig
         return TALLY_OK;
     const enum tally_err err = find_level(run, &level);
 
-    if (level < LEVEL_APPLICATIONS) weights->indexed_count = 0;
-    if (level >= LEVEL_ELIGIBILITY) *weights = weights_follow(weights);
+    folder_weights_at(level, weights);
     return err;
 }
 
@@ -256,13 +284,7 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     err = follow_weights(run, &weights);
     if (err != TALLY_OK) return err;
-    if (weights.omitted > 0)
-        context_note(
-            run->context,
-            "warning: a registration holds %d weight digests, so %zu are left out, and "
-            "findings do not follow those files; register a folder with fewer model files "
-            "or checkpoints to avoid this",
-            WEIGHTS_DIGESTS_MAX, weights.omitted);
+    folder_warn_of_omitted(run->context, &weights);
     return workflow_put(run, run->event, "artifacts", workflow_artifacts(run, role, &weights));
 }
 
@@ -314,6 +336,8 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
     if (err != TALLY_OK) return context_fail(run->context, err, NULL);
     err = follow_weights(run, &weights);
     if (err != TALLY_OK) return err;
+    if (artifact->inspection != NULL) /* its order is already that of a registration */
+        memcpy(weights.digests, artifact->weights.digests, sizeof weights.digests);
     if (model && weights.count == 0)
         context_note(run->context,
                      "warning: the artifact has no weight digests, so findings do not follow "

@@ -57,6 +57,15 @@ struct weight_digests;
 
 /* Only read run->manifest, and `tensors` unless it is NULL. Errors: as folder_read(). */
 TALLY_NODISCARD enum tally_err folder_hash(struct workflow_run *run, struct tensors *tensors);
+/* Read run->manifest, `tensors` and the digests of a model, without a ledger. Errors: as
+ * workflow_folder(). */
+TALLY_NODISCARD enum tally_err folder_inspect(struct workflow_run *run, struct tensors *tensors,
+                                              struct weight_digests *ret_weights);
+/* Turn a folder's digests into those that a registration lists at this feature level. */
+void folder_weights_at(uint32_t level, struct weight_digests *weights);
+/* Print a warning if the folder has more digests than a registration holds. */
+void folder_warn_of_omitted(const struct command_context *context,
+                            const struct weight_digests *weights);
 /* Read the directory into run->manifest, and add it to the event as the artifact with this
  * `role`. Leftovers are ignored and listed in a note. A retry keeps the artifact of the earlier
  * event. `recorded` is the manifest root (32 bytes) that the ledger expects, or NULL. If an

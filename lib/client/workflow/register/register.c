@@ -29,6 +29,7 @@
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/register/adapter_text.h"
 #include "client/workflow/register/contents.h"
+#include "client/workflow/register/description.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/remote.h"
@@ -42,17 +43,16 @@
 /* Adds a model that runs at a provider to the registration of a base or a version, with its
  * folder of prompts and settings if there is one. */
 
-/* Does a remote caller declare a pickle, or list a file that is named like one? */
+/* Does a remote caller declare a pickle, or list a file that is named like one? An inspection
+ * has read the files, and knows that a harmless training_args.bin does not count. */
 static bool register_describes_pickle(const struct remote_artifact *artifact)
 {
-    for (size_t i = 0; i < artifact->manifest.files_count; i++)
+    for (size_t i = 0; artifact->inspection == NULL && i < artifact->manifest.files_count; i++)
         if (pickle_by_name(artifact->manifest.files[i].path) != PICKLE_NONE) return true;
     return artifact->pickle;
 }
 
-/* Finds the pickles among the prompts that run->manifest lists, and warns about each. The
- * result lives in run->arena. Errors, reported: those of adapter_read_files(). */
-static enum tally_err register_find_pickles(struct workflow_run *run, struct adapter *ret_files)
+enum tally_err register_find_pickles(struct workflow_run *run, struct adapter *ret_files)
 {
     const enum tally_err err = adapter_read_files(run->context->directory, &run->manifest,
                                                   run->arena, ret_files, &run->diag);
@@ -83,7 +83,8 @@ static enum tally_err take_files(struct workflow_run *run)
         if (err != TALLY_OK) return err;
     }
     if (weights_name(&run->manifest, &weights) ||
-        (described != NULL && (described->weights.count > 0 || described->pickle)))
+        (described != NULL && described->inspection == NULL &&
+         (described->weights.count > 0 || described->pickle)))
         return context_failf(context, TALLY_E_INVALID,
                              "the folder of a hosted model holds its prompts and settings, but "
                              "this one has weights; remove them, or omit --hosted");
@@ -143,21 +144,73 @@ enum tally_err register_hosted(struct workflow_run *run, const char *role)
 
 /* ---- a list of files from a remote caller ------------------------------------------------ */
 
-/* Add the artifact to the event, and fill the zeroed `adapter` and `view` with what the names
- * of the files and an uploaded adapter_config.json show. adapter->pickles stays NULL. Errors,
+/* Set the payload's `config`, which the event's encoder checks. `config` gets only what the
+ * notes about the base need. */
+static enum tally_err take_inspected_config(struct workflow_run *run,
+                                            const struct remote_inspection *inspection,
+                                            struct adapter_view *config)
+{
+    if (inspection->config == NULL) return TALLY_OK;
+    json_t *fields = json_loads(inspection->config, JSON_REJECT_DUPLICATES, NULL);
+
+    if (!json_is_object(fields) || inspection->config_file == NULL) {
+        json_decref(fields);
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "'config' must hold a JSON object, and needs 'config_file'; send "
+                             "the artifact as 'tally adapter root --describe' prints it");
+    }
+    config->file = inspection->config_file;
+    config->base_name = out_text_in(fields, "base_name");
+    return workflow_set(run, "config", fields);
+}
+
+/* Tell the caller, and through an alias the approvers, that the facts do not come from the
+ * files' contents. A draft gets no alias, because released clients compare it byte by byte. */
+static enum tally_err mark_uninspected(struct workflow_run *run)
+{
+    const struct command_remote *remote = run->context->remote;
+    const json_t *artifact = json_array_get(json_object_get(run->event, "artifacts"), 0);
+
+    if (remote == NULL || remote->artifact == NULL || remote->artifact->inspection != NULL)
+        return TALLY_OK;
+    context_note(
+        run->context,
+        "warning: the artifact has no 'inspection', so the server cannot determine its "
+        "kind, or whether a file can run code (pickle); send the artifact that 'tally "
+        "adapter root --describe' prints");
+    if (remote->artifact->is_draft) return TALLY_OK;
+    return workflow_append(run->context, json_object_get(artifact, "aliases"),
+                           workflow_alias(DESCRIPTION_UNINSPECTED, &run->manifest.root));
+}
+
+/* Add the artifact to the event, and fill the zeroed `adapter` and `view` from its inspection,
+ * or else from the files' names and an uploaded adapter_config.json. adapter->pickles stays NULL. Errors,
  * reported: those of workflow_described() and adapter_parse(), and TALLY_E_TOO_LARGE. */
 static enum tally_err inspect_described(struct workflow_run *run, struct adapter *adapter,
                                         struct kind_view *view)
 {
     static const char name[] = "adapter_config.json";
+    const struct remote_artifact *artifact = run->context->remote->artifact;
     struct tally_diag diag = {""};
     struct document config;
     enum tally_err err = workflow_described(run, "adapter");
 
     adapter->config = adapter_nothing();
     if (err != TALLY_OK) return err;
-    adapter->pickles_count = register_describes_pickle(run->context->remote->artifact) ? 1 : 0;
-    if (manifest_find(&run->manifest, name) != NULL) view->adapter = name;
+    adapter->pickles_count = register_describes_pickle(artifact) ? 1 : 0;
+    if (artifact->inspection != NULL) {
+        view->adapter = artifact->inspection->adapter;
+        view->whole = artifact->inspection->whole;
+        view->merged = artifact->inspection->merged;
+        view->quantised = artifact->inspection->quantised;
+        return take_inspected_config(run, artifact->inspection, &adapter->config);
+    }
+    /* Other names are too weak to contradict the caller, or what it expects of a draft. */
+    if (manifest_find(&run->manifest, name) != NULL)
+        view->adapter = name;
+    else if (!artifact->is_draft && context_text(run->context, "kind") == NULL &&
+             context_text(run->context, "quantises") == NULL)
+        *view = kind_by_names(&run->manifest);
     err = remote_file(run, name, &config);
     if (config.data == NULL) return err;
     const bool fits = config.size <= ADAPTER_CONFIG_SIZE_MAX;
@@ -712,23 +765,54 @@ static enum tally_err inspect_directory(struct workflow_run *run, struct adapter
 
 /* ---- the event --------------------------------------------------------------------------- */
 
-static enum tally_err set_payload(struct workflow_run *run, const char *base,
-                                  const struct adapter *adapter, enum kind kind)
+/* Some models come with adapters in folders: their configuration is not the model's. */
+static bool config_applies(const struct kind_view *view, enum kind kind)
+{
+    return view->whole == NULL || kind == KIND_ADAPTER;
+}
+
+/* Set the fields of the payload that come from the files. */
+static enum tally_err set_facts(struct workflow_run *run, const struct adapter *adapter,
+                                enum kind kind)
 {
     static const char *const kinds[] = {"UNSPECIFIED", "ADAPTER",   "FULL",
                                         "MERGE",       "QUANTISED", "DISTILLED"};
-    const char *maker = register_names(run->context).run;
     enum tally_err err =
         workflow_set(run, "kind", json_sprintf("VERSION_KIND_%s", kinds[kind]));
 
-    if (err == TALLY_OK) err = workflow_set(run, "base_model", json_string(base));
     if (err == TALLY_OK && adapter->config.found)
         err =
             workflow_set(run, "config", adapter_json_config(&adapter->config, LIMIT_REPEATED));
     if (err == TALLY_OK && adapter->pickles_count > 0)
         err = workflow_set(run, "pickle", json_true());
-    if (err == TALLY_OK && maker != NULL) err = workflow_set(run, "run", json_string(maker));
     return err;
+}
+
+enum tally_err register_inspect(struct workflow_run *run, struct adapter *ret_adapter,
+                                struct kind_view *ret_view)
+{
+    enum kind kind = KIND_UNKNOWN;
+    enum tally_err err = inspect_files(run, ret_adapter, ret_view);
+
+    if (err == TALLY_OK) err = choose_kind(run, ret_view, &kind);
+    if (err != TALLY_OK) return err;
+    struct adapter own = *ret_adapter;
+
+    if (!config_applies(ret_view, kind)) own.config = adapter_nothing();
+    adapter_warn(run->context, &own);
+    adapter_warn_calls(run->context, ret_view->config, ret_view->calls, ret_view->calls_count);
+    return set_facts(run, &own, kind);
+}
+
+static enum tally_err set_payload(struct workflow_run *run, const char *base,
+                                  const struct adapter *adapter, enum kind kind)
+{
+    const char *maker = register_names(run->context).run;
+    enum tally_err err = set_facts(run, adapter, kind);
+
+    if (err == TALLY_OK) err = workflow_set(run, "base_model", json_string(base));
+    if (err == TALLY_OK && maker != NULL) err = workflow_set(run, "run", json_string(maker));
+    return err == TALLY_OK ? mark_uninspected(run) : err;
 }
 
 /* `source` is the registration of a further source version, or NULL. */
@@ -790,8 +874,10 @@ enum tally_err register_make(struct workflow_run *run)
         err = run->context->remote != NULL ? inspect_described(run, &adapter, &view)
                                            : inspect_directory(run, &adapter, &view);
     if (err == TALLY_OK) err = choose_kind(run, &view, &kind);
-    /* Some models come with adapters in folders: their configuration is not the model's. */
-    if (view.whole != NULL && kind != KIND_ADAPTER) adapter.config = adapter_nothing();
+    if (!config_applies(&view, kind)) {
+        adapter.config = adapter_nothing();
+        (void)json_object_del(run->payload, "config"); /* of an inspection */
+    }
     if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) advise_on_sources(run, kind);

@@ -4,6 +4,7 @@
 #define REGISTER_REGISTER_H
 
 #include "artifact/adapter.h"
+#include "artifact/kind.h"
 #include "client/workflow/workflow.h"
 
 /* The implementations of workflow_begin() and workflow_make() for workflow_register. */
@@ -13,6 +14,15 @@ TALLY_NODISCARD enum tally_err register_make(struct workflow_run *run);
  * give. The run needs only a context, an arena and that manifest. Errors, reported:
  * TALLY_E_INVALID, and those of adapter_read(). */
 TALLY_NODISCARD enum tally_err register_check_version(struct workflow_run *run);
+/* The same, but it also prints the warnings about the files, sets `kind`, `config` and `pickle`
+ * in run->payload, and returns what it has read, which lives in run->arena. */
+TALLY_NODISCARD enum tally_err register_inspect(struct workflow_run *run,
+                                                struct adapter *ret_adapter,
+                                                struct kind_view *ret_view);
+/* Finds the pickles among the prompts that run->manifest lists, and warns about each. The
+ * result lives in run->arena. Errors, reported: those of adapter_read_files(). */
+TALLY_NODISCARD enum tally_err register_find_pickles(struct workflow_run *run,
+                                                     struct adapter *ret_files);
 
 #define REGISTER_HOSTED_ARGUMENT "PROVIDER:ID"
 

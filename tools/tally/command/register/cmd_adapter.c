@@ -7,36 +7,38 @@
 #include "artifact/kind.h"
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
+#include "base/count.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "client/workflow/register/adapter_text.h"
+#include "client/workflow/register/contents.h"
+#include "client/workflow/register/description.h"
 #include "client/workflow/register/folder.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "formats/event/metric.h"
 
-/* The member `weights` is that of an artifact in the HTTP API. */
+/* The members `weights` and `pickle` are those of an artifact in the HTTP API. */
 static enum tally_err print_json(struct cli *cli, const struct tally_manifest *manifest,
                                  const struct weight_digests *weights)
 {
-    json_t *primary = json_array(), *secondary = json_array();
-    json_t *files = cli_flag(cli, "files") ? json_array() : NULL;
+    struct adapter adapter = {.pickles_count = 0};
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        adapter_read_files(cli->arguments[0], manifest, cli->arena, &adapter, &diag);
 
-    for (uint32_t i = 0; i < weights->count; i++)
-        out_push(i < weights->primary_count ? primary : secondary,
-                 out_json_hash(weights->digests[i].bytes));
-    for (size_t i = 0; files != NULL && i < manifest->files_count; i++)
-        out_push_pack(files, "{s:s, s:o, s:o}", "path", manifest->files[i].path, "size",
-                      out_json_number(manifest->files[i].size), "sha256",
-                      out_json_hash(manifest->files[i].digest.bytes));
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    json_t *files = cli_flag(cli, "files") ? description_files(manifest) : NULL;
+
     return cli_json(
-        cli, "{s:o, s:o, s:o, s:{s:o, s:o}, s:o*, s:o, s:o*}", "manifest_root",
+        cli, "{s:o, s:o, s:o, s:o, s:o*, s:o, s:o*, s:b}", "manifest_root",
         out_json_hash(manifest->root.bytes), "size", out_json_number(manifest->size),
-        "file_count", out_json_number(manifest->files_count), "weights", "primary", primary,
-        "secondary", secondary, "behaviour",
+        "file_count", out_json_number(manifest->files_count), "weights",
+        description_weights(weights), "behaviour",
         hash_is_zero(&weights->behaviour) ? NULL : out_json_hash(weights->behaviour.bytes),
         "ignored",
         out_json_texts((const char *const *)manifest->ignored, manifest->ignored_count),
-        "files", files);
+        "files", files, "pickle", adapter.pickles_count > 0);
 }
 
 static void print_manifest(struct cli *cli, const struct tally_manifest *manifest)
@@ -77,7 +79,7 @@ static enum tally_err count_leftovers(const char *directory, struct tally_manife
     return weights_read(directory, manifest, NULL, NULL, weights, diag);
 }
 
-static enum tally_err run(struct cli *cli)
+static enum tally_err print_root(struct cli *cli)
 {
     struct tally_manifest manifest = {0};
     struct weight_digests weights = {0};
@@ -103,17 +105,53 @@ static enum tally_err run(struct cli *cli)
     return err;
 }
 
+static enum tally_err print_description(struct cli *cli)
+{
+    json_t *description = NULL;
+
+    if (cli_flag(cli, "with-leftovers"))
+        return cli_usage(cli, "a registration ignores leftovers; omit --with-leftovers");
+    const enum tally_err err = description_make(&cli->context, cli->arena, &description);
+
+    return err == TALLY_OK ? out_json(cli->output, description) : err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    static const char *const dependent[] = {
+        "kind", "merges", "quantises", "any-files", "withhold", CONTENTS_EXEMPT, "level"};
+
+    if (cli_flag(cli, "describe")) return print_description(cli);
+    for (size_t i = 0; i < COUNT(dependent); i++)
+        if (cli_flag(cli, dependent[i]))
+            return cli_usage(cli, "--%s needs --describe", dependent[i]);
+    return print_root(cli);
+}
+
 static const struct cli_option options[] = {
     OPTION_FLAG("files", "list each file with its size and SHA-256"),
     OPTION_FLAG(
         "with-leftovers",
         "include the files that are normally ignored; this gives the manifest root that "
         "Tally's first release recorded"),
+    OPTION_TEXT("describe", "version|base|prompts",
+                "print, as JSON, all that such a registration records about DIR"),
+    OPTION_TEXT("kind", "KIND", "adapter, full, merge, quantised or distilled"),
+    OPTION_TEXT("merges", "MODEL/VERSION[,...]", "the versions merged into this one"),
+    OPTION_TEXT("quantises", "MODEL/VERSION", "the source of this quantised version"),
+    OPTION_FLAG("any-files", "describe DIR even if it is not a complete model"),
+    OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
+    OPTION_TEXT(CONTENTS_EXEMPT, CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_EXEMPT_TEXT),
+    OPTION_NUMBER("level", "N", 1, LEVEL_NEWEST,
+                  "the ledger's feature level, for the member 'event' (default: the newest)"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains a special file, a symbolic link to a special file or a "
-                      "directory, or two paths that are too similar"},
+                      "directory, or two paths that are too similar; or, with --describe, the "
+                      "model is incomplete or contradicts an option"},
+    {TALLY_E_MALFORMED, "with --describe, a configuration or a weights file is damaged"},
+    {TALLY_E_TOO_LARGE, "with --describe, adapter_config.json is too large"},
     {TALLY_E_NOT_FOUND, "DIR does not exist or contains no files"},
     {TALLY_E_IO, "a file cannot be read"},
     {TALLY_E_MISMATCH, "a file changed while it was being read"},
@@ -129,9 +167,13 @@ const struct cli_command command_adapter_root = {
         "Files that other programs leave in the directory, such as "
         "'.cache/huggingface' or '.DS_Store', are excluded and listed as ignored.\n\n"
         "The command also prints the weight digests that the registration of a version or a "
-        "base should list. With --json, the member 'weights' has the form that the HTTP API "
-        "takes.",
-    .examples = "tally adapter root --files ./credit-scorer-lora",
+        "base should list. With --json, the members 'weights' and 'pickle' have the form that "
+        "the HTTP API takes.\n\n"
+        "To register DIR over HTTP, use --describe, and send the member 'artifact'. The "
+        "command then reads and checks DIR as 'tally register' does, and accepts its options "
+        "about the files. The output contains the text of small files.",
+    .examples = "tally adapter root --files ./credit-scorer-lora\n"
+                "tally adapter root --describe=version ./credit-scorer-lora",
     CLI_EXITS(exits),
     .run = run,
 };

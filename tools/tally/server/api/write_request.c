@@ -11,6 +11,7 @@
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/out_values.h"
+#include "client/workflow/register/contents.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
@@ -32,6 +33,19 @@ static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, s
                     size <= capacity && bytes_unhex(text, strlen(text), to, size) ? size : 0);
 }
 
+/* The schema has checked that the text is base64. NULL gives no bytes. The result has no data
+ * if memory runs out. A NUL follows the data. */
+static struct bytes from_base64(struct call *call, const char *text)
+{
+    if (text == NULL) return bytes_of("", 0);
+    const size_t length = strlen(text), size = base64_decoded_size(text, length);
+    uint8_t *data = arena_zalloc(call->arena, size + 1, 1);
+
+    if (data == NULL) return (struct bytes){0};
+    (void)base64_decode(text, length, data);
+    return bytes_of(data, size);
+}
+
 /* ---- schemas --------------------------------------------------------------------------- */
 
 SCHEMA(file_schema, "ArtifactFile", "One file of an artifact.",
@@ -45,6 +59,32 @@ SCHEMA(weights_schema, "WeightDigests",
        HASH("secondary", "The digests of other weights in the folder.", MAYBE, .list = true,
             .max = WEIGHTS_DIGESTS_MAX - 1));
 
+static const char *const content_kinds[] = {MODEL_CARD_KIND, MODEL_CARD_FILES, CONTENTS_TEXTS,
+                                            CONTENTS_TENSORS, NULL};
+static const char *const described_words[] = {"version", "base", "prompts", NULL};
+
+SCHEMA(content_schema, "ArtifactDocument",
+       "A document that shows approvers a folder's contents.",
+       TEXT("kind", "The kind of the commitment.", .words = content_kinds),
+       BASE64("content", "The content of the document."));
+
+SCHEMA(inspection_schema, "ArtifactInspection",
+       "What `tally adapter root --describe` has read from the files. Send it unchanged.",
+       TEXT("describes", "What the folder is registered as.", .words = described_words),
+       TEXT("adapter_file", "A file that indicates an adapter.", MAYBE),
+       TEXT("model_file", "A file that indicates a whole model.", MAYBE),
+       TEXT("merge_file", "A file that indicates a merge.", MAYBE),
+       TEXT("quantisation_file", "A file that indicates quantised weights.", MAYBE),
+       TEXT("config_file", "The adapter's configuration file.", MAYBE),
+       TEXT("config",
+            "The event's `config` as JSON text, so that no client rounds its numbers.", MAYBE),
+       HASH("indexed_weights",
+            "Further weight digests, which are recorded from feature level 6.", MAYBE,
+            .list = true, .max = WEIGHTS_DIGESTS_MAX - 1),
+       TEXT("withhold", "The patterns of the files whose text the documents omit.", MAYBE),
+       LIST("documents", &content_schema, "At most one document of each kind.", MAYBE,
+            .max = COUNT(content_kinds) - 1));
+
 SCHEMA(artifact_schema, "Artifact",
        "The folder that a command registers. It needs `files` or `manifest_root`.",
        LIST("files", &file_schema, "The files, in any order.", MAYBE, .min = 1),
@@ -57,7 +97,11 @@ SCHEMA(artifact_schema, "Artifact",
             "The behaviour digest of a version or a base, as `tally adapter root --json` "
             "prints it. It needs `weights`.",
             MAYBE),
-       FLAG("pickle", "A file of the version can run code when it is loaded.", MAYBE));
+       FLAG("pickle", "A file of the version can run code when it is loaded.", MAYBE),
+       PART("inspection", &inspection_schema,
+            "The other facts that `tally register` records. It needs `files`, `weights` and "
+            "`pickle`.",
+            MAYBE));
 
 #define EVENT_ID(...)                                                                          \
     TEXT("event_id", "A UUID of version 7, with or without hyphens.",                          \
@@ -270,6 +314,78 @@ static enum tally_err take_digests(struct call *call, const json_t *list,
     return TALLY_OK;
 }
 
+static enum tally_err take_documents(struct call *call, const json_t *list,
+                                     struct remote_inspection *inspection)
+{
+    struct remote_document *documents =
+        arena_zalloc(call->arena, json_array_size(list), sizeof *documents);
+
+    if (documents == NULL) return TALLY_E_NO_MEMORY;
+    inspection->documents = documents;
+    JSON_EACH (list, item) {
+        const struct remote_document document = {
+            out_text_in(item, "kind"), from_base64(call, out_text_in(item, "content"))};
+
+        if (document.content.data == NULL) return TALLY_E_NO_MEMORY;
+        if (out_find(list, "kind", document.kind) != item)
+            return call_fail(call, TALLY_E_INVALID,
+                             "'documents' has the kind %s twice; send each kind once",
+                             document.kind);
+        documents[inspection->documents_count++] = document;
+    }
+    return TALLY_OK;
+}
+
+static int hash_text(const char *text, size_t size, void *state)
+{
+    hash_update(state, text, size);
+    return 0;
+}
+
+/* `parent` is the artifact's object, whose other members are already in `artifact`. */
+static enum tally_err take_inspection(struct call *call, const json_t *parent,
+                                      struct remote_artifact *artifact)
+{
+    const json_t *object = json_object_get(parent, "inspection");
+    const uint32_t listed = artifact->weights.count;
+    struct hash_state state;
+
+    if (object == NULL) return TALLY_OK;
+    if (artifact->manifest.files_count == 0 || listed == 0 ||
+        json_object_get(parent, "pickle") == NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'inspection' needs 'files', 'weights' and 'pickle'; send the whole "
+                         "artifact that 'tally adapter root --describe' prints");
+    if (json_string_length(json_object_get(object, "config")) > LIMIT_EVENT_SIZE)
+        return call_fail(call, TALLY_E_TOO_LARGE, "'config' is larger than an event");
+    struct remote_inspection *inspection = arena_alloc(call->arena, sizeof *inspection);
+
+    if (inspection == NULL) return TALLY_E_NO_MEMORY;
+    *inspection =
+        (struct remote_inspection){.describes = out_text_in(object, "describes"),
+                                   .adapter = out_text_or_null(object, "adapter_file"),
+                                   .whole = out_text_or_null(object, "model_file"),
+                                   .merged = out_text_or_null(object, "merge_file"),
+                                   .quantised = out_text_or_null(object, "quantisation_file"),
+                                   .config_file = out_text_or_null(object, "config_file"),
+                                   .config = out_text_or_null(object, "config"),
+                                   .withhold = out_text_or_null(object, "withhold")};
+    artifact->inspection = inspection;
+    hash_begin(&state);
+    const int failed =
+        json_dump_callback(object, hash_text, &state, JSON_COMPACT | JSON_SORT_KEYS);
+
+    hash_finish(&state, &inspection->fingerprint);
+    if (failed != 0) return TALLY_E_NO_MEMORY;
+    const enum tally_err err =
+        take_digests(call, json_object_get(object, "indexed_weights"), &artifact->weights);
+
+    if (err != TALLY_OK) return err;
+    artifact->weights.indexed_count = artifact->weights.count - listed;
+    artifact->weights.count = listed;
+    return take_documents(call, json_object_get(object, "documents"), inspection);
+}
+
 static enum tally_err take_artifact(struct call *call, const json_t *object,
                                     struct write_request *request)
 {
@@ -296,12 +412,13 @@ static enum tally_err take_artifact(struct call *call, const json_t *object,
                          "'behaviour' must not be zero, and needs 'weights'; "
                          "'tally adapter root --json' prints both");
     artifact->pickle = out_true_in(object, "pickle");
+    artifact->is_draft = json_object_get(call->body, "signers") != NULL;
     request->artifact = artifact;
     err = take_digests(call, json_object_get(weights, "primary"), &artifact->weights);
     artifact->weights.primary_count = artifact->weights.count;
-    return err == TALLY_OK
-               ? take_digests(call, json_object_get(weights, "secondary"), &artifact->weights)
-               : err;
+    if (err == TALLY_OK)
+        err = take_digests(call, json_object_get(weights, "secondary"), &artifact->weights);
+    return err == TALLY_OK ? take_inspection(call, object, artifact) : err;
 }
 
 /* ---- signers --------------------------------------------------------------------------- */
@@ -404,6 +521,8 @@ void write_request_fingerprint(const struct write_request *request,
         add_part(&state, weights->digests, weights->count * sizeof weights->digests[0]);
         if (!hash_is_zero(&weights->behaviour))
             add_part(&state, weights->behaviour.bytes, TALLY_HASH_BYTES);
+        if (artifact->inspection != NULL)
+            add_part(&state, artifact->inspection->fingerprint.bytes, TALLY_HASH_BYTES);
     }
     for (size_t i = 0; i < request->options_count; i++) {
         add_part(&state, request->options[i].name, strlen(request->options[i].name));
@@ -413,19 +532,6 @@ void write_request_fingerprint(const struct write_request *request,
 }
 
 /* ---- batches --------------------------------------------------------------------------- */
-
-/* The schema has checked that the text is base64. NULL gives no bytes. The result has no data
- * if memory runs out. A NUL follows the data. */
-static struct bytes from_base64(struct call *call, const char *text)
-{
-    if (text == NULL) return bytes_of("", 0);
-    const size_t length = strlen(text), size = base64_decoded_size(text, length);
-    uint8_t *data = arena_zalloc(call->arena, size + 1, 1);
-
-    if (data == NULL) return (struct bytes){0};
-    (void)base64_decode(text, length, data);
-    return bytes_of(data, size);
-}
 
 enum tally_err write_request_event(struct call *call, struct event *ret_event)
 {

@@ -1,0 +1,200 @@
+/* Writes the facts about a folder in two forms: `artifact`, from which a server builds the
+ * event, and `event`, for a client that builds it itself. Only the second depends on the feature
+ * level, which a server looks up. */
+#include "client/workflow/register/description.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "artifact/kind.h"
+#include "base/text/base64.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/workflow/register/adapter_text.h"
+#include "client/workflow/register/contents.h"
+#include "client/workflow/register/folder.h"
+#include "client/workflow/register/register.h"
+#include "crypto/hash.h"
+#include "formats/event/json/event_json.h"
+#include "formats/event/level.h"
+
+struct description {
+    struct workflow_run run;
+    bool is_version, is_base; /* neither: the folder holds prompts */
+    struct weight_digests weights;
+    struct adapter adapter;
+    struct kind_view view;
+    json_t *documents;
+};
+
+/* ---- JSON values; each function returns NULL without memory ------------------------------ */
+
+static json_t *base64_json(struct bytes data)
+{
+    char *text = malloc(BASE64_TEXT_SIZE(data.size) + 1);
+
+    if (text == NULL) return NULL;
+    base64_encode(data.data, data.size, text);
+    json_t *json = json_stringn(text, BASE64_TEXT_SIZE(data.size));
+
+    free(text);
+    return json;
+}
+
+/* Takes both values, and returns the longer list. */
+static json_t *with_item(json_t *list, json_t *item)
+{
+    if (json_array_append_new(list, item) == 0) return list;
+    json_decref(list);
+    return NULL;
+}
+
+static json_t *hashes_json(const struct tally_hash *hashes, uint32_t count)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++)
+        list = with_item(list, out_json_hex(hashes[i].bytes, TALLY_HASH_BYTES));
+    return list;
+}
+
+json_t *description_files(const struct tally_manifest *manifest)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        list = with_item(list, json_pack("{s:s, s:o, s:s}", "path", file->path, "size",
+                                         out_json_number(file->size), "sha256",
+                                         OUT_HEX(file->digest.bytes)));
+    }
+    return list;
+}
+
+json_t *description_weights(const struct weight_digests *weights)
+{
+    const uint32_t primary = weights->primary_count;
+
+    return json_pack("{s:o, s:o}", "primary", hashes_json(weights->digests, primary),
+                     "secondary",
+                     hashes_json(weights->digests + primary, weights->count - primary));
+}
+
+/* `listed` is the number of digests in the member `weights`. */
+static json_t *inspection_json(const struct description *description, uint32_t listed)
+{
+    const struct command_context *context = description->run.context;
+    const struct adapter_view *config = &description->adapter.config;
+    const struct kind_view *view = &description->view;
+    const struct weight_digests all = weights_follow(&description->weights);
+    json_t *fields = config->found ? adapter_json_config(config, LIMIT_REPEATED) : NULL;
+    char *text = json_dumps(fields, JSON_COMPACT);
+
+    json_decref(fields);
+    if (config->found && text == NULL) return NULL;
+    json_t *json = json_pack(
+        "{s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*, s:o, s:s*, s:O}", "describes",
+        context_text(context, "describe"), "adapter_file", view->adapter, "model_file",
+        view->whole, "merge_file", view->merged, "quantisation_file", view->quantised,
+        "config_file", config->found ? config->file : NULL, "config", text, "indexed_weights",
+        hashes_json(all.digests + listed, all.count - listed), "withhold",
+        context_text(context, "withhold"), "documents", description->documents);
+
+    free(text);
+    return json;
+}
+
+static json_t *artifact_json(const struct description *description)
+{
+    const struct tally_manifest *manifest = &description->run.manifest;
+    struct weight_digests weights = description->weights;
+
+    folder_weights_at(LEVEL_ELIGIBILITY, &weights);
+    return json_pack("{s:s, s:o, s:o, s:s*, s:b, s:o}", "manifest_root",
+                     OUT_HEX(manifest->root.bytes), "files", description_files(manifest),
+                     "weights", description_weights(&weights), "behaviour",
+                     hash_is_zero(&weights.behaviour) ? NULL : OUT_HEX(weights.behaviour.bytes),
+                     "pickle", description->adapter.pickles_count > 0, "inspection",
+                     inspection_json(description, weights.count));
+}
+
+/* ---- the description --------------------------------------------------------------------- */
+
+static enum tally_err add_document(void *context, const char *kind, struct bytes content)
+{
+    const struct description *description = context;
+
+    return workflow_append(
+        description->run.context, description->documents,
+        json_pack("{s:s, s:o}", "kind", kind, "content", base64_json(content)));
+}
+
+static enum tally_err inspect(struct description *description)
+{
+    struct workflow_run *run = &description->run;
+    struct tensors *tensors = NULL;
+
+    if (tensors_open(true, &tensors) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = folder_inspect(run, tensors, &description->weights);
+
+    if (err == TALLY_OK) err = contents_describe(run, tensors, add_document, description);
+    tensors_close(tensors);
+    if (err != TALLY_OK || description->is_base) return err;
+    return description->is_version
+               ? register_inspect(run, &description->adapter, &description->view)
+               : register_find_pickles(run, &description->adapter);
+}
+
+static enum tally_err put_event(struct description *description, json_t *result)
+{
+    struct workflow_run *run = &description->run;
+    struct weight_digests weights = description->weights;
+    struct bytes encoded = {0};
+
+    folder_weights_at((uint32_t)context_number(run->context, "level", LEVEL_NEWEST), &weights);
+    folder_warn_of_omitted(run->context, &weights);
+    json_t *event = json_pack(
+        "{s:o, s:O*}", "artifacts",
+        workflow_artifacts(run, description->is_base ? "weights" : "adapter", &weights),
+        "version_registered", description->is_base ? NULL : run->payload);
+    const enum tally_err err = event == NULL
+                                   ? TALLY_E_NO_MEMORY
+                                   : event_json_decode(event, run->arena, &encoded, &run->diag);
+
+    json_decref(event);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    return workflow_put(run, result, "event", base64_json(encoded));
+}
+
+enum tally_err description_make(const struct command_context *context, struct arena *arena,
+                                json_t **ret_description)
+{
+    const char *what = context_text(context, "describe");
+    const bool is_version = text_same(what, "version"), is_base = text_same(what, "base");
+
+    if (!is_version && !is_base && !text_same(what, "prompts"))
+        return context_failf(context, TALLY_E_INVALID,
+                             "--describe: the value must be version, base or prompts");
+    const struct workflow row = {.type = is_base ? EVENT_BASE_MODEL_REGISTERED
+                                                 : EVENT_VERSION_REGISTERED};
+    struct description description = {
+        .run = {.context = context, .row = &row, .arena = arena, .payload = json_object()},
+        .is_version = is_version,
+        .is_base = is_base,
+        .documents = json_array()};
+    json_t *result = json_object();
+    enum tally_err err = inspect(&description);
+
+    if (err == TALLY_OK)
+        err = workflow_put(&description.run, result, "artifact", artifact_json(&description));
+    /* The artifact of prompts depends on the model that they are for. */
+    if (err == TALLY_OK && (is_version || is_base)) err = put_event(&description, result);
+    if (err == TALLY_OK) *ret_description = json_incref(result);
+    json_decref(result);
+    json_decref(description.documents);
+    json_decref(description.run.payload);
+    tally_manifest_free(&description.run.manifest);
+    return err;
+}

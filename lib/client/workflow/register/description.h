@@ -1,0 +1,32 @@
+/* description - Describes a folder for a client that registers it over HTTP.
+ *
+ * It runs the code with which `tally register` reads a folder, so it finds the same facts and
+ * refuses the same folders. It needs no ledger and no document store, and is part of the
+ * WebAssembly module. docs/reference/http-api.md, "Artifacts", defines the result. One
+ * thread. */
+#ifndef REGISTER_DESCRIPTION_H
+#define REGISTER_DESCRIPTION_H
+
+#include "artifact/weights.h"
+#include "base/arena.h"
+#include "client/command_context.h"
+
+struct json_t;
+
+/* The kind of the alias with which a sidecar records that it had no inspection of the files. */
+#define DESCRIPTION_UNINSPECTED "uninspected"
+
+/* Describe context->directory. The option "describe" is version, base or prompts. "level" is
+ * the ledger's feature level, by default the newest. "kind", "merges", "quantises",
+ * "any-files", "withhold" and "store-anyway" are those of `tally register`. The caller releases
+ * the result. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
+ * workflow_folder() and register_check_version(). */
+TALLY_NODISCARD enum tally_err description_make(const struct command_context *context,
+                                                struct arena *arena,
+                                                struct json_t **ret_description);
+
+/* These return the members `files` and `weights` of an artifact; NULL without memory. */
+struct json_t *description_files(const struct tally_manifest *manifest);
+struct json_t *description_weights(const struct weight_digests *weights);
+
+#endif
