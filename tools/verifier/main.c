@@ -14,6 +14,7 @@
 #include "output/out.h"
 #include "program/allocated.h"
 #include "receipts.h"
+#include "registration.h"
 
 /* It changes only if a host that follows the specification would stop working. */
 enum { INTERFACE_VERSION = 1 };
@@ -104,6 +105,8 @@ int main(int argc, char **argv)
     if (argc >= 4 && strcmp(argv[1], "receipts") == 0)
         return (int)receipts_verify(&cli, argv[2], argv + 3);
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
+    if (argc >= 3 && strcmp(argv[1], "registration") == 0)
+        return (int)registration_describe(&cli, argv + 2);
     if (argc == 4 && strcmp(argv[1], "files") == 0)
         return (int)list_files(&cli, argv[3], strcmp(argv[2], "whole") == 0);
     return argc >= 2 && strcmp(argv[1], "verify") == 0 ? (int)verify(&cli, argv + 2)

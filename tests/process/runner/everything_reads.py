@@ -101,6 +101,8 @@ COMMANDS = [
     Read("witness status", "witness", "audit.example/witness"),
     Read("adapter show", "adapter", "LORA"),
     Read("adapter root", "--files whole", "model.safetensors"),
+    Read("adapter root", "--describe=version --level=6 --kind=merge --merges=a/1 --quantises=a/2 whole", "tensors"),
+    Read("adapter root", "--describe=base --any-files --withhold=* --store-anyway=* whole", "file_list"),
     Read("key show", "keys/bob.pub", "bob"),
     Read("reader list", "", "gate"),
     Read("policy check", "policy.yaml", "pipeline"),
