@@ -19,7 +19,7 @@
 /* It changes only if a host that follows the specification would stop working. */
 enum { INTERFACE_VERSION = 1 };
 
-extern const struct cli_command command_verify;
+extern const struct cli_command command_verify, command_host_check;
 
 static enum tally_err describe_trust(struct cli *cli, const char *path)
 {
@@ -81,15 +81,17 @@ static bool take_word(struct cli *cli, char *word)
     return true;
 }
 
-static enum tally_err verify(struct cli *cli, char **words)
+static enum tally_err run(struct cli *cli, const struct cli_command *command, char **words)
 {
-    for (size_t i = 0; i < command_verify.options_count; i++)
-        cli->options[i].name = command_verify.options[i].name;
+    cli->command = command;
+    cli->output->command = command->name;
+    for (size_t i = 0; i < command->options_count; i++)
+        cli->options[i].name = command->options[i].name;
     for (; *words != NULL; words++)
         if (!take_word(cli, *words)) return cli_usage(cli, "'%s' is not expected", *words);
     if (!cli_flag(cli, "trust")) return cli_usage(cli, "--trust=FILE is missing");
     cli_begin(cli);
-    return command_verify.run(cli);
+    return command->run(cli);
 }
 
 int main(int argc, char **argv)
@@ -109,6 +111,9 @@ int main(int argc, char **argv)
         return (int)registration_describe(&cli, argv + 2);
     if (argc == 4 && strcmp(argv[1], "files") == 0)
         return (int)list_files(&cli, argv[3], strcmp(argv[2], "whole") == 0);
-    return argc >= 2 && strcmp(argv[1], "verify") == 0 ? (int)verify(&cli, argv + 2)
-                                                       : CLI_USAGE;
+    if (argc >= 2 && strcmp(argv[1], "check") == 0)
+        return (int)run(&cli, &command_host_check, argv + 2);
+    if (argc >= 2 && strcmp(argv[1], "verify") == 0)
+        return (int)run(&cli, &command_verify, argv + 2);
+    return CLI_USAGE;
 }

@@ -83,19 +83,6 @@ static uint32_t left_ms(const struct asking *asking, uint32_t limit_ms)
 
 /* No gate accepts such a yes, but some accept one that only cannot be verified. */
 
-/* Returns true if the file has saved a newer checkpoint than that of a proof.
- *
- * A recovery may have dropped the checkpoint that the file has saved. */
-static bool predates_trust_file(const struct trust_chain *chain,
-                                const struct gate_result *proven)
-{
-    const struct tally_receipt *receipt = proven->status->receipt;
-    const struct trust *trust = trust_chain_now(chain);
-
-    return trust->has_checkpoint && receipt->size < trust->checkpoint_size &&
-           receipt_recovered_ms(receipt) == trust_chain_recovered_ms(chain);
-}
-
 /* Checks that a node which sent no proof belongs to the file's ledger. Errors:
  * TALLY_E_WRONG_LEDGER, TALLY_E_SIGNATURE, TALLY_E_MALFORMED, and those of the client. */
 static enum tally_err check_node_ledger(struct cluster cluster, const struct trust *trust,
@@ -135,7 +122,7 @@ static enum tally_err find_contradiction(const struct asking *asking, struct rou
     if (trust->expires_s != 0 && clock_wall_ms() / 1000 >= trust->expires_s)
         return fail(diag, TALLY_E_STALE,
                     "the trust file has expired; ask the ledger's operator for a new copy");
-    if (round->result != NULL && predates_trust_file(asking->chain, round->result))
+    if (round->result != NULL && gate_predates_trust_file(asking->chain, round->result))
         return fail(diag, TALLY_E_STALE,
                     "the status proof is older than the checkpoint in the "
                     "trust file; the node is withholding newer records");
@@ -440,7 +427,7 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
         return witnessed_not_yet(asking->trust, "the newest cosigned checkpoint says no",
                                  &round->why);
     }
-    if (predates_trust_file(asking->chain, witnessed))
+    if (gate_predates_trust_file(asking->chain, witnessed))
         return witnessed_not_yet(
             asking->trust, "the newest cosigned checkpoint is older than the trust file's",
             &round->why);

@@ -7,6 +7,7 @@
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "formats/event/level.h"
+#include "formats/receipt/receipt.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status_members.h"
 
@@ -212,6 +213,16 @@ enum tally_err gate_result_of_proof(const struct tally_question *question,
             "the status proof does not show that this artifact is that of the version");
     *ret_result = to;
     return TALLY_OK;
+}
+
+/* A recovery may have dropped the checkpoint that the file has saved. */
+bool gate_predates_trust_file(const struct trust_chain *chain, const struct gate_result *proven)
+{
+    const struct tally_receipt *receipt = proven->status->receipt;
+    const struct trust *trust = trust_chain_now(chain);
+
+    return trust->has_checkpoint && receipt->size < trust->checkpoint_size &&
+           receipt_recovered_ms(receipt) == trust_chain_recovered_ms(chain);
 }
 
 static bool has_warning(const struct tally_answer *answer, const struct tally_warning *warning)

@@ -77,6 +77,10 @@ TALLY_NODISCARD enum tally_err gate_result_of_proof(const struct tally_question 
                                                     struct gate_result **ret_result,
                                                     struct tally_diag *diag);
 
+/* Returns true if the file has saved a newer checkpoint than that of a proof. */
+bool gate_predates_trust_file(const struct trust_chain *chain,
+                              const struct gate_result *proven);
+
 /* Marks a result as unverified. */
 void gate_result_doubt(struct gate_result *result, enum tally_err defect, const char *why);
 /* If the question is strict, applies mismatch_refuse() to the answer and its proven status. */
