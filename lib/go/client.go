@@ -26,6 +26,7 @@ type Client struct {
 	token string
 	http  http.Client
 	now   func() time.Time
+	seen  newestPosition // of the checks so far
 }
 
 // An Option configures a [Client].

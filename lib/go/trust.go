@@ -1,11 +1,98 @@
 package tally
 
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"regexp"
+	"strings"
+
+	"tally.example/tally/lib/go/internal/verifier"
+)
+
+// These are the paths at which the WebAssembly module sees files that are in memory.
+const (
+	trustPath = verifier.Memory + "trust"
+	proofPath = verifier.Memory + "proof"
+)
+
 // A Trust is a ledger's trust file, which names the keys that a proof needs.
-// It is immutable, and safe for concurrent use.
+// It is immutable, and safe for concurrent use. Its methods use no network.
 type Trust struct {
-	text     []byte
-	ledgerID Hash
+	text        []byte
+	ledgerID    Hash
+	fingerprint string
+}
+
+// LoadTrust reads a trust file. Get that file from the ledger's operator, and never from
+// the server whose responses it is to verify.
+func LoadTrust(ctx context.Context, path string) (*Trust, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, pathError("the trust file", err)
+	}
+	return ParseTrust(ctx, text)
+}
+
+// ParseTrust parses the contents of a trust file.
+func ParseTrust(ctx context.Context, text []byte) (*Trust, error) {
+	t := &Trust{text: bytes.Clone(text)}
+	var out struct {
+		LedgerID    Hash   `json:"ledger_id"`
+		Fingerprint string `json:"fingerprint"`
+	}
+	if err := t.run(ctx, verifier.Call{Args: []string{"trust", trustPath}}, &out); err != nil {
+		return nil, err
+	}
+	t.ledgerID, t.fingerprint = out.LedgerID, out.Fingerprint
+	return t, nil
 }
 
 // LedgerID returns the id of the ledger.
 func (t *Trust) LedgerID() Hash { return t.ledgerID }
+
+// Fingerprint returns the short hash with which people compare copies of a trust file.
+func (t *Trust) Fingerprint() string { return t.fingerprint }
+
+// run is runVerifier with the trust file at trustPath.
+func (t *Trust) run(ctx context.Context, call verifier.Call, out any) error {
+	files := map[string][]byte{"trust": t.text}
+	maps.Copy(files, call.Files)
+	call.Files = files
+	return runVerifier(ctx, call, out)
+}
+
+var messagePrefix = regexp.MustCompile(`(?m)^tally[a-z ]*: `)
+
+// runVerifier runs a command of the module, and returns nil only for exit status 0.
+// It decodes any output into out, even after another status.
+func runVerifier(ctx context.Context, call verifier.Call, out any) error {
+	result, err := verifier.Run(ctx, call)
+	switch {
+	case errors.As(err, new(*Error)): // from call.Ask
+		return err
+	case errors.Is(err, context.DeadlineExceeded):
+		return errorf(ErrTimeout, "the verifier did not finish in time: %w", err)
+	case err != nil:
+		return errorf(ErrIO, "the verifier did not finish: %w", err)
+	}
+	err = json.Unmarshal(result.Stdout, out)
+	if result.Status != 0 {
+		message := messagePrefix.ReplaceAllString(strings.TrimSpace(result.Stderr), "")
+		return errorf(Code(result.Status), "%s", strings.ReplaceAll(message, "\n", "; "))
+	}
+	if err != nil {
+		return errorf(ErrMalformed, "cannot decode the verifier's output: %v", err)
+	}
+	return nil
+}
+
+func pathError(object string, err error) error {
+	if errors.Is(err, os.ErrNotExist) {
+		return errorf(ErrNotFound, "cannot find %s: %w", object, err)
+	}
+	return errorf(ErrIO, "cannot read %s: %w", object, err)
+}

@@ -1,0 +1,72 @@
+package tally
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+)
+
+// Check asks whether an artifact may run now, as "tally check" does.
+//
+// The error is nil only for a verified yes. For a no, the error matches [ErrMayNotRun] and
+// a [Code] such as [ErrRevoked], and the answer gives the reason. After any other error
+// the answer is the zero value, and the artifact must not run either.
+//
+// A yes comes from a status proof of q that satisfies the trust file. The proof is at most
+// 10 minutes old, and is no older than the trust file's checkpoint or the proof of any
+// verified answer that c had returned before the call. Within these bounds, a dishonest
+// server can hide a revocation by repeating an earlier proof.
+func (c *Client) Check(ctx context.Context, q Question) (Answer, error) {
+	seen := c.seen.load()
+	call, err := q.call("check", "--quiet",
+		fmt.Sprintf("--seen-size=%d", seen.Size),
+		fmt.Sprintf("--seen-recovered-ms=%d", seen.RecoveredMS))
+	if err != nil {
+		return Answer{}, err
+	}
+	call.Now, call.Ask = c.now, c.postCheck
+	var out answerOutput
+	err = c.trust.run(ctx, call, &out)
+	c.seen.advance(out.Seen)
+	return out.answer([]byte(out.ProofText), err)
+}
+
+// postCheck carries one request of the module to the server.
+func (c *Client) postCheck(ctx context.Context, request []byte) ([]byte, error) {
+	var response json.RawMessage
+	err := c.call(ctx, http.MethodPost, "/v1/check", json.RawMessage(request), &response)
+	if err != nil && !errors.Is(err, ErrMayNotRun) {
+		return nil, err
+	}
+	return response, nil
+}
+
+// A position orders checkpoints. A recovery can shorten the log, so it takes precedence.
+type position struct {
+	RecoveredMS uint64 `json:"recovered_ms"`
+	Size        uint64 `json:"size"`
+}
+
+// newestPosition holds the maximum of the positions that it has been given.
+type newestPosition struct {
+	mu sync.Mutex
+	at position
+}
+
+func (n *newestPosition) load() position {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.at
+}
+
+func (n *newestPosition) advance(to position) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if cmp.Or(cmp.Compare(to.RecoveredMS, n.at.RecoveredMS), cmp.Compare(to.Size, n.at.Size)) > 0 {
+		n.at = to
+	}
+}
