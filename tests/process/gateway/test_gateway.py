@@ -240,7 +240,7 @@ def no_parameter_names_a_file(full):
 
 def large_requests_are_refused(gate):
     check(b"nested" in gate.ask("/v1/check", b'{"a":' + b"[" * 8000, 400).body, "nesting")
-    gate.ask("/v1/check", b" " * 9000, 413)
+    gate.ask("/v1/check", b" " * 25000, 413)
     gate.ask("/v1/check", b"", 413, Content_Length="300000")
     gate.ask("/v1/ledger?" + "a" * 3000, status=414)
     gate.ask("/v1/ledger", status=431, X_Long="a" * 17000)

@@ -14,7 +14,7 @@
 #include "status/answer.h"
 #include "status/remedies.h"
 
-enum { BODY_MAX = 8 * 1024 };
+enum { BODY_MAX = 24 * 1024 }; /* enough for every weight digest */
 
 struct check {
     struct tally_question asked;
@@ -38,6 +38,30 @@ static enum tally_err read_hosted(struct call *call, struct check *check)
     return err;
 }
 
+static enum tally_err read_weights(struct call *call, struct tally_question *asked)
+{
+    const json_t *list = json_object_get(call->body, "weights");
+    const size_t count = json_array_size(list);
+
+    if (count == 0) return TALLY_OK;
+    if (call_text(call, "root") == NULL || call_text(call, "hosted") != NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'weights' requires 'root', and excludes 'hosted'");
+    struct tally_hash *weights = arena_zalloc(call->arena, count, sizeof *weights);
+
+    if (weights == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *hex = json_array_get(list, i);
+
+        if (!bytes_unhex(json_string_value(hex), json_string_length(hex), weights[i].bytes,
+                         TALLY_HASH_BYTES))
+            return call_fail(call, TALLY_E_INVALID, "'weights' must be a list of hashes");
+    }
+    asked->weights = weights;
+    asked->weights_count = count;
+    return TALLY_OK;
+}
+
 static enum tally_err read_question(struct call *call, struct check *check)
 {
     struct tally_check_query *query = &check->asked.check;
@@ -51,6 +75,7 @@ static enum tally_err read_question(struct call *call, struct check *check)
     if (call_hash(call, "root", &check->root)) query->manifest_root = check->root.bytes;
     if (call_hash(call, "base", &check->base)) check->asked.base_root = check->base.bytes;
     err = read_hosted(call, check);
+    if (err == TALLY_OK) err = read_weights(call, &check->asked);
     if (err != TALLY_OK) return err;
     check->asked.strict = call_flag(call, "strict");
     query->proof = call_flag(call, "proof");
@@ -224,6 +249,10 @@ static const struct api_field question_fields[] = {
          MAYBE),
     TEXT("model", "Accept only an approval as a version of this model.", MAYBE),
     HASH("base", "The manifest root of the base model, which must be the approved one.", MAYBE),
+    HASH("weights",
+         "Weight digests of the files of `root`, which count even if the registration omits "
+         "them. An all-zero digest separates them from those of the base.",
+         MAYBE, .list = true, .max = TALLY_QUESTION_WEIGHTS_MAX),
     FLAG("strict", "Answer no if there is any warning.", MAYBE),
     FLAG("proof", "Also return a status proof.", MAYBE),
 };
