@@ -1,4 +1,4 @@
-module tally.example/tally/lib/go
+module tally.example/tally.git/lib/go
 
 go 1.25.0
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"tally.example/tally/lib/go/internal/verifier"
+	"tally.example/tally.git/lib/go/internal/verifier"
 )
 
 // A Receipt describes an event that is proven to be in the log. It does not show that

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"tally.example/tally/lib/go/internal/verifier"
+	"tally.example/tally.git/lib/go/internal/verifier"
 )
 
 // A Question asks whether an artifact may run. It needs exactly one of Environment and

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"tally.example/tally/lib/go/internal/verifier"
+	"tally.example/tally.git/lib/go/internal/verifier"
 )
 
 // These are the paths at which the WebAssembly module sees files that are in memory.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"tally.example/tally/lib/go/internal/tallytest"
+	"tally.example/tally.git/lib/go/internal/tallytest"
 )
 
 type receipt struct {
