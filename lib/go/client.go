@@ -78,6 +78,7 @@ func NewClient(serverURL string, trust *Trust, options ...Option) (*Client, erro
 
 // call sends one request. The body in is nil, raw bytes, or a value to encode as JSON.
 // Unless out is nil, it receives the JSON response, even that of an error.
+// A *[]byte receives the body as it is.
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
 	request, err := c.newRequest(ctx, method, path, in)
 	if err != nil {
@@ -95,7 +96,9 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	if len(body) > maxResponseSize {
 		return errorf(ErrTooLarge, "the response to %s exceeds %d MiB", path, maxResponseSize>>20)
 	}
-	if out != nil {
+	if raw, ok := out.(*[]byte); ok {
+		*raw = body
+	} else if out != nil {
 		err = json.Unmarshal(body, out)
 	}
 	if response.StatusCode/100 != 2 {

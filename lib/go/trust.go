@@ -71,6 +71,11 @@ var messagePrefix = regexp.MustCompile(`(?m)^tally[a-z ]*: `)
 // It decodes any output into out, even after another status.
 func runVerifier(ctx context.Context, call verifier.Call, out any) error {
 	result, err := verifier.Run(ctx, call)
+	return decodeOutput(result, err, out)
+}
+
+// decodeOutput converts what verifier.Run returned, as runVerifier describes.
+func decodeOutput(result verifier.Result, err error, out any) error {
 	switch {
 	case errors.As(err, new(*Error)): // from call.Ask
 		return err

@@ -1,0 +1,79 @@
+package tally
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+// maxAttachedSize is the size in bytes of the documents that fit, in base64, into a request of
+// 2 MiB beside the largest event.
+const maxAttachedSize = 1400 << 10
+
+// A document is content that an event names by a hash, and that is stored outside the log.
+type document struct {
+	kind     string // of its commitment; empty for a report, which is named by its SHA-256
+	content  []byte
+	ofFolder bool // it describes the files of a registration
+}
+
+// isReproducible reports whether "tally documents add" can supply the documents later, from the
+// files that the event identifies.
+func (d *draft) isReproducible() bool {
+	return !slices.ContainsFunc(d.documents, func(doc document) bool { return !doc.ofFolder && doc.kind != "" })
+}
+
+// An attachment is a document in the form of /v1/batches.
+type attachment struct {
+	Salt    Hash   `json:"salt,omitzero"`
+	Content []byte `json:"content"`
+}
+
+// attach adds the commitments of the draft's documents to event, and returns the documents that
+// are sent with it. It uploads those that are too large for that.
+func (w *Writer) attach(ctx context.Context, d *draft, event *tallypb.Event) []attachment {
+	var attached []attachment
+	space := maxAttachedSize
+	for _, doc := range d.documents {
+		salt := d.salt(doc, event)
+		if len(doc.content) <= space {
+			space -= len(doc.content)
+			attached = append(attached, attachment{salt, doc.content})
+		} else if chosen, err := w.client.upload(ctx, doc); err == nil {
+			salt = chosen
+		} else { // the event may be a stop, which must be recorded
+			d.notef("warning: a document of %d bytes was not stored: %v", len(doc.content), err)
+		}
+		if doc.kind != "" {
+			hash := taggedHash("tally/commitment/v1", salt[:], doc.content)
+			event.Commitments = append(event.Commitments, &tallypb.Commitment{Kind: doc.kind, Hash: hash[:]})
+		}
+	}
+	return attached
+}
+
+// salt returns no salt for a report, the derived salt of docs/reference/formats.md for a
+// folder's document, and otherwise a random one.
+func (d *draft) salt(doc document, event *tallypb.Event) (salt Hash) {
+	list := slices.IndexFunc(d.documents, func(doc document) bool { return doc.ofFolder && doc.kind == "file_list" })
+	if doc.ofFolder && list >= 0 {
+		tag := fmt.Sprintf("tally/folder-salt/v1 %s %d %s", event.Subject, event.ClaimedTimeMs, doc.kind)
+		return taggedHash(tag, d.documents[list].content)
+	}
+	if doc.kind != "" {
+		rand.Read(salt[:])
+	}
+	return salt
+}
+
+// upload stores a document, and returns the salt that the server chose for it.
+func (c *Client) upload(ctx context.Context, doc document) (Hash, error) {
+	var stored struct{ Salt Hash }
+	path := fmt.Sprint("/v1/documents?salted=", doc.kind != "")
+	err := retry(ctx, func() error { return c.call(ctx, http.MethodPost, path, doc.content, &stored) })
+	return stored.Salt, err
+}

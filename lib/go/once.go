@@ -1,0 +1,211 @@
+package tally
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+// Once makes sure that the event is recorded. If the same principal has already recorded it,
+// apart from its id, time, keys and salts, the call returns that record. Replicas can make the
+// call at the same time, and need no state to repeat it after a restart.
+//
+// Once applies to evaluations, to the start and completion of a run, and to the registration of a
+// version, base, data set, code or model. If the subject was recorded with other files, inputs or
+// values, or by another principal, or was retracted, the error matches [ErrConflict].
+//
+// An evaluation that counts as a failure is recorded again, because the earlier failure may have
+// been cleared.
+func Once() WriteOption {
+	return func(d *draft) error {
+		d.once = true
+		return nil
+	}
+}
+
+// onceTypes maps the payloads that Once applies to to their event types.
+var onceTypes = map[string]string{
+	"base_model_registered": "base_model.registered",
+	"code_registered":       "code.registered",
+	"dataset_registered":    "dataset.registered",
+	"evaluation_recorded":   "evaluation.recorded",
+	"model_created":         "model.created",
+	"run_completed":         "run.completed",
+	"run_started":           "run.started",
+	"version_registered":    "version.registered",
+}
+
+const (
+	maxRaces     = 16
+	maxSharedIDs = 1 << 24
+)
+
+// sendOnce relies on concurrent attempts deriving the same event id. The ledger records one of
+// them, and refuses the others without a record. Those then find the recorded event.
+func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
+	switch {
+	case onceTypes[payloadName(d.event)] == "":
+		return Result{}, errorf(ErrInvalid, "the option Once does not apply to %s; omit it", payloadName(d.event))
+	case len(d.event.EventId) > 0 || len(d.event.Commitments) > 0 || !d.isReproducible():
+		return Result{}, errorf(ErrInvalid, "the option Once cannot be combined with an EventId, Commitments or WithDocument")
+	}
+	for race := 1; ; race++ {
+		// The id is chosen first, so an attempt that the search misses has taken that id.
+		event, expected, err := w.stampShared(ctx, d.event)
+		if mayBeFailure(d.event, expected) {
+			return w.send(ctx, d, w.stamp(d.event))
+		}
+		if err != nil {
+			return Result{}, err
+		}
+		if result, err := w.client.findSame(ctx, d.event); result.Repeated || err != nil {
+			return result, err
+		}
+		result, err := w.send(ctx, d, event)
+		if errors.Is(err, ErrDenied) { // perhaps because of an attempt without the shared id
+			if found, err := w.client.findSame(ctx, d.event); found.Repeated || errors.Is(err, ErrConflict) {
+				return found, err
+			}
+		}
+		if httpStatus(err) != http.StatusConflict || race == maxRaces {
+			return result, err
+		}
+	}
+}
+
+// mayBeFailure reports whether an evaluation can stop its version. Only a dry run tells whether
+// metrics miss a threshold.
+func mayBeFailure(event *tallypb.Event, expected prediction) bool {
+	return event.GetEvaluationRecorded().GetResult() == tallypb.Result_RESULT_FAILED ||
+		event.GetEvaluationRecorded() != nil && (strings.Contains(expected.Why, "as a failed evaluation") ||
+			strings.Contains(expected.Why, "misses a threshold of a current approval"))
+}
+
+// stampShared returns a copy of the event with the first unused shared id, and its dry run.
+// Denials have used the ids in order, so an exponential search finds that id.
+func (w *Writer) stampShared(ctx context.Context, wanted *tallypb.Event) (unused *tallypb.Event, expected prediction, err error) {
+	for low, high := 0, maxSharedIDs; low < high; {
+		n := min(2*low, (low+high)/2)
+		event := w.stamp(wanted)
+		event.EventId = sharedID(wanted, n)
+		var probe prediction
+		err = retry(ctx, func() (err error) {
+			probe, err = w.client.dryRun(ctx, event)
+			return err
+		})
+		switch {
+		case err == nil:
+			high, unused, expected = n, event, probe
+		case errors.Is(err, ErrConflict):
+			low = n + 1
+		default:
+			return nil, prediction{}, err
+		}
+	}
+	if unused == nil {
+		return nil, prediction{}, err
+	}
+	return unused, expected, nil
+}
+
+// sharedID returns the n-th id of the attempts that exclude each other. Except for evaluations,
+// it is the id that lib/client/workflow/once.c derives.
+func sharedID(event *tallypb.Event, n int) []byte {
+	text := fmt.Appendf(nil, "tally once %d %s %s", n, onceTypes[payloadName(event)], event.Subject)
+	if e := event.GetEvaluationRecorded(); e != nil {
+		var metrics []string
+		for _, m := range e.Metrics {
+			metrics = append(metrics, fmt.Sprintf("%q%q%de%d", m.GetName(), m.GetGroup(), m.GetValue().GetValue(), m.GetValue().GetExponent()))
+		}
+		slices.Sort(metrics)
+		text = fmt.Appendf(text, " %d %d %s %s", e.Category, e.Result, e.Suite, metrics)
+	}
+	hash := leafHash(text)
+	return uuidV7(0, [10]byte(hash[:]))
+}
+
+// findSame returns the record of the wanted event with Repeated set, or else a zero Result.
+func (c *Client) findSame(ctx context.Context, wanted *tallypb.Event) (Result, error) {
+	unique := wanted.GetEvaluationRecorded() == nil
+	decides := func(r Record) bool { return unique || difference(r.Event, wanted) == "" }
+	for p, err := range c.search(ctx, wanted.Subject, onceTypes[payloadName(wanted)], decides) {
+		if err != nil {
+			return Result{}, err
+		}
+		if other := difference(p.Event, wanted); other != "" {
+			return Result{}, errorf(ErrConflict, "%s conflicts with record %d, which has %s; use a new name", wanted.Subject, p.Index, other)
+		}
+		if unique {
+			if err := c.checkNotRetracted(ctx, wanted.Subject); err != nil {
+				return Result{}, err
+			}
+		}
+		if p, err = c.awaitWitnesses(ctx, p); err != nil {
+			return Result{}, err
+		}
+		return Result{Record: p.Record, Proof: p.proof, Repeated: true}, nil
+	}
+	return Result{}, nil
+}
+
+func (c *Client) checkNotRetracted(ctx context.Context, subject string) error {
+	retracts := func(r Record) bool { return r.Event.GetCorrectionRecorded().GetRetracts() }
+	for p, err := range c.search(ctx, subject, "correction.recorded", retracts) {
+		if err != nil {
+			return err
+		}
+		return errorf(ErrConflict, "the registration of %s was retracted in record %d; use a new name", subject, p.Index)
+	}
+	return nil
+}
+
+// difference says how two events differ, or returns "" if they make the same statement. A
+// manifest root determines an artifact's other fields and its documents.
+func difference(recorded, wanted *tallypb.Event) string {
+	sameFiles := func(a, b *tallypb.Artifact) bool {
+		return a.GetRole() == b.GetRole() && bytes.Equal(a.GetManifestRoot(), b.GetManifestRoot())
+	}
+	switch {
+	case !slices.EqualFunc(recorded.Artifacts, wanted.Artifacts, sameFiles):
+		return "other files"
+	case !sameSet(recorded.Refs, wanted.Refs):
+		return "other inputs"
+	case recorded.Actor != wanted.Actor:
+		return "another actor"
+	case !sameSet(recorded.GetEvaluationRecorded().GetMetrics(), wanted.GetEvaluationRecorded().GetMetrics()),
+		!sameSet(recorded.GetRunCompleted().GetMetrics(), wanted.GetRunCompleted().GetMetrics()),
+		!proto.Equal(remainder(recorded), remainder(wanted)):
+		return "other values"
+	}
+	return ""
+}
+
+// remainder returns the event without the fields that vary between attempts, and without those
+// that difference compares itself. Unknown fields remain.
+func remainder(event *tallypb.Event) *tallypb.Event {
+	e := proto.CloneOf(event)
+	e.EventId, e.ClaimedTimeMs, e.RequiredSigners, e.ExpectedHead, e.Commitments = nil, 0, nil, nil, nil
+	e.Artifacts, e.Refs = nil, nil
+	if payload := e.GetEvaluationRecorded(); payload != nil {
+		payload.Metrics = nil
+	}
+	if payload := e.GetRunCompleted(); payload != nil {
+		payload.Metrics = nil
+	}
+	return e
+}
+
+func sameSet[M proto.Message](a, b []M) bool {
+	absentFrom := func(list []M) func(M) bool {
+		return func(m M) bool { return !slices.ContainsFunc(list, func(n M) bool { return proto.Equal(m, n) }) }
+	}
+	return !slices.ContainsFunc(a, absentFrom(b)) && !slices.ContainsFunc(b, absentFrom(a))
+}

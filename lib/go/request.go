@@ -1,0 +1,165 @@
+package tally
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+// An ApprovalRequest asks for the approval of a version. Version and Environment are required.
+type ApprovalRequest struct {
+	Version     string // MODEL/VERSION
+	Environment string
+	Reason      string    // goes to the document store, where approvers read it
+	Change      string    // the id of the change request that the version implements
+	Expires     time.Time // the zero value means never
+}
+
+// RequestApproval records a request for approval, which is bound to the version's artifact, its
+// current results and the policy in force.
+//
+// The server selects the results and the policy. Before signing, RequestApproval verifies that
+// the log has each result, for this artifact or a copy, and that policy. The ledger decides
+// whether they are current.
+func (w *Writer) RequestApproval(ctx context.Context, r ApprovalRequest, opts ...WriteOption) (Result, error) {
+	if !r.Expires.IsZero() && !r.Expires.After(w.client.now()) {
+		return Result{}, errorf(ErrInvalid, "the request's expiry %v is in the past", r.Expires)
+	}
+	version, artifact, err := w.client.lookupVersion(ctx, r.Version)
+	if err != nil {
+		return Result{}, err
+	}
+	subject := version.Event.Subject
+	environment := strings.TrimPrefix(r.Environment, "environment/")
+	suggested, err := w.suggestRequest(ctx, subject, environment)
+	if err != nil {
+		return Result{}, err
+	}
+	payload := &tallypb.ApprovalRequested{
+		Environment:  environment,
+		ManifestRoot: artifact.ManifestRoot,
+		FromStage:    "registered",
+		ToStage:      "approved",
+		PolicyDigest: suggested.GetPolicyDigest(),
+	}
+	if !bytes.Equal(payload.PolicyDigest, version.Raw.GetEvent().GetDecision().GetPolicyDigest()) {
+		if err := w.client.verifyPolicy(ctx, payload.PolicyDigest); err != nil {
+			return Result{}, err
+		}
+	}
+	if payload.Evidence, err = w.client.verifyEvidence(ctx, subject, artifact, suggested.GetEvidence()); err != nil {
+		return Result{}, err
+	}
+	if !r.Expires.IsZero() {
+		payload.ExpiresMs = uint64(r.Expires.UnixMilli())
+	}
+	d := &draft{event: &tallypb.Event{Subject: subject, Payload: &tallypb.Event_ApprovalRequested{ApprovalRequested: payload}}}
+	if r.Reason != "" {
+		d.documents = []document{{kind: "reason", content: []byte(r.Reason)}}
+	}
+	if r.Change != "" {
+		change, err := w.client.Lookup(ctx, withPrefix("request/", r.Change))
+		if err != nil {
+			return Result{}, err
+		}
+		if model := change.Event.GetChangeRequested().GetModel(); !strings.HasPrefix(subject, model+"/") {
+			return Result{}, errorf(ErrInvalid, "%s is about %s, which is not the model of %s", change.Event.Subject, model, subject)
+		}
+		d.event.Refs = []*tallypb.Ref{{Rel: tallypb.Rel_REL_CAUSED_BY, EventHash: change.EventHash[:]}}
+	}
+	return w.record(ctx, d, opts)
+}
+
+// suggestRequest returns the unverified payload of the server's draft, which is never signed.
+func (w *Writer) suggestRequest(ctx context.Context, subject, environment string) (*tallypb.ApprovalRequested, error) {
+	request := map[string]any{
+		"command":      "request",
+		"actor":        strings.TrimPrefix(w.actor, "principal/"),
+		"options":      map[string]string{"version": subject, "environment": environment},
+		"signers":      []map[string]string{{"public_key": hex.EncodeToString(w.signer.public)}},
+		"skip_effects": true,
+	}
+	var response struct{ Event []byte }
+	err := retry(ctx, func() error { return w.client.call(ctx, http.MethodPost, "/v1/drafts", request, &response) })
+	if err != nil {
+		return nil, err
+	}
+	var event tallypb.Event
+	if proto.Unmarshal(response.Event, &event) != nil || event.GetApprovalRequested() == nil {
+		return nil, errorf(ErrMalformed, "the server's draft is not a request for approval")
+	}
+	return event.GetApprovalRequested(), nil
+}
+
+// verifyPolicy checks that the log has a policy with the digest.
+func (c *Client) verifyPolicy(ctx context.Context, digest []byte) error {
+	matches := func(r Record) bool {
+		actual := sha256.Sum256(r.Event.GetPolicyPublished().GetPolicy())
+		return bytes.Equal(actual[:], digest)
+	}
+	for _, err := range c.search(ctx, "", "policy.published", matches) {
+		return err
+	}
+	return errorf(ErrMismatch, "the server names the policy %.32x, which the log does not have; nothing was signed", digest)
+}
+
+// verifyEvidence checks that the hashes are those of results for the version or a copy of its
+// artifact, and returns them as a sorted set.
+func (c *Client) verifyEvidence(ctx context.Context, subject string, artifact *tallypb.Artifact, hashes [][]byte) ([][]byte, error) {
+	missing := map[string]bool{}
+	for _, hash := range hashes {
+		missing[string(hash)] = true
+	}
+	isMissing := func(r Record) bool { return missing[string(r.EventHash[:])] }
+	var verified [][]byte
+	for _, scope := range []string{subject, ""} {
+		for _, eventType := range []string{"evaluation.recorded", "risk.assessed", "attestation.attached"} {
+			if len(missing) == 0 {
+				break
+			}
+			for result, err := range c.search(ctx, scope, eventType, isMissing) {
+				if err == nil && result.Event.Subject != subject {
+					err = c.verifyCopy(ctx, result.Event.Subject, artifact)
+				}
+				if err != nil {
+					return nil, err
+				}
+				verified = append(verified, result.EventHash[:])
+				if delete(missing, string(result.EventHash[:])); len(missing) == 0 {
+					break
+				}
+			}
+		}
+	}
+	if len(missing) > 0 {
+		return nil, errorf(ErrMismatch, "the server lists results for %s that the log does not have; nothing was signed", subject)
+	}
+	slices.SortFunc(verified, bytes.Compare)
+	return verified, nil
+}
+
+// verifyCopy checks that a subject's artifact shares its root or another digest with artifact.
+func (c *Client) verifyCopy(ctx context.Context, subject string, artifact *tallypb.Artifact) error {
+	record, err := c.Lookup(ctx, subject)
+	if err != nil {
+		return err
+	}
+	isShared := func(a *tallypb.Alias) bool {
+		return slices.ContainsFunc(artifact.Aliases, func(b *tallypb.Alias) bool { return bytes.Equal(a.Digest, b.Digest) })
+	}
+	for _, other := range record.Event.Artifacts {
+		if bytes.Equal(other.ManifestRoot, artifact.ManifestRoot) || slices.ContainsFunc(other.Aliases, isShared) {
+			return nil
+		}
+	}
+	return errorf(ErrMismatch, "the server lists a result of %s, which is another artifact; nothing was signed", subject)
+}
