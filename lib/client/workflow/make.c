@@ -13,6 +13,7 @@
 #include "client/terms.h"
 #include "client/workflow/erase.h"
 #include "client/workflow/once.h"
+#include "client/workflow/register/by_root.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
@@ -193,14 +194,13 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     struct listener listener = {.workflow = workflow, .diag = diag};
     struct documents_client documents = {.signer = workflow->signers,
                                          .nodes_ca_file = client_ca_file(client)};
-    const struct command_context context = {.options = workflow->options,
-                                            .options_count = workflow->options_count,
-                                            .directory = workflow->directory,
-                                            .say = say,
-                                            .progress =
-                                                workflow->progress == NULL ? NULL : show,
-                                            .context = &listener,
-                                            .documents = &documents};
+    struct command_context context = {.options = workflow->options,
+                                      .options_count = workflow->options_count,
+                                      .directory = workflow->directory,
+                                      .say = say,
+                                      .progress = workflow->progress == NULL ? NULL : show,
+                                      .context = &listener,
+                                      .documents = &documents};
     struct workflow_run run = {.context = &context,
                                .row = workflow_named(workflow->command),
                                .cluster = {&cluster_client_calls, client},
@@ -214,11 +214,13 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
         return context_failf(
             &context, TALLY_E_INVALID,
             "no signer was given; the first signer needs a name and a public key");
-    enum tally_err err = workflow_check(&context, run.row);
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &run.arena);
+    if (err == TALLY_OK && run.row == &workflow_register)
+        err = by_root_take(&context, run.arena);
+    if (err == TALLY_OK) err = workflow_check(&context, run.row);
     documents.trust_file = context_text(&context, "trust");
     if (context_flag(&context, "as-root")) documents.signer = NULL;
     if (err == TALLY_OK) err = sign_init();
-    if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
     if (err == TALLY_OK && !context_flag(&context, "detect-races")) data_set_accept_races(&run);

@@ -45,7 +45,15 @@ struct command_remote {
      * TALLY_E_NOT_FOUND for a document that must count as absent. May be NULL. */
     enum tally_err (*vet)(void *context, const struct document_id *id);
     void *context;
+    /* Only the artifact is elsewhere, so the options may name files; see register/by_root.h. */
+    bool local_caller;
 };
+
+/* Returns whether the options come from another machine. */
+static inline bool remote_is_confined(const struct command_context *context)
+{
+    return context->remote != NULL && !context->remote->local_caller;
+}
 
 /* What a remote caller may give as the value of an option. */
 enum remote_form {

@@ -807,7 +807,7 @@ enum tally_err workflow_begin(struct workflow_run *run)
 {
     const enum event_subject_kind kind = event_type_info(run->row->type)->subject;
     const char *option = event_subject_word(kind);
-    const enum tally_err err = run->context->remote == NULL ? TALLY_OK : remote_admit(run);
+    const enum tally_err err = remote_is_confined(run->context) ? remote_admit(run) : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     if (run->row == &workflow_register) return register_subject(run);

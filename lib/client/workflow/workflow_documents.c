@@ -32,7 +32,7 @@ enum tally_err workflow_store(struct workflow_run *run, struct documents *ret_st
     struct tally_hash space;
 
     *ret_store = (struct documents){.configured = true};
-    if (run->context->remote != NULL) {
+    if (remote_is_confined(run->context)) {
         const struct documents *store = run->context->remote->store;
 
         if (store != NULL) *ret_store = *store;

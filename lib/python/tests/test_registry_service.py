@@ -78,6 +78,67 @@ def test_a_name_is_never_a_folder(ledger, adapter, tmp_path, monkeypatch):
         ledger.check(adapter.folder, root="ab" * 32, **PRODUCTION)
 
 
+def test_a_registration_needs_no_files(ledger, tmp_path):
+    good(Path(SOURCE, "cluster/sample-adapter"), folder := tmp_path / "adapter")
+    (folder / "prompt.txt").write_text("Registered by its root.")
+    facts = good("tally", "adapter", "root", "--json", folder).json()
+    names = {"model": "rooted", "version": "1", "base": "tiny-llama"}
+    digests = {key: facts[key] for key in ("weights", "behaviour")} | {
+        "root": facts["manifest_root"]
+    }
+    ledger.command("model create", model="rooted", owner="author", risk_tier="low")
+    [expected] = ledger.draft("register", folder, dry_run=True, **names)["artifacts"]
+    receipt = ledger.register(**digests, **names, pickle=True, source="s3://models/1")
+    again = ledger.register(**digests, **names, pickle=True, source="s3://models/1", once=True)
+    assert ledger.verify(receipt, folder).index == again.index
+    [event] = ledger._history("model/rooted/version/1")
+    assert event["version_registered"]["pickle"]
+    found, wanted = (
+        {(alias["kind"], alias["digest"]) for alias in artifact["aliases"]}
+        for artifact in (event["artifacts"][0], expected)
+    )
+    assert {kind for kind, _ in found - wanted} == {"uninspected"}
+    assert {kind for kind, _ in wanted - found} == {"files", "weights"}  # they need a file list
+    assert ledger.check(folder, **PRODUCTION).version == "model/rooted/version/1"
+
+
+def test_a_registration_by_root_still_reads_the_folder_of_its_base(ledger, adapter, monkeypatch):
+    parent = adapter.folder.parent
+    monkeypatch.chdir(parent.parent)
+    names = NEXT_VERSION | {"base": f"{parent.name}/base"}  # it has the form of a hub id
+    event = ledger.draft("register", root="ab" * 32, **names)
+    assert event["version_registered"]["base_model"] == "base/tiny-llama"
+
+
+def test_a_registration_refuses_unclear_artifacts(ledger, adapter):
+    root = "ab" * 32
+    with pytest.raises(errors.NotFoundError):
+        ledger.register(root, **NEXT_VERSION)
+    for given in {"root": root}, {"pickle": True}:
+        with pytest.raises(errors.InvalidError, match="root"):
+            ledger.register(adapter.folder, **given, **NEXT_VERSION)
+    for name, value in (
+        ("root", str(adapter.folder)),
+        ("root", "00" * 32),
+        ("behaviour", root),
+        ("pickle", "no"),
+        ("weights", [root]),
+        ("weights", {"secondary": [root]}),
+        ("weights", {"primary": [root, root]}),
+        ("weights", {"primary": [f"{n + 1:064x}" for n in range(65)]}),
+    ):
+        with pytest.raises(errors.InvalidError, match=name):
+            ledger.register(**{"root": root, name: value}, **NEXT_VERSION)
+
+
+def test_a_missing_path_object_is_never_a_name(ledger, tmp_path, adapter, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(errors.InvalidError, match="path"):
+        ledger.draft("register", adapter.folder, **NEXT_VERSION | {"base": Path("./tiny-llama")})
+    with pytest.raises(errors.NotFoundError):
+        ledger.draft("base register", Path("ab" * 32), base="absent")
+
+
 @pytest.mark.parametrize("awaited", [False, True])
 def test_close_ends_a_follower_whose_node_is_silent(ledger, monkeypatch, awaited):
     asked, released = threading.Event(), threading.Event()

@@ -14,6 +14,7 @@
 #include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "formats/event/canon.h"
 
@@ -143,7 +144,7 @@ static void advise(struct workflow_run *run, const char *id, const struct hub_se
         text_put(advice, ". To register %s%.*s, run ",
                  search->commit.size > 0 ? "the cached revision " : "this revision",
                  (int)search->commit.size, search->commit.data);
-    if (search->commit.size == 0 && (run->context->remote != NULL || !disk_exists(id)))
+    if (search->commit.size == 0 && (remote_is_confined(run->context) || !disk_exists(id)))
         text_put(advice, "'hf download %s%s%s' and ", name,
                  search->revision.size > 0 ? " --revision=" : "", search->revision.data);
     text_put(advice, "'tally base register --base=%s %s', and give --base=%s",
@@ -157,7 +158,7 @@ enum tally_err find_base_by_id(struct workflow_run *run, const char *id,
     char snapshot[DISK_PATH_MAX], list[FIND_ADVICE_SIZE / 2];
     struct text text = text_begin(advice, FIND_ADVICE_SIZE);
     const size_t size = strcspn(id, "@");
-    const bool cached = run->context->remote == NULL &&
+    const bool cached = !remote_is_confined(run->context) &&
                         tally_hub_find(id, snapshot, sizeof snapshot, NULL) == TALLY_OK;
     struct hub_search search = {.name = bytes_of(id, size),
                                 .revision = text_bytes(id + size + (id[size] == '@' ? 1 : 0)),

@@ -173,11 +173,16 @@ static enum tally_err mark_uninspected(struct workflow_run *run)
 
     if (remote == NULL || remote->artifact == NULL || remote->artifact->inspection != NULL)
         return TALLY_OK;
-    context_note(
-        run->context,
-        "warning: the artifact has no 'inspection', so the server cannot determine its "
-        "kind, or whether a file can run code (pickle); send the artifact that 'tally "
-        "adapter root --describe' prints");
+    if (remote->local_caller)
+        context_note(run->context, "warning: a root does not show the version's kind, or "
+                                   "whether a file can run code (pickle), so the version is "
+                                   "recorded as uninspected; register the folder if you can");
+    else
+        context_note(
+            run->context,
+            "warning: the artifact has no 'inspection', so the server cannot determine its "
+            "kind, or whether a file can run code (pickle); send the artifact that 'tally "
+            "adapter root --describe' prints");
     if (remote->artifact->is_draft) return TALLY_OK;
     return workflow_append(run->context, json_object_get(artifact, "aliases"),
                            workflow_alias(DESCRIPTION_UNINSPECTED, &run->manifest.root));
@@ -239,7 +244,7 @@ static bool is_directory(const struct command_context *context, const char *path
 {
     struct stat info;
 
-    return context->remote == NULL &&
+    return !remote_is_confined(context) &&
            (location_is_virtual(path) || (stat(path, &info) == 0 && S_ISDIR(info.st_mode)));
 }
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from . import _deployments, _recording
+from ._artifacts import digest_options, keep_path
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._command_types import Command, commands
 from ._documents import Store
@@ -427,6 +428,10 @@ class Ledger:
         prompts_for: str | None = None,
         run: str | None = None,
         source: str | None = None,
+        root: str | None = None,
+        weights: Mapping[str, Sequence[str]] | None = None,
+        behaviour: str | None = None,
+        pickle: bool = False,
         **more: Option,
     ) -> Receipt | DryRun:
         """Register a folder as a version of a model, as `tally register` does.
@@ -456,16 +461,22 @@ class Ledger:
                 names the attempt whose output is `folder`.
             source: Where the files came from. By default, a location is recorded with its commit or
                 digest and without credentials, and a path is not recorded.
+            root: The manifest root, instead of `folder`. The version is recorded as uninspected,
+                and as an adapter unless you pass `kind`, `merges` or `quantises`.
+            weights: With `root`, the weight digests as `tally adapter root --json` prints them.
+            behaviour: With `weights`, the behaviour digest from the same output.
+            pickle: With `root`, declares that a file can run code when it is loaded.
         """
+        more |= digest_options(root, weights, behaviour, pickle)
 
-        def root() -> str:
-            files = "" if folder is None else manifest_root(folder)
+        def output() -> str:
+            files = (root or "").lower() if folder is None else manifest_root(folder)
             return files if hosted is None else hosted_root(hosted, files)
 
         self._signers.demand()
         with localised("register", folder, {**more, "source": source}) as (folder, more):
             if run is not None:
-                run = producer(self._history, model, run, root)
+                run = producer(self._history, model, run, output)
             return self._command(
                 "register",
                 folder,
@@ -664,7 +675,8 @@ class Ledger:
         """Build an event, and return it with its documents, or with None if it has none."""
         with localised(name, folder, options) as (local, given):
             source = given.pop("source", None) if name == "register" else None
-            event, staged = self._build(name, local, given)
+            given["base"] = keep_path(given.get("base"))
+            event, staged = self._build(name, keep_path(local), given)
         if source and "recorded" not in event:
             set_source(event, option(source))
         return event, staged
