@@ -55,7 +55,7 @@ SCRIPT_TEXT = {
     ".js": re.compile(rf"//[^\n]*|/\*.*?\*/|{STRING}|`(?:\\.|[^`\\])*`", re.DOTALL),
     ".py": re.compile(rf'#[^\n]*|""".*?"""|{STRING}', re.DOTALL),
 }
-QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}|" + FROZEN_VALUE)
+QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}|" + f'"{FROZEN_COMMAND}",|{FROZEN_VALUE}')
 
 
 def prose_of(path: PurePosixPath, text: str) -> Iterator[tuple[int, str]]:
