@@ -268,7 +268,7 @@ tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernet
 foreach(peer hub litellm locations mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()
-foreach(peer examples minio_bucket open_log witnesses)
+foreach(peer examples minio_bucket open_log openapi_lint witnesses)
   tally_test(peers/${peer} 1800 THOROUGH RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 

@@ -89,6 +89,16 @@ def python_packages(*requirements: str) -> Path:
         return programs
 
 
+def npm_package(requirement: str) -> Path:
+    """Return the folder with the programs of the package `NAME@VERSION`. Skip if Node.js is too old for it."""
+    with _entry("npm", requirement) as folder:
+        if not (folder / "complete").exists():
+            options = ("--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier")
+            _install("npm", "install", f"--prefix={folder}", *options, requirement)
+            (folder / "complete").touch()
+        return folder / "node_modules" / ".bin"
+
+
 def conda_package(requirement: str) -> Path:
     """Return the bin folder of an environment with this package of conda-forge."""
     with _entry(requirement) as folder:

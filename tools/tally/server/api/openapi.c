@@ -318,14 +318,14 @@ json_t *openapi_describe(bool read_only)
         out_put(responses, status, describe_error(&common_errors[i], schemas));
     }
     return json_pack(
-        "{s:s, s:{s:s, s:s, s:s}, s:[{s:[]}, {s:[]}], s:o, s:{s:{s:{s:s, s:s}, s:{s:s}}, s:o, "
-        "s:o}}",
+        "{s:s, s:{s:s, s:s, s:s}, s:[{s:s}], s:[{s:[]}, {s:[]}], s:o, "
+        "s:{s:{s:{s:s, s:s}, s:{s:s}}, s:o, s:o}}",
         "openapi", "3.1.0", "info", "title", "Tally HTTP API", "version", "1", "description",
         "The API of `tally gateway`. x-tally-access is the access level that a route needs. "
         "Responses may gain members in later releases.",
-        "security", "token", "certificate", "paths", paths, "components", "securitySchemes",
-        "token", "type", "http", "scheme", "bearer", "certificate", "type", "mutualTLS",
-        "responses", responses, "schemas", schemas);
+        "servers", "url", "/", "security", "token", "certificate", "paths", paths, "components",
+        "securitySchemes", "token", "type", "http", "scheme", "bearer", "certificate", "type",
+        "mutualTLS", "responses", responses, "schemas", schemas);
 }
 
 /* The route needs no credentials, so each description is generated only once. */
