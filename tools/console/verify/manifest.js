@@ -13,12 +13,12 @@ const FILES =
 const TOP = '.gitattributes|*.tlog-proof|*.tlog-proof.pending|*.tlog-proof.files';
 const LOCK_SIZE_MAX = 64;
 
-// `*` stands for any text and `?` for a character, of one name.
+// `*` stands for any text and `?` for one byte, of one name.
 function pattern(list) {
   const plain = list
     .replace(/[.+^${}()[\]\\]/g, '\\$&')
     .replaceAll('*', '[^/]*')
-    .replaceAll('?', '[^/]');
+    .replaceAll('?', '[^/\\u0080-\\uffff]');
   return new RegExp(`(?:^|/)(?:${plain})$`, 'is');
 }
 const folders = pattern(FOLDERS);
@@ -37,7 +37,7 @@ function isLeftover(path, size) {
 }
 
 // The first release left out only these.
-const isOldLeftover = (path) => /^(\.git(\/.*)?|\.gitattributes|[^/]*\.tlog-proof)$/s.test(path);
+const isOldLeftover = (path) => /^(\.git|\.gitattributes|[^/]*\.tlog-proof)(\/|$)/.test(path);
 
 async function treeRoot(leaves) {
   if (leaves.length === 1) return leaves[0];
