@@ -6,6 +6,7 @@ Python package.
 test_suite.py cases|tally|module|console"""
 
 import json
+import re
 import shutil
 import sys
 import tempfile
@@ -30,7 +31,20 @@ def passes(kinds, *verifier):
         check(f"{kind}: {count} passed" in printed, f"not every case of the kind {kind} was run")
 
 
+def ignored_names() -> None:
+    """Each name in the specification's table has an example of its column's type, which the verifiers ignore."""
+    page = Path(SOURCE, "docs/reference/model-folders.md").read_text(encoding="utf-8")
+    rows = page.partition("| Source | Folders | Files |\n")[2].partition("\n\n")[0].splitlines()
+    check(rows, "the specification has no table of ignored names")
+    model = HERE / "cases/receipt-ignored-top/model"
+    for row in rows:
+        for cell, has_type in zip(row.split("|")[2:], (Path.is_dir, Path.is_file)):
+            for name in set(re.findall("`(.+?)`", cell)) - {".git", "*:Zone.Identifier"}:
+                check(any(map(has_type, model.glob(name))), f"{model} has no example of {name}")
+
+
 def cases():
+    ignored_names()
     rejected = {name for name, case in CASES.items() if case["expected"]["verdict"] == "rejected"}
     check(2 * len(rejected) >= len(CASES) > 0, f"only {len(rejected)} of {len(CASES)} cases are rejected")
     for name in rejected:

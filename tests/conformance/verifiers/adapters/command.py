@@ -43,7 +43,12 @@ def answer(command: list[str], folder: Path) -> dict[str, Any]:
             "verdicts": verdicts,
         }
     if status == 0 or status in NO[case["kind"]]:
-        return {"verdict": "no" if status else "yes", "status": status}
+        result: dict[str, Any] = {"verdict": "no" if status else "yes", "status": status}
+        if case["kind"] == "status":
+            found = json.loads(done.stdout)
+            warnings = sorted({each["type"] for each in found["warnings"]})
+            result["answer"] = {"reason": found["reason"], "warnings": warnings}
+        return result
     reason = next((reason for reason, pattern in MESSAGES.items() if re.search(pattern, done.stderr)), None)
     return {"verdict": "rejected", "status": status, "reason": reason, "message": done.stderr}
 

@@ -14,9 +14,15 @@ const { readSchema } = await import(`${modules}/verify/schema.js`);
 const STATUSES = { MALFORMED: 2, PROOF: 3, SIGNATURE: 4, SPLIT_VIEW: 5, QUORUM: 14, WRONG_LEDGER: 19, LOST: 31 };
 const types = readSchema(readFileSync(`${proto}/event.proto`, 'utf8'), readFileSync(`${proto}/ledger.proto`, 'utf8'));
 
+/** @type {(folder: string) => string[]} */
+const pathsIn = (folder) =>
+  readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
+    entry.isDirectory() ? pathsIn(`${folder}/${entry.name}`).map((path) => `${entry.name}/${path}`) : [entry.name],
+  );
+
 /** @type {(folder: string) => Promise<string>} */
 async function rootOf(folder) {
-  const entries = readdirSync(folder).map((path) => ({ path, file: new Blob([readFileSync(`${folder}/${path}`)]) }));
+  const entries = pathsIn(folder).map((path) => ({ path, file: new Blob([readFileSync(`${folder}/${path}`)]) }));
   return (await manifestRoot(entries)).root;
 }
 

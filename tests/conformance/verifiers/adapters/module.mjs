@@ -33,7 +33,13 @@ async function answer(folder) {
     }));
     return { verdict: verdicts.every((each) => each.may_run) ? 'yes' : 'no', status, verdicts };
   }
-  if (status === 0 || no[kind].includes(status)) return { verdict: status === 0 ? 'yes' : 'no', status };
+  if (status === 0 || no[kind].includes(status)) {
+    const verdict = status === 0 ? 'yes' : 'no';
+    if (kind !== 'status') return { verdict, status };
+    const found = JSON.parse(out);
+    const warnings = [...new Set(found.warnings.map((each) => each.type))].sort();
+    return { verdict, status, answer: { reason: found.reason, warnings } };
+  }
   const reason = Object.keys(messages).find((each) => new RegExp(messages[each]).test(err)) ?? null;
   return { verdict: 'rejected', status, reason, message: err };
 }

@@ -30,7 +30,11 @@ def answer(folder: Path) -> dict[str, Any]:
     except TallyError as error:
         verdict = "no" if isinstance(error, DeniedError) else "rejected"
         return {"verdict": verdict, "status": error.code, "message": str(error)}
-    return {"verdict": "yes" if found.approved else "no", "status": found.code}
+    return {
+        "verdict": "yes" if found.approved else "no",
+        "status": found.code,
+        "answer": {"reason": found.reason, "warnings": sorted({each.type for each in found.warnings})},
+    }
 
 
 for line in sys.stdin:

@@ -3,7 +3,7 @@
 import functools
 import json
 import tarfile
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -59,12 +59,13 @@ class Case:
     model: Folder | None = None
     question: Mapping[str, str | bool] = field(default_factory=dict)
     verdicts: list[dict[str, str | bool]] | None = None
+    answer: Mapping[str, str | list[str]] | None = None
     control: str | None = None
 
     def but(self, name: str, reason: str, description: str, **changes: Any) -> "Case":
         """Return a case that differs from this one in `changes`. If it is rejected, this one is its control."""
         if reasons()[reason]["verdict"] == "rejected":
-            changes |= {"control": self.name, "verdicts": None}
+            changes |= {"control": self.name, "verdicts": None, "answer": None}
         return replace(self, name=name, reason=reason, description=description, **changes)
 
     def write(self, folder: Path) -> None:
@@ -84,7 +85,18 @@ class Case:
         expected = reasons()[self.reason] | {"reason": self.reason}
         if self.verdicts is not None:
             expected |= {"verdicts": self.verdicts}
+        if self.answer is not None:
+            expected |= {"answer": self.answer}
         members |= {"question": self.question, "now": NOW, "control": self.control, "expected": expected}
         write(
             folder / "case.json", json.dumps({key: value for key, value in members.items() if value}, indent=2) + "\n"
         )
+
+
+def write_missing(cases: Iterable[Case]) -> None:
+    """Write each case that the suite does not have yet, and print its name."""
+    for case in cases:
+        folder = REFERENCE.with_name("cases") / case.name
+        if not folder.exists():
+            case.write(folder)
+            print(case.name)

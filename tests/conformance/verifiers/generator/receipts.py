@@ -1,5 +1,6 @@
 """Receipts: those of the releases, and one fault for each check of a checkpoint, a record and a trust file."""
 
+import base64
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -222,7 +223,29 @@ def checkpoints() -> Iterator[Case]:
     )
 
 
+def second_lines() -> Iterator[Case]:
+    """golang.org/x/mod/sumdb/note verifies only the first line by each key, and so accepts the invalid ones."""
+    case, good = plain(), receipt(created_by(person("author")))
+    cosignature, _, log_signature = good.note.partition("\n\n")[2].splitlines()
+    for name, signer, line in ("cosignature", "a member", cosignature), ("log-signature", "the log key", log_signature):
+        start, _, signature = line.rpartition(" ")
+        repeated = case.but(
+            f"receipt-{name}-repeated",
+            "allowed",
+            f"The valid signature line of {signer} occurs twice.",
+            proof=f"{good}{line}\n",
+        )
+        yield repeated
+        yield repeated.but(
+            f"receipt-{name}-second-invalid",
+            "checkpoint-signature",
+            f"The first signature line of {signer} is valid, and its second one is not.",
+            proof=f"{good}{start} {paper.b64(flip(base64.b64decode(signature), -32))}\n",
+        )
+
+
 def cases() -> Iterator[Case]:
     yield from of_releases()
     yield from records()
     yield from checkpoints()
+    yield from second_lines()

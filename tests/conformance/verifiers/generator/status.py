@@ -32,6 +32,21 @@ def of_release(level: int, name: str, reason: str, description: str, file: str, 
     )
 
 
+def altered_entries(case: Case, prefix: str) -> Iterator[Case]:
+    yield case.but(
+        f"{prefix}-entry-changed",
+        "state",
+        "One bit of a state entry is changed.",
+        proof=case.proof.changed(paper.SHOWN, flip, -1),
+    )
+    yield case.but(
+        f"{prefix}-entry-removed",
+        "state",
+        "One state entry was removed.",
+        proof=case.proof.changed(paper.SHOWN, lambda _: None, -1),
+    )
+
+
 def answers() -> Iterator[Case]:
     for level, file, reason, description in (
         (3, "revoked", "revoked", "The version was revoked."),
@@ -112,8 +127,19 @@ def answers_of_level_6() -> Iterator[Case]:
     for name, reason, description, model in (
         ("cleared", "approved", "A later pass cleared the version's failure.", "nightly"),
         ("revoked-generator", "blocked", "The model that generated the training data was revoked.", "student"),
+        ("exempt", "approved", "An override exempts the training data from a withdrawal.", "on-cleaned"),
+        ("withdrawn", "data-blocked", "The source of the training data was withdrawn.", "on-grown"),
     ):
         yield of_release(6, name, reason, description, "level-6-" + name, model)
+    for name, reason, description, model in (
+        ("application", "approved", "Only another application of the hosted model was revoked.", "helpdesk-1"),
+        ("revoked-application", "revoked", "The application of a public hosted model was revoked.", "helpdesk-2"),
+    ):
+        case = of_release(6, name, reason, description, "level-6-" + name, model)
+        yield replace(case, question=PRODUCTION | {"hosted": "openai:gpt-4o-mini"})
+    revoked = of_release(6, "revoked", "revoked", "The version was revoked.", "revoked")
+    yield revoked
+    yield from altered_entries(revoked, "status-6")
 
 
 def faults() -> Iterator[Case]:
@@ -160,18 +186,7 @@ def faults() -> Iterator[Case]:
 
     revoked = of_release(5, "revoked", "revoked", "The version was revoked.", "revoked")
     yield revoked
-    yield revoked.but(
-        "status-5-entry-changed",
-        "state",
-        "One bit of a state entry is changed.",
-        proof=revoked.proof.changed(paper.SHOWN, flip, -1),
-    )
-    yield revoked.but(
-        "status-5-entry-removed",
-        "state",
-        "One state entry was removed.",
-        proof=revoked.proof.changed(paper.SHOWN, lambda _: None, -1),
-    )
+    yield from altered_entries(revoked, "status-5")
 
     cosignature = paper.cosignature("a.example", good.note.partition("\n\n")[0] + "\n")
     witnessed = case.but(
