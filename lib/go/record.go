@@ -116,13 +116,16 @@ func (c *Client) search(ctx context.Context, subject, eventType string, match fu
 				return
 			}
 			for _, text := range page.Records {
-				leaf, _ := leafFromJSON(text)
+				leaf, exact := leafFromJSON(text)
 				hint, err := newRecord(leaf, frontier{})
-				if err != nil || !wanted(hint) {
+				if err != nil || exact && !wanted(hint) {
 					continue
 				}
 				p, err := c.proveByMembers(ctx, hint.Index)
 				if err == nil && !wanted(p.Record) {
+					if !wanted(hint) {
+						continue
+					}
 					p, err = proven{}, errorf(ErrProof, "the server's copy of record %d differs from its receipt", hint.Index)
 				}
 				if !yield(p, err) || err != nil {

@@ -46,8 +46,7 @@ func (s *SignedEvent) UnmarshalJSON(text []byte) error {
 }
 
 // A PendingError reports that an event was sent, but no valid receipt came back. The event may be
-// recorded. Pass Event to [Client.Submit]: repeating the original call makes a second event,
-// unless that call has the option [Once].
+// recorded. Pass Event to [Client.Submit]: repeating the original call can make a second event.
 type PendingError struct {
 	Event *SignedEvent
 	Err   error

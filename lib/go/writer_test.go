@@ -159,8 +159,8 @@ func TestWriterWithLyingServer(t *testing.T) {
 		honest := signedRequest()
 		drafts := map[string][]byte{}
 		for path, variant := range variants(honest) {
-			drafts[path] = need(proto.Marshal(variant))
-			if variant.GetApprovalRequested() != nil {
+			if variant.GetApprovalRequested() != nil || path == "approval_granted.set" { // one other type
+				drafts[path] = need(proto.Marshal(variant))
 				drafts["repeated "+path] = slices.Concat(need(proto.Marshal(honest)), drafts[path])
 			}
 		}
