@@ -19,7 +19,8 @@ import (
 	"testing"
 )
 
-// A Ledger is a ledger of "tally sandbox start" with a gateway that accepts documents.
+// A Ledger is a ledger of "tally sandbox start" with a gateway, which accepts documents
+// and is also Alice's sidecar.
 type Ledger struct {
 	URL       string // of the gateway
 	Token     string // with full access
@@ -83,7 +84,7 @@ func (l *Ledger) startGateway() error {
 	l.Token = strings.TrimSpace(token)
 	address := fmt.Sprintf("127.%d.%d.1:7800", 1+rand.N(254), rand.N(256))
 	gateway := l.Command("gateway", "--listen="+address, "--tokens=tokens",
-		"--documents=documents", "--upload-quota=64")
+		"--documents=documents", "--upload-quota=64", "--key=alice", "--state=sidecar")
 	var log strings.Builder
 	gateway.Stderr = &log
 	stdout, err := gateway.StdoutPipe()
