@@ -263,6 +263,11 @@ foreach(browser chromium webkit)
   tally_test(peers/verifier_files_${browser} 900 THOROUGH RELEASE COMMAND ${here}/peers/verifier_files.py ${browser})
 endforeach()
 
+# The Go module. These tests are skipped if they cannot download what they need.
+tally_test(process/go_test 1800 ONCE FIRST COMMAND ${here}/peers/go_module.py test)
+tally_test(gate/go_lint 1800 THOROUGH RELEASE COMMAND ${here}/peers/go_module.py lint)
+tally_test(peers/go_get 900 THOROUGH RELEASE COMMAND ${here}/peers/go_module.py get)
+
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
 tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)
 foreach(peer hub litellm locations mlflow)

@@ -79,6 +79,8 @@ tally_area(verification)
 tally_area(everything)
 tally_area(python
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
+tally_area(go
+  TESTS process/go_test)
 tally_area(cli
   TESTS unit/cli/
   PROGRAMS tally-signer-pkcs11)

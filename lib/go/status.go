@@ -15,7 +15,7 @@ import (
 // Endpoint, and at least one of Dir, Root, Version and Hosted.
 type Question struct {
 	Environment string // such as "production"
-	Endpoint    string // stands for its environment and its model
+	Endpoint    string // such as "chat"; a yes has a warning if the artifact is not deployed there
 
 	// Dir is the artifact's folder or GGUF file, and Root is its manifest root. Set at
 	// most one. Only a check with Dir can detect a registration that misdescribes the files.

@@ -7,7 +7,9 @@ status 77 (skipped) if a toolchain is missing or a registry cannot deliver a pac
 import contextlib
 import fcntl
 import hashlib
+import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -19,6 +21,7 @@ CACHE = Path(
     os.environ.get("TALLY_PEERS")
     or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tally-peers"
 )
+GO = (1, 26, 8)  # staticcheck needs a newer Go than lib/go does
 MINIO = "minio-server=2025.01.20.14.49.07"
 
 
@@ -28,7 +31,7 @@ def skip(reason: str) -> NoReturn:
     sys.exit(77)
 
 
-def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> None:
+def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> str:
     if shutil.which(words[0]) is None:
         skip(f"{words[0]} is not installed")
     done = subprocess.run(
@@ -36,6 +39,7 @@ def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> None:
     )
     if done.returncode != 0:
         skip(f"{' '.join(map(str, words))} failed:\n{done.stderr[-2000:]}")
+    return done.stdout
 
 
 @contextlib.contextmanager
@@ -46,6 +50,28 @@ def _entry(*key: str) -> Iterator[Path]:
     with (folder / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield folder
+
+
+def use_go(module: Path = Path(__file__).resolve().parents[2] / "lib" / "go") -> None:
+    """Put a recent Go without cgo on PATH, and download what the module needs.
+
+    Debian 12 has Go 1.19, which cannot switch toolchains, but can download one as a module.
+    """
+    version, system, machine = _install("go", "env", "GOVERSION", "GOHOSTOS", "GOHOSTARCH").splitlines()
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO[:2]:
+        toolchain = f"golang.org/toolchain@v0.0.1-go{'.'.join(map(str, GO))}.{system}-{machine}"
+        with _entry(toolchain) as folder:
+            root = folder / "go"
+            if not (folder / "complete").exists():
+                download = json.loads(_install("go", "mod", "download", "-json", toolchain, cwd=folder))
+                _install("cp", "-rT", "--no-preserve=mode", download["Dir"], root)
+                _install("chmod", "-R", "+x", root / "bin", root / "pkg" / "tool")
+                for hidden in list(root.rglob("_go.mod")):  # a module cannot contain further go.mod files
+                    hidden.rename(hidden.with_name("go.mod"))
+                (folder / "complete").touch()
+        os.environ.update(GOROOT=str(root), PATH=f"{root / 'bin'}:{os.environ['PATH']}")
+    os.environ.update(CGO_ENABLED="0", GOFLAGS="-trimpath -buildvcs=false", GOTOOLCHAIN="local")
+    _install("go", "mod", "download", cwd=module)
 
 
 def go_program(package: str) -> Path:
