@@ -3,119 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/count.h"
 #include "client/read/history.h"
 #include "client/read/search.h"
+#include "client/read/undoing.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
 #include "governance/rule_table/rules.h"
-
-/* ---- whether a recorded stop still holds ---- */
-
-/* Returns the type, other than a correction, that can give the permission back although the
- * stop's lookups find nothing new to stop; or 0. */
-static uint32_t opposite_of(enum event_type stop)
-{
-    switch (stop) {
-    case EVENT_APPROVAL_REJECTED:
-    case EVENT_APPROVAL_WITHDRAWN:
-        return EVENT_STAGE_TRANSITIONED;
-    case EVENT_ATTESTATION_ATTACHED:
-        return EVENT_ATTESTATION_RETRACTED;
-    case EVENT_DATASET_QUARANTINED:
-        return EVENT_DATASET_RELEASED;
-    case EVENT_DEPLOYMENT_FAILED:
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return EVENT_DEPLOYMENT_ACTIVATED;
-    case EVENT_EVALUATION_RECORDED:
-        return EVENT_EVALUATION_RETRACTED;
-    case EVENT_HOLD_PLACED:
-        return EVENT_HOLD_RELEASED;
-    case EVENT_INCIDENT_OPENED:
-        return EVENT_INCIDENT_CLOSED;
-    case EVENT_PRINCIPAL_SUSPENDED:
-        return EVENT_PRINCIPAL_REINSTATED;
-    case EVENT_READER_REVOKED:
-        return EVENT_READING_CHANGED;
-    case EVENT_ROLE_REVOKED:
-        return EVENT_ROLE_GRANTED;
-    case EVENT_VERSION_QUARANTINED:
-        return EVENT_VERSION_RELEASED;
-    default:
-        return 0;
-    }
-}
-
-/* Can a later event of the stop's own type replace it? A rollback undoes another only if it
- * restores what that one replaced. */
-static bool may_replace(const struct event *later, const struct event *stop)
-{
-    switch (stop->type) {
-    case EVENT_ATTESTATION_ATTACHED:
-        return later->judged.kind == stop->judged.kind;
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return hash_equal(&later->deployment.to_root, &stop->deployment.manifest_root);
-    case EVENT_EVALUATION_RECORDED:
-        return later->judged.kind == stop->judged.kind &&
-               strcmp(later->judged.suite, stop->judged.suite) == 0;
-    case EVENT_MONITORING_REPORTED:
-        return later->monitoring.kind == stop->monitoring.kind;
-    default:
-        return stop->type == EVENT_BASE_MODEL_STATUS;
-    }
-}
-
-/* Ends the scan with TALLY_E_CONFLICT, which a read of the log does not return. */
-static enum tally_err note_undoing(void *context, const struct history_event *later)
-{
-    const struct event *stop = context;
-
-    if (later->event.type != stop->type) return TALLY_E_CONFLICT;
-    return may_replace(&later->event, stop) ? TALLY_E_CONFLICT : TALLY_OK;
-}
-
-/* The same for an event that has made the artifact of a retired deployment live again. */
-static enum tally_err note_return(void *context, const struct history_event *item)
-{
-    const struct tally_hash *root = context;
-    const struct event *later = &item->event;
-    const bool activates = later->type == EVENT_DEPLOYMENT_ACTIVATED &&
-                           hash_equal(&later->deployment.manifest_root, root);
-    const bool restores = later->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
-                          hash_equal(&later->deployment.to_root, root);
-
-    return activates || restores ? TALLY_E_CONFLICT : TALLY_OK;
-}
-
-/* Returns TALLY_E_CONFLICT if a later event can have undone the pending stop, which has this
- * index. Errors, not reported: those of the client. */
-static enum tally_err find_undoing(struct submit *submit, uint64_t index,
-                                   struct tally_diag *diag)
-{
-    struct event *stop = &submit->pending.event;
-    const bool is_result =
-        stop->type == EVENT_EVALUATION_RECORDED || stop->type == EVENT_ATTESTATION_ATTACHED;
-    /* A pass of a copy, under any name, can clear a failure. */
-    const bool anywhere = is_result && stop_is_stated(stop);
-    const struct tally_log_query later[] = {
-        {.from = index + 1, .subject = stop->subject, .type = opposite_of(stop->type)},
-        {.from = index + 1, .subject = stop->subject, .type = EVENT_CORRECTION_RECORDED},
-        {.from = index + 1, .subject = anywhere ? NULL : stop->subject, .type = stop->type},
-    };
-    enum tally_err err = TALLY_OK;
-
-    /* `tally append` has not looked up what is live. */
-    if (stop->type == EVENT_DEPLOYMENT_RETIRED && submit->run == NULL)
-        err = history_scan_query(
-            cluster_of(submit->client),
-            &(struct tally_log_query){.from = index + 1, .subject = stop->subject}, note_return,
-            &stop->deployment.manifest_root, diag);
-    for (size_t i = 0; i < COUNT(later) && err == TALLY_OK; i++)
-        if (later[i].type != 0)
-            err = history_scan_query(cluster_of(submit->client), &later[i], note_undoing, stop,
-                                     diag);
-    return err;
-}
 
 /* ---- passing over the file ---- */
 
@@ -194,7 +87,8 @@ static enum tally_err check_recorded(struct submit *submit, uint64_t index)
 {
     const struct event *stop = &submit->pending.event;
     struct tally_diag diag = {""};
-    const enum tally_err err = find_undoing(submit, index, &diag);
+    const enum tally_err err =
+        stop_find_undoing(cluster_of(submit->client), stop, index, submit->run != NULL, &diag);
 
     if (err == TALLY_OK) return TALLY_OK;
     if (needs_new_stop(submit, err == TALLY_E_CONFLICT))
@@ -214,11 +108,7 @@ static enum tally_err check_recorded(struct submit *submit, uint64_t index)
                             "the stop was recorded earlier, and the later events cannot be "
                             "read: %s; run the command again",
                             diag.text);
-    return output_failf(
-        submit->output, err,
-        "nothing was stopped now, because this stop is already record %llu and may have been "
-        "undone; check 'tally status', and to stop again, record a new event",
-        (unsigned long long)index);
+    return output_failf(submit->output, err, UNDOING_FORMAT, (unsigned long long)index);
 }
 
 /* An event can never be allowed once it was denied, or its subject's head has moved. */
