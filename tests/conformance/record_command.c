@@ -2,12 +2,14 @@
  * tests/process/client/test_library.py runs it against real nodes.
  *
  * record_command URLS CA KEY TRUST COMMAND DIR [NAME=VALUE...]
- *   with tcp:// CA is ""; DIR is "" for a command that takes none; a flag is NAME= */
+ *   with tcp:// CA is ""; DIR is "" for a command that takes none; a flag is NAME=
+ *   with once= as the last argument, it also prints the index of the record */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
 #include <tally/event.h>
+#include <tally/service.h>
 #include <tally/workflow.h>
 
 enum { OPTIONS_MAX = 24, TRUST_SIZE_MAX = 256 * 1024 };
@@ -40,6 +42,30 @@ static enum tally_err record(struct tally_client *client, const struct tally_wor
     return err;
 }
 
+/* Make sure that the event is recorded, however many processes do the same. */
+static enum tally_err record_once(const struct tally_client_options *where,
+                                  struct tally_client *client,
+                                  const struct tally_workflow *workflow, const char *trust,
+                                  struct tally_diag *diag)
+{
+    const struct tally_service_options options = {.urls = where->urls,
+                                                  .ca_file = where->ca_file,
+                                                  .trust = trust,
+                                                  .trust_size = strlen(trust),
+                                                  .signers = workflow->signers,
+                                                  .signers_count = workflow->signers_count};
+    const struct tally_recorded *recorded = NULL;
+    struct tally_service *service = NULL;
+
+    enum tally_err err = tally_service_open(&options, &service, diag);
+    if (err == TALLY_OK)
+        err = tally_service_record_once(service, client, workflow, &recorded, diag);
+    if (err == TALLY_OK) printf("record %llu\n", (unsigned long long)recorded->index);
+    tally_recorded_free(recorded);
+    tally_service_close(service);
+    return err;
+}
+
 static char *read_text(const char *path)
 {
     char *text = calloc(1, TRUST_SIZE_MAX);
@@ -61,6 +87,7 @@ int main(int argc, char **argv)
     struct tally_diag diag = {""};
 
     if (argc < 7 || argc - 7 > OPTIONS_MAX) return 64;
+    const bool once = strcmp(argv[argc - 1], "once=") == 0;
     struct tally_workflow workflow = {.command = argv[5],
                                       .directory = argv[6][0] == '\0' ? NULL : argv[6],
                                       .options = options,
@@ -79,7 +106,9 @@ int main(int argc, char **argv)
     char *trust = read_text(argv[4]);
     enum tally_err err = tally_signer_open(argv[3], &key, &diag);
     if (err == TALLY_OK) err = tally_client_open(&where, &client, &diag);
-    if (err == TALLY_OK) err = record(client, &workflow, trust, &diag);
+    if (err == TALLY_OK)
+        err = once ? record_once(&where, client, &workflow, trust, &diag)
+                   : record(client, &workflow, trust, &diag);
     printf("%s: %s %s\n", workflow.command, tally_err_name(err), diag.text);
     tally_client_close(client);
     tally_signer_close(&key);

@@ -60,8 +60,8 @@ MAY = {
     "lib/client/read": FORMATS | below("lib", "governance/policy client"),
     "lib/client/documents": FORMATS | below("lib", "wire client/read"),
     "lib/client/older": FORMATS | below("lib", "governance/policy client client/read"),
-    "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read"),
-    "lib/client/recorder": FORMATS | {"lib/client"},
+    "lib/client/recorder": FORMATS | below("lib", "client client/read"),
+    "lib/client/workflow": FORMATS | below("lib", "artifact governance/policy client client/documents client/read client/recorder"),
     "lib/client/gate": CLIENT | below("lib", "artifact client/read client/workflow"),
     "lib/client/watch": FORMATS | below("lib", "wire client client/gate"),
     "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML

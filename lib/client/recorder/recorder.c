@@ -16,6 +16,7 @@
 #include "base/os/clock.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
+#include "client/stops.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/record/batch.h"
@@ -208,6 +209,7 @@ static struct queued_event *queued_event_new(const struct event *event, bool own
     queued->context = context;
     queued->type = event->type;
     queued->is_stop = event_is_stop(event);
+    queued->is_stated_stop = queued->is_stop && stop_is_stated(event);
     if (!own) return queued;
     queued->event_size = size;
     memcpy(queued->event, event->bytes.data, size);
@@ -633,6 +635,30 @@ enum tally_err recorder_post_event(struct tally_service *service, const struct e
     return post_outgoing(service, outgoing, diag);
 }
 
+enum tally_err recorder_post_found(struct tally_service *service, uint64_t index,
+                                   const struct tally_hash *event_hash, tally_done *done,
+                                   void *context, struct tally_diag *diag)
+{
+    struct queued_event *queued =
+        queued_event_new(&(struct event){.hash = *event_hash}, false, done, context);
+    struct outgoing_batch *outgoing = queued == NULL ? NULL : calloc(1, sizeof *outgoing);
+
+    if (outgoing == NULL) {
+        free(queued);
+        return TALLY_E_NO_MEMORY;
+    }
+    queued->index = index;
+    outgoing_add(outgoing, queued);
+    pthread_mutex_lock(&service->lock);
+    const enum tally_err err = check_capacity(service, 1, diag);
+
+    if (err == TALLY_OK) outgoing_accept(service, &service->sent, outgoing, 0);
+    pthread_cond_broadcast(&service->changed);
+    pthread_mutex_unlock(&service->lock);
+    if (err != TALLY_OK) outgoing_free(outgoing);
+    return err;
+}
+
 enum tally_err tally_service_post(struct tally_service *service, const char *event,
                                   tally_done *done, void *context, uint8_t ret_event_hash[32],
                                   struct tally_diag *diag)
@@ -691,8 +717,15 @@ bool tally_service_cancel(struct tally_service *service, const uint8_t event_has
 
 /* ---- posting and waiting for the receipt ----------------------------------------------- */
 
+/* A new event as JSON, or else the record of an earlier one. */
+struct posting {
+    const char *event;
+    uint64_t index;
+    const struct tally_hash *event_hash;
+};
+
 /* Posts an event. If the queue or the outbox is full, waits for space until `until`. */
-static enum tally_err post_in_time(struct tally_service *service, const char *event,
+static enum tally_err post_in_time(struct tally_service *service, struct posting posting,
                                    struct recording *recording, const struct timespec *until,
                                    struct tally_diag *diag)
 {
@@ -701,7 +734,11 @@ static enum tally_err post_in_time(struct tally_service *service, const char *ev
         const uint64_t before = service->space_freed;
         pthread_mutex_unlock(&service->lock);
         const enum tally_err err =
-            tally_service_post(service, event, recording_done, recording, NULL, diag);
+            posting.event_hash == NULL
+                ? tally_service_post(service, posting.event, recording_done, recording, NULL,
+                                     diag)
+                : recorder_post_found(service, posting.index, posting.event_hash,
+                                      recording_done, recording, diag);
         bool late = false;
 
         if (err != TALLY_E_BUSY) return err;
@@ -713,7 +750,7 @@ static enum tally_err post_in_time(struct tally_service *service, const char *ev
     }
 }
 
-enum tally_err tally_service_record(struct tally_service *service, const char *event,
+static enum tally_err post_and_wait(struct tally_service *service, struct posting posting,
                                     const struct tally_recorded **ret_recorded,
                                     struct tally_diag *diag)
 {
@@ -725,7 +762,7 @@ enum tally_err tally_service_record(struct tally_service *service, const char *e
     const struct timespec until = clock_deadline(service->timeout_ms);
     recording->service = service;
     clock_condition_init(&recording->waiter.changed);
-    err = post_in_time(service, event, recording, &until, diag);
+    err = post_in_time(service, posting, recording, &until, diag);
     if (err != TALLY_OK) {
         recording_free(recording);
         return err;
@@ -748,6 +785,22 @@ enum tally_err tally_service_record(struct tally_service *service, const char *e
     recording->recorded = NULL;
     recording_free(recording);
     return err;
+}
+
+enum tally_err tally_service_record(struct tally_service *service, const char *event,
+                                    const struct tally_recorded **ret_recorded,
+                                    struct tally_diag *diag)
+{
+    return post_and_wait(service, (struct posting){.event = event}, ret_recorded, diag);
+}
+
+enum tally_err recorder_await_found(struct tally_service *service, uint64_t index,
+                                    const struct tally_hash *event_hash,
+                                    const struct tally_recorded **ret_recorded,
+                                    struct tally_diag *diag)
+{
+    return post_and_wait(service, (struct posting){.index = index, .event_hash = event_hash},
+                         ret_recorded, diag);
 }
 
 void tally_recorded_free(const struct tally_recorded *recorded)

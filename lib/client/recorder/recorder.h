@@ -12,6 +12,19 @@
 TALLY_NODISCARD enum tally_err recorder_post_event(struct tally_service *service,
                                                    const struct event *event, tally_done *done,
                                                    void *context, struct tally_diag *diag);
+/* Sends nothing, but reports the outcome and the verified receipt of an event that a node says
+ * is this record. Errors: those of tally_service_post(). */
+TALLY_NODISCARD enum tally_err recorder_post_found(struct tally_service *service,
+                                                   uint64_t index,
+                                                   const struct tally_hash *event_hash,
+                                                   tally_done *done, void *context,
+                                                   struct tally_diag *diag);
+/* The same, but it waits as tally_service_record() does. */
+TALLY_NODISCARD enum tally_err recorder_await_found(struct tally_service *service,
+                                                    uint64_t index,
+                                                    const struct tally_hash *event_hash,
+                                                    const struct tally_recorded **ret_recorded,
+                                                    struct tally_diag *diag);
 /* While a service without an outbox is held, it starts no new batch. Events that are posted
  * meanwhile can therefore share one. */
 void recorder_hold(struct tally_service *service, bool held);

@@ -58,6 +58,8 @@ struct queued_event {
     size_t event_size;  /* 0 unless the service has its signers */
     enum event_type type;
     bool is_stop;
+    bool is_stated_stop;                   /* see stop_is_stated() */
+    bool repeated;                         /* the ledger had already allowed it */
     uint8_t meanings[LIMIT_EVENT_SIGNERS]; /* the meanings of its signatures */
     uint8_t event[];
 };

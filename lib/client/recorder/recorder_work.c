@@ -15,6 +15,8 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
+#include "client/read/history.h"
+#include "client/read/undoing.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
 #include "client/stops.h"
@@ -57,7 +59,9 @@ static void end_or_await(struct tally_service *service, struct queued_event *que
                          struct tally_receipt *receipt, struct bytes file)
 {
     struct awaited *awaited =
-        receipt->unwitnessed && queued->done != NULL ? calloc(1, sizeof *awaited) : NULL;
+        receipt->unwitnessed && queued->done != NULL && queued->err == TALLY_OK
+            ? calloc(1, sizeof *awaited)
+            : NULL;
 
     if (awaited != NULL && (awaited->file = buffer_copy(file)) != NULL) {
         pthread_mutex_lock(&service->lock);
@@ -348,8 +352,10 @@ static enum tally_err append_part(struct tally_service *service, const struct pa
 
     if (err != TALLY_OK) return err;
     const bool fits = result->outcomes_count == part->count;
-    for (uint32_t i = 0; fits && i < part->count; i++, queued = queued->next)
+    for (uint32_t i = 0; fits && i < part->count; i++, queued = queued->next) {
         queued->index = result->outcomes[i].index;
+        queued->repeated = result->outcomes[i].repeated && result->outcomes[i].allowed;
+    }
     tally_client_result_free(result);
     if (fits) return TALLY_OK;
     return fail(diag, TALLY_E_TIMEOUT,
@@ -549,6 +555,34 @@ static enum tally_err check_growth(struct tally_service *service,
     return TALLY_OK;
 }
 
+/* Fails a stop that was recorded earlier, unless it is still in force. An error means
+ * that the question must be asked again. */
+static enum tally_err check_repeated_stop(struct tally_service *service,
+                                          struct queued_event *queued, struct tally_diag *diag)
+{
+    const struct cluster cluster = {&cluster_client_calls, service->prover};
+    struct history_event stop;
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK) err = history_event(cluster, &queued->hash, arena, &stop, diag);
+    if (err == TALLY_OK)
+        err = stop_find_undoing(cluster, &stop.event, queued->index, false, diag);
+    arena_close(arena);
+    if (err == TALLY_E_CONFLICT)
+        tally_diag_set(diag, UNDOING_FORMAT, (unsigned long long)queued->index);
+    else if (err == TALLY_E_ACCESS)
+        tally_diag_set(
+            diag,
+            "this stop is already record %llu, and the certificate cannot read whether "
+            "it was undone; to stop again, record a new event",
+            (unsigned long long)queued->index);
+    else
+        return err;
+    queued_event_fail(queued, TALLY_E_CONFLICT, diag);
+    return TALLY_OK;
+}
+
 /* Verifies the receipt of the batch's first event, and completes that event. */
 static enum tally_err take_receipt(struct tally_service *service,
                                    struct outgoing_batch *outgoing,
@@ -569,6 +603,8 @@ static enum tally_err take_receipt(struct tally_service *service,
         memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0)
         err = fail(diag, TALLY_E_MISMATCH, "a node sent the receipt of a different event");
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
+    if (err == TALLY_OK && queued->repeated && queued->is_stated_stop)
+        err = check_repeated_stop(service, queued, diag);
     if (err != TALLY_OK) {
         tally_receipt_free(receipt);
         return err;

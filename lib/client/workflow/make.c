@@ -65,8 +65,7 @@ static bool find_option(const struct workflow *row, const char *name,
         if (strcmp(ret_option->name, name) == 0) return true;
     *ret_option =
         (struct workflow_option){.flag = workflow_word_in("as-root once detect-races", name)};
-    if (strcmp(name, "once") == 0) return once_is_offered(row->type);
-    if (strcmp(name, "detect-races") == 0) return row->type == EVENT_DATASET_REGISTERED;
+    if (workflow_word_in("once detect-races", name)) return once_is_offered(row->type);
     if (workflow_word_in("documents trust", name)) return true;
     if (row == &workflow_register) return false;
     return ret_option->flag ? role_may(ROLE_ADMIN, (uint32_t)row->type)
@@ -155,9 +154,14 @@ static enum tally_err finish(struct workflow_run *run, char **ret_event)
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
     secret_random(random, sizeof random);
     event_id_make(run->now_ms, random, id);
-    *ret_event = json_object_set_new(run->event, "event_id", out_json_hex(id, sizeof id)) == 0
-                     ? json_dumps(run->event, JSON_COMPACT)
-                     : NULL;
+    /* Only a caller that starts again after a conflict can use the shared id of once.h. */
+    const bool has_id = context_flag(run->context, "detect-races") &&
+                        json_object_get(run->event, "event_id") != NULL;
+
+    *ret_event =
+        has_id || json_object_set_new(run->event, "event_id", out_json_hex(id, sizeof id)) == 0
+            ? json_dumps(run->event, JSON_COMPACT)
+            : NULL;
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 

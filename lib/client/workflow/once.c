@@ -6,13 +6,13 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/read/mistakes.h"
 #include "client/stops.h"
 #include "client/workflow/defaults/defaults.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
-#include "formats/event/json/event_describe.h"
-#include "formats/event/json/event_json.h"
+#include "formats/event/event_same.h"
 #include "formats/event/level.h"
 
 bool once_is_offered(enum event_type type)
@@ -28,57 +28,25 @@ bool once_is_offered(enum event_type type)
     return false;
 }
 
-static bool agree(const json_t *a, const json_t *b, const char *key)
+/* Can a subject have only one event of this offered type? */
+static bool is_unique(enum event_type type)
 {
-    const json_t *in_a = json_object_get(a, key), *in_b = json_object_get(b, key);
-
-    return in_a == in_b || json_equal(in_a, in_b) != 0;
+    return type != EVENT_EVALUATION_RECORDED && type != EVENT_STAGE_TRANSITIONED;
 }
 
-/* Does the list `all` have every item of the list `some`? An absent list is empty. */
-static bool includes(const json_t *all, const json_t *some)
+static enum tally_err report_conflict(struct workflow_run *run, const char *difference)
 {
-    JSON_EACH (some, item)
-        if (!out_has(all, item)) return false;
-    return true;
+    const struct command_context *context = run->context;
+    const bool fails = context->remote != NULL || context_flag(context, "detect-races");
+    const uint64_t index = run->repeated->index;
+
+    run->repeated = NULL;
+    return context_failf(context, fails ? TALLY_E_CONFLICT : TALLY_OK,
+                         "%s conflicts with record %llu, which has %s; use a new name",
+                         run->subject, (unsigned long long)index, difference);
 }
 
-/* Compares what the user stated, and not what the command looked up at the time. */
-static bool is_same_payload(enum event_type type, json_t *earlier, const json_t *wanted)
-{
-    static const char shares[] = "shares_files_with";
-
-    if (type == EVENT_STAGE_TRANSITIONED)
-        return agree(earlier, wanted, "environment") && agree(earlier, wanted, "recipe") &&
-               (json_object_get(wanted, "request") == NULL ||
-                agree(earlier, wanted, "request"));
-    if (type == EVENT_DATASET_REGISTERED &&
-        includes(json_object_get(earlier, shares), json_object_get(wanted, shares))) {
-        json_t *given = json_object_get(wanted, shares);
-
-        (void)(given == NULL ? json_object_del(earlier, shares)
-                             : json_object_set(earlier, shares, given));
-    }
-    json_t *before = json_object_get(earlier, "metrics"),
-           *now = json_object_get(wanted, "metrics");
-
-    /* A job that runs its tests in parallel can list the same metrics in another order. */
-    if (now != NULL && includes(before, now) && includes(now, before))
-        (void)json_object_set(earlier, "metrics", now);
-    return json_equal(earlier, wanted) != 0;
-}
-
-/* Commitments are not compared, because each attempt has other salts. The manifest root covers
- * a model card and a list of files. */
-static bool is_same(enum event_type type, const json_t *earlier, const json_t *wanted)
-{
-    const char *name = event_payload_name(type);
-    return agree(earlier, wanted, "subject") && agree(earlier, wanted, "actor") &&
-           agree(earlier, wanted, "refs") &&
-           agree(json_array_get(json_object_get(earlier, "artifacts"), 0),
-                 json_array_get(json_object_get(wanted, "artifacts"), 0), "manifest_root") &&
-           is_same_payload(type, json_object_get(earlier, name), json_object_get(wanted, name));
-}
+/* ---- whether the same event is still in force ---- */
 
 /* A promotion must not appear to succeed if its approval no longer lets the version run. */
 static enum tally_err check_approval(struct workflow_run *run)
@@ -217,7 +185,7 @@ static enum tally_err check_registration(struct workflow_run *run)
     const enum tally_err err =
         mistakes_read(run->cluster, run->subject, run->arena, &mistakes, &run->diag);
 
-    if (err == TALLY_OK && mistakes.count > 0) run->repeated = NULL;
+    if (err == TALLY_OK && mistakes.count > 0) return report_conflict(run, "been retracted");
     return find_checked(run, err);
 }
 
@@ -235,56 +203,132 @@ static enum tally_err check_repeated(struct workflow_run *run)
     return level < LEVEL_EVIDENCE ? check_newest(run) : check_failure(run);
 }
 
+/* ---- the search ---- */
+
 struct comparison {
-    json_t *wanted;
+    const struct event *wanted;
     struct arena *scratch;
-    bool out_of_memory;
+    const char *difference; /* of the last event */
+    enum tally_err err;
 };
 
-static bool is_repeated(void *context, const struct history_event *item)
+/* Accepts the same event, or another that excludes the wanted one. */
+static bool ends_search(void *context, const struct history_event *item)
 {
     struct comparison *comparison = context;
+    const struct event *wanted = comparison->wanted;
 
+    if (strcmp(item->event.subject, wanted->subject) != 0) return false;
     arena_reset(comparison->scratch);
-    json_t *earlier = event_json_tree(item->event.bytes, comparison->scratch);
-    const bool same = earlier != NULL && is_same(item->event.type, earlier, comparison->wanted);
-
-    comparison->out_of_memory |= earlier == NULL;
-    json_decref(earlier);
-    return same;
+    comparison->err = event_compare(item->event.bytes, wanted->bytes, comparison->scratch,
+                                    &comparison->difference);
+    return comparison->err != TALLY_OK || comparison->difference == NULL ||
+           is_unique(wanted->type);
 }
 
 /* The search covers all earlier events, because a pass that was recorded twice could clear a
  * later failure. */
-static enum tally_err find_same(struct workflow_run *run, struct bytes event)
+static enum tally_err find_same(struct workflow_run *run, const struct event *wanted)
 {
-    struct comparison comparison = {.wanted = event_json_tree(event, run->arena)};
+    struct comparison comparison = {.wanted = wanted};
     struct history_search search = {.subject = run->subject,
                                     .types = SEARCH_TYPES(run->row->type),
-                                    .accept = is_repeated,
+                                    .accept = ends_search,
                                     .context = &comparison};
     struct event_terms terms = {0};
-    struct event decoded;
     enum tally_err err = TALLY_OK;
 
-    if (run->row->type == EVENT_EVALUATION_RECORDED &&
-        event_decode(event, run->arena, &decoded, NULL) == TALLY_OK) {
-        event_terms_add(&terms, run->arena, term_of_evaluation(&decoded));
+    if (wanted->type == EVENT_EVALUATION_RECORDED) {
+        event_terms_add(&terms, run->arena, term_of_evaluation(wanted));
         search.terms = &terms;
     }
-    if (comparison.wanted != NULL && arena_open(0, &comparison.scratch) == TALLY_OK)
-        err = find_first(run, &search, &run->repeated);
-    else
-        comparison.out_of_memory = true;
+    comparison.err = arena_open(0, &comparison.scratch);
+    if (comparison.err == TALLY_OK) err = find_first(run, &search, &run->repeated);
     arena_close(comparison.scratch);
-    json_decref(comparison.wanted);
-    if (comparison.out_of_memory) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    return err != TALLY_OK || run->repeated == NULL ? err : check_repeated(run);
+    if (comparison.err != TALLY_OK) return context_fail(run->context, comparison.err, NULL);
+    if (err != TALLY_OK || run->repeated == NULL) return err;
+    return comparison.difference == NULL ? check_repeated(run)
+                                         : report_conflict(run, comparison.difference);
+}
+
+/* ---- the shared id ---- */
+
+/* Returns the n-th id of the attempts that exclude each other. Its time field is zero. Clients
+ * share ids only while lib/go and all releases derive them alike. */
+static json_t *shared_id(const struct event *wanted, uint32_t n)
+{
+    char line[2 * LIMIT_SUBJECT_SIZE + 128];
+    struct text text = text_begin(line, sizeof line);
+    uint8_t id[EVENT_ID_BYTES];
+    struct tally_hash hash;
+
+    text_put(&text, "tally once %u %s %s", n, event_type_name(wanted->type), wanted->subject);
+    if (wanted->type == EVENT_STAGE_TRANSITIONED) text_put(&text, " %s", wanted->environment);
+    if (wanted->type == EVENT_EVALUATION_RECORDED)
+        text_put(&text, " %u %u %u", wanted->judged.kind, wanted->judged.verdict,
+                 term_of_evaluation(wanted));
+    hash_leaf((const uint8_t *)line, strlen(line), &hash);
+    event_id_make(0, hash.bytes, id);
+    return out_json_hex(id, sizeof id);
+}
+
+/* Returns TALLY_E_CONFLICT if the actor has used the n-th id. Errors are not reported. */
+static enum tally_err probe_id(struct workflow_run *run, const struct event *wanted,
+                               const struct tally_hash *ledger_id, uint32_t n)
+{
+    const struct tally_ask_result *result = NULL;
+    struct tally_diag diag = {""};
+    struct bytes event = {0};
+
+    if (json_object_set_new(run->event, "event_id", shared_id(wanted, n)) != 0)
+        return TALLY_E_NO_MEMORY;
+    enum tally_err err = workflow_encode(run, 1, ledger_id, &event, &diag);
+
+    (void)json_object_del(run->event, "event_id");
+    if (err == TALLY_OK) err = event_screen(&event, run->arena, &diag);
+    if (err == TALLY_OK)
+        err = run->cluster.calls->ask(run->cluster.client, event.data, event.size, &result,
+                                      &diag);
+    if (err != TALLY_OK) return err;
+    err = result->outcome.repeated ? TALLY_E_CONFLICT : TALLY_OK;
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+/* Finds the first unused id. Denials, and events that are no longer in force, have
+ * used the ids in order, so an exponential search finds it. Returns false if a dry run fails.
+ * The event then gets a random id, because it may be a stop. */
+static bool find_unused_id(struct workflow_run *run, const struct event *wanted,
+                           uint32_t *ret_number)
+{
+    enum { IDS_MAX = 1 << 24 };
+    struct tally_hash ledger_id;
+    uint32_t low = 0, high = IDS_MAX;
+
+    if (run->ledger_id != NULL)
+        ledger_id = *run->ledger_id;
+    else if (cluster_ledger_id(run->cluster, &ledger_id, NULL) != TALLY_OK)
+        return false;
+    while (low < high) {
+        const uint32_t n = (uint32_t)min_u64(low + low, (low + high) / 2);
+        const enum tally_err err = probe_id(run, wanted, &ledger_id, n);
+
+        if (err == TALLY_OK)
+            high = n;
+        else if (err == TALLY_E_CONFLICT)
+            low = n + 1;
+        else
+            return false;
+    }
+    *ret_number = low;
+    return low < IDS_MAX;
 }
 
 enum tally_err once_find(struct workflow_run *run)
 {
     struct bytes event = {0};
+    struct event wanted;
+    uint32_t number = 0;
 
     if (!once_is_offered(run->row->type) || !context_flag(run->context, "once"))
         return TALLY_OK;
@@ -297,7 +341,16 @@ enum tally_err once_find(struct workflow_run *run)
     if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
     /* A stop is recorded without its credentials. Another event is refused only if new. */
     (void)!event_screen(&event, run->arena, NULL);
-    err = find_same(run, event);
+    err = event_decode(event, run->arena, &wanted, &run->diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    /* The id is chosen first, so an attempt that the search misses has taken that id. */
+    const bool shares_id = run->before == NULL && !context_flag(run->context, "draft") &&
+                           find_unused_id(run, &wanted, &number);
+
+    err = find_same(run, &wanted);
+    if (err != TALLY_OK) return err;
+    if (shares_id && run->repeated == NULL)
+        return workflow_put(run, run->event, "event_id", shared_id(&wanted, number));
     /* An interrupted attempt is completed, so that it gets its receipt. */
     if (run->repeated != NULL && run->before != NULL &&
         hash_equal(&run->before->hash, &run->repeated->event.hash))
@@ -306,5 +359,5 @@ enum tally_err once_find(struct workflow_run *run)
         (void)snprintf(
             run->unchanged, sizeof run->unchanged, "record %llu has the same %s event",
             (unsigned long long)run->repeated->index, event_type_name(run->row->type));
-    return err;
+    return TALLY_OK;
 }

@@ -1,8 +1,12 @@
 /* once - The option --once, with which a job can be repeated: a command records nothing if its
  * actor has already recorded the same event.
  *
- * The comparison uses an unverified response. It only omits an event, and the ledger decides
- * about every event that differs. One thread. */
+ * Concurrent attempts derive the same event id. The ledger records one of them, and refuses the
+ * others with TALLY_E_CONFLICT and without a record. Their callers then start again, and find
+ * the recorded event.
+ *
+ * The search uses unverified responses, so the caller verifies the receipt of the event that it
+ * finds. One thread. */
 #ifndef WORKFLOW_ONCE_H
 #define WORKFLOW_ONCE_H
 
@@ -10,12 +14,17 @@
 
 #define ONCE_TEXT "record nothing, and succeed, if you have already recorded the same event"
 
+enum { ONCE_ATTEMPTS_MAX = 16 };
+
 /* Return whether the command that records this type has the option. */
 bool once_is_offered(enum event_type type);
 /* With --once, look for an allowed event that equals run->event. If there is one, set
  * run->repeated and run->unchanged, unless it is a failure that has ended or the promotion of a
- * version that may not run. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
- * the client. */
+ * version that may not run. Otherwise give run->event the shared id, if one can be derived.
+ *
+ * Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of the client. If the subject
+ * was recorded differently or retracted, a remote context or one with "detect-races" gets
+ * TALLY_E_CONFLICT. Others get a note, and the ledger denies their event. */
 TALLY_NODISCARD enum tally_err once_find(struct workflow_run *run);
 
 #endif

@@ -204,6 +204,7 @@ static enum tally_err admit(struct workflow_run *run, struct tally_option *given
     enum remote_form form = REMOTE_REFUSED;
     bool known = false;
 
+    if (strcmp(given->name, "once") == 0) return TALLY_OK; /* see workflow_check() */
     for (size_t n = 0; !known && workflow_option_at(run->row, n, &option); n++)
         known = strcmp(option.name, given->name) == 0;
     if (known) form = remote_form(run->row, &option);

@@ -28,6 +28,7 @@
 #include <tally/client.h>
 #include <tally/err.h>
 #include <tally/event.h>
+#include <tally/workflow.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -42,8 +43,9 @@ struct tally_recorded {
     /* TALLY_OK if the event was recorded and allowed, TALLY_E_DENIED if it was recorded and
      * denied, and TALLY_E_TIMEOUT if the outcome is unknown. TALLY_E_QUORUM means that it was
      * recorded and allowed, but is `unwitnessed`. TALLY_E_SPLIT_VIEW means that the ledger has
-     * presented conflicting histories. After any other error, the event will not be
-     * recorded. */
+     * presented conflicting histories. TALLY_E_CONFLICT with a receipt means that the event is
+     * a stop that was recorded earlier and may have been undone. After any other error, the
+     * event will not be recorded. */
     enum tally_err err;
     /* A human-readable description of `err`; "" for TALLY_OK. */
     const char *why;
@@ -176,6 +178,20 @@ tally_service_post_batch(struct tally_service *service, const struct tally_batch
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_record(struct tally_service *service, const char *event,
                      const struct tally_recorded **ret_recorded, struct tally_diag *diag);
+
+/* Makes sure that the event of a command is recorded, as its option --once does. If the actor
+ * has recorded the same event, earlier or at the same moment in another process, the result is
+ * the verified receipt of that event. The function needs no state from an earlier call.
+ *
+ * `client` and `workflow` are as for tally_workflow_make(), with the signers of the service.
+ * The result is as for tally_service_record(). The errors are those of both functions, and:
+ *   TALLY_E_CONFLICT  The subject was recorded with other files, inputs or values, or by
+ *                     another actor, or its registration was retracted. Nothing was recorded.
+ *   TALLY_E_INVALID   The command does not have the option --once. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_service_record_once(struct tally_service *service, struct tally_client *client,
+                          const struct tally_workflow *workflow,
+                          const struct tally_recorded **ret_recorded, struct tally_diag *diag);
 
 /* Frees a result of tally_service_record(). NULL is accepted. */
 TALLY_API void tally_recorded_free(const struct tally_recorded *recorded);

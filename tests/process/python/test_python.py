@@ -22,7 +22,7 @@ from support import SOURCE, check, good
 MAIN_PARTS = ["test_%s.py" % name for name in (
     "calls", "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving",
     "import_packed", "import_plan", "import_registry", "import_tree", "trainer", "transformers", "truth", "vllm", "watch",
-    "registry_service")]
+    "once", "registry_service")]
 FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
 FILES["mlflow"] = ["test_mlflow.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}

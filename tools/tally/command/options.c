@@ -184,6 +184,7 @@ static struct submit_options submit_options_of(struct cli *cli)
         .documents = cli_text_if_any(cli, "documents"),
         .receipt_file = cli_text(cli, "out"),
         .names_out = cli_text(cli, "out") != cli->receipt,
+        .once = cli_any(cli, "once"),
         .record_denial = cli_any(cli, "record-denial"),
         .dry_run = cli_any(cli, "dry-run"),
         .no_wait = cli_any(cli, "no-wait"),

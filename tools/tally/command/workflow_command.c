@@ -25,6 +25,7 @@
 #include "formats/event/roles.h"
 #include "submit/leftover.h"
 #include "submit/recipe_file.h"
+#include "submit/submit_receipt.h"
 
 /* ---- building and submitting an event -------------------------------------------------- */
 
@@ -46,7 +47,7 @@ static enum tally_err compile_policy(void *context, const char *file, const char
 }
 
 enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row, uint32_t skip,
-                                    struct submit_workflow *ret_made)
+                                    uint32_t yields, struct submit_workflow *ret_made)
 {
     struct submit *submit = &ret_made->submit;
     struct workflow_run *run = &ret_made->run;
@@ -63,6 +64,11 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     options_name_receipt(cli, run->subject, row->type, skip);
     err = options_open_attempt(cli, skip, submit);
     if (err != TALLY_OK) return err;
+    const bool is_out_taken =
+        submit->options.names_out && submit->out != NULL && disk_exists(submit->out);
+
+    submit->may_yield = submit->options.once && !submit->options.dry_run && !is_out_taken &&
+                        yields + 1 < ONCE_ATTEMPTS_MAX;
     run->cluster = cluster_of(submit->client);
     run->arena = submit->arena;
     run->signer = &submit->actor;
@@ -94,13 +100,30 @@ void submit_workflow_close(struct submit_workflow *made)
     submit_close(&made->submit);
 }
 
-enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_run *run)
+enum tally_err submit_workflow_unchanged(struct cli *cli, struct submit_workflow *made)
 {
-    if (cli_flag(cli, "json"))
-        return cli_json(cli, "{s:b, s:s, s:o*}", "sent", 0, "unchanged", run->unchanged,
-                        "recorded",
-                        run->repeated == NULL ? NULL : out_json_number(run->repeated->index));
-    cli_line(cli, "unchanged", "%s; nothing was recorded", run->unchanged);
+    const struct history_event *found = made->run.repeated;
+    struct submit *submit = &made->submit;
+    const enum tally_err err = found == NULL ? TALLY_OK : submit_receipt_found(submit, found);
+    const char *receipt = found == NULL ? NULL : submit->out;
+
+    if (err != TALLY_OK) return err;
+    if (cli_flag(cli, "json")) {
+        json_t *object = json_pack("{s:b, s:s, s:s*}", "sent", 0, "unchanged",
+                                   made->run.unchanged, "receipt", receipt);
+
+        if (found != NULL) {
+            out_put(object, "recorded", out_json_number(found->index));
+            out_put(object, "index", out_json_number(found->index));
+            out_put(object, "event_hash", out_json_hash(found->event.hash.bytes));
+        }
+        if (receipt != NULL) out_put(object, "checked", json_boolean(submit->has_trust));
+        return out_json(cli->output, object);
+    }
+    cli_line(cli, "unchanged", "%s; nothing was recorded", made->run.unchanged);
+    if (receipt != NULL)
+        cli_line(cli, "receipt", "%s, %s", receipt,
+                 submit->has_trust ? "verified" : "not verified (no --trust)");
     return TALLY_OK;
 }
 
@@ -413,6 +436,9 @@ static enum tally_err resend_data_set(struct cli *cli, struct submit_workflow *m
     if (err != TALLY_OK) return output_fail(cli->output, err, &diag);
     (void)nanosleep(&pause, NULL);
     err = data_set_compare_again(&made->run);
+    if (err == TALLY_OK) err = once_find(&made->run);
+    if (err == TALLY_OK && made->run.repeated != NULL)
+        return submit_workflow_unchanged(cli, made);
     if (races == RACES_MAX) {
         cli_note(cli,
                  "warning: other data sets overtook this one %d times, so an overlap with "
@@ -426,10 +452,11 @@ static enum tally_err resend_data_set(struct cli *cli, struct submit_workflow *m
     return err == TALLY_OK ? send_event(cli, made) : err;
 }
 
-static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
+static enum tally_err attempt(struct cli *cli, uint32_t skip, uint32_t yields,
+                              struct submit_workflow *made)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
-    enum tally_err err = submit_workflow_open(cli, row, skip, made);
+    enum tally_err err = submit_workflow_open(cli, row, skip, yields, made);
 
     made->submit.may_race = skip < RACES_MAX;
     if (err == TALLY_OK && cli_flag(cli, "draft") && cli_flag(cli, "dry-run"))
@@ -445,7 +472,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
     if (err == TALLY_OK && cli_flag(cli, "draft"))
         err = out_json(cli->output, json_incref(made->run.event));
     else if (err == TALLY_OK)
-        err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made->run)
+        err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, made)
                                              : send_event(cli, made);
     for (uint32_t races = 1; row->type == EVENT_DATASET_REGISTERED && made->submit.passed_over;
          races++)
@@ -461,11 +488,16 @@ static enum tally_err run_workflow(struct cli *cli)
         return version_list_run(cli, workflow_row((size_t)(cli->command - commands)));
     if (cli_any(cli, "include", "confirm"))
         return cli_usage(cli, "--include and --confirm need --list=FILE");
-    for (uint32_t skip = 0;; skip++) {
+    for (uint32_t skip = 0, yields = 0;;) {
         struct submit_workflow made;
-        const enum tally_err err = attempt(cli, skip, &made);
+        const enum tally_err err = attempt(cli, skip, yields, &made);
 
-        if (!made.submit.passed_over) return err;
+        if (made.submit.yielded)
+            yields++;
+        else if (made.submit.passed_over)
+            skip++;
+        else
+            return err;
     }
 }
 

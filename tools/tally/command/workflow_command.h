@@ -39,15 +39,16 @@ struct submit_workflow {
 };
 
 /* Opens a submission and builds its event in run.event. For a directory, a list of its files is
- * later written next to the receipt. `skip` is for options_name_receipt(). Prints errors, which
- * are those of submit_open() and workflow_make(). */
+ * later written next to the receipt. `skip` is for options_name_receipt(), and `yields` counts
+ * the earlier attempts that set submit.yielded. Prints errors, which are those of submit_open()
+ * and workflow_make(). */
 TALLY_NODISCARD enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
-                                                    uint32_t skip,
+                                                    uint32_t skip, uint32_t yields,
                                                     struct submit_workflow *ret_made);
 void submit_workflow_close(struct submit_workflow *made); /* also after an error */
-/* Prints why nothing needs recording (run->unchanged). */
+/* Prints why nothing needs recording, and saves the receipt that --once found. */
 TALLY_NODISCARD enum tally_err submit_workflow_unchanged(struct cli *cli,
-                                                         const struct workflow_run *run);
+                                                         struct submit_workflow *made);
 
 /* ---- table ----------------------------------------------------------------------------- */
 

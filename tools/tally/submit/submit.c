@@ -209,6 +209,15 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     return confirm_changes(submit->output, result);
 }
 
+/* Gives way to a concurrent attempt. An event whose id is taken can never be recorded, so its
+ * file is removed. */
+static enum tally_err yield(struct submit *submit)
+{
+    if (submit->has_pending) (void)!disk_remove(submit->pending_path, NULL);
+    submit->yielded = true;
+    return TALLY_E_CONFLICT;
+}
+
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
  * precondition would fail and --record-denial is not given. Every other outcome returns
  * TALLY_OK, because an older node does not support the request and the append itself reports
@@ -232,6 +241,7 @@ static enum tally_err run_dry(struct submit *submit)
         cluster_calls->free_result(result);
         return err;
     }
+    if (asked == TALLY_E_CONFLICT && submit->may_yield) return yield(submit);
     if (asked == TALLY_E_WRONG_LEDGER && submit->resumed && !submit->has_trust &&
         leftover_yields_to(submit, &submit->pending.event))
         return leftover_pass_over(submit, "an event for another ledger",
@@ -339,8 +349,9 @@ static enum tally_err open_output(struct submit *submit)
         disk_exists(submit->pending_path)
             ? pending_read(submit->pending_path, submit->arena, &submit->pending, &submit->why)
             : TALLY_E_NOT_FOUND;
-    if (err == TALLY_E_NOT_FOUND)
-        return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
+    if (err == TALLY_E_NOT_FOUND) /* with --once, OUT may hold the receipt of the same event */
+        return !submit->options.once && disk_exists(submit->out) ? refuse_existing(submit)
+                                                                 : TALLY_OK;
     if (err != TALLY_OK) {
         submit->unreadable = err;
         if (submit->options.restarts && !disk_exists(submit->out)) return TALLY_OK;
@@ -480,6 +491,7 @@ static enum tally_err reserve_output(struct submit *submit)
         submit->ack = TALLY_ACK_COMMITTED;
         return TALLY_OK;
     }
+    if (err == TALLY_E_CONFLICT && submit->may_yield) return yield(submit);
     if (disk_exists(submit->out)) return refuse_existing(submit);
     if (err == TALLY_E_CONFLICT)
         return output_failf(
@@ -557,7 +569,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     };
     enum tally_err err = TALLY_OK;
 
-    submit->has_own_id = json_object_get(draft, "event_id") != NULL;
+    submit->has_own_id = !submit->options.once && json_object_get(draft, "event_id") != NULL;
     if (submit->has_pending && !submit->has_ledger_id) {
         submit->ledger_id = submit->pending.event.ledger_id;
         submit->has_ledger_id = true;
@@ -717,6 +729,7 @@ enum tally_err submit_send(struct submit *submit)
     if (batch.data == NULL) return output_fail(output, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = cluster_calls->append(submit->client, batch.data, batch.size,
                                                submit->ack, &result, &diag);
+    if (err == TALLY_E_CONFLICT && submit->may_yield) return yield(submit);
     if (err != TALLY_OK) return send_failed(submit, err, &diag);
     /* A repeat or a denial that the dry run predicted was checked there. */
     if (!submit->expects_repeat && result->outcomes_count == 1 && !submit->expects_denial)

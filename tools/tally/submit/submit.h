@@ -47,6 +47,7 @@ struct submit_options {
     bool names_out;             /* the user chose OUT */
     bool restarts;              /* the command starts again if submit->passed_over is set */
     bool ignores_pending;       /* it has done so with the same OUT */
+    bool once;                  /* the command has --once (client/workflow/once.h) */
     bool record_denial;         /* also if only a precondition fails */
     bool dry_run;               /* only print the dry run, and write nothing */
     bool no_wait;               /* for a membership change to take effect (members.h) */
@@ -83,6 +84,8 @@ struct submit {
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool may_race;        /* set by a command that can build a stop again for a new head */
     bool passed_over;     /* it must start again for a new head, or without OUT.pending */
+    bool may_yield;       /* set by a command with --once that can start again */
+    bool yielded;         /* it must do so, because another attempt took the id or OUT */
     bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out, so the event is not sent */
     struct tally_diag why;   /* the dry run's error, and before it that of `unreadable` */

@@ -22,6 +22,7 @@
 #include "base/text/lines.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+#include "client/read/history.h"
 #include "client/receipt_renew.h"
 #include "client/terms.h"
 #include "client/workflow/erase.h"
@@ -526,5 +527,94 @@ enum tally_err submit_receipt_of(struct submit *submit, const struct record *rec
 
     err = submit_receipt(submit, &result, deadline_ms);
     cluster_calls->free_result(proved);
+    return err;
+}
+
+/* ---- an event that --once has found ---- */
+
+/* Saves a receipt under the first default name that is free or holds it already, so that
+ * repeated jobs add no files. A default name ends in TYPE.tlog-proof or TYPE.N.tlog-proof. */
+static enum tally_err save_under_default_name(struct submit *submit, struct bytes proof,
+                                              struct tally_diag *diag)
+{
+    const char *name = submit->out;
+    size_t stem = strlen(name) - strlen(".tlog-proof");
+    char pending[DISK_PATH_MAX + 32], *path = arena_alloc(submit->arena, DISK_PATH_MAX);
+
+    if (path == NULL) return TALLY_E_NO_MEMORY;
+    while (strchr(".0123456789", name[stem - 1]) != NULL) stem--;
+    submit->out = path;
+    for (uint32_t n = 1;; n++) {
+        char number[16] = "";
+
+        if (n > 1) (void)snprintf(number, sizeof number, ".%u", n);
+        (void)snprintf(path, DISK_PATH_MAX, "%.*s%s.tlog-proof", (int)stem, name, number);
+        (void)snprintf(pending, sizeof pending, "%s.pending", path);
+        if (receipt_file_holds(path, proof)) return TALLY_OK;
+        if (disk_exists(pending) || disk_exists(path)) continue;
+        const enum tally_err err = receipt_file_create(path, proof, diag);
+
+        if (err != TALLY_E_CONFLICT) return err;
+    }
+}
+
+static enum tally_err prove_found(struct submit *submit, const struct history_event *found,
+                                  uint64_t deadline_ms, struct bytes *ret_proof)
+{
+    const struct tally_prove_result *proved = NULL;
+    enum tally_verdict verdict = TALLY_VERDICT_NONE;
+    struct tally_receipt *receipt = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        cluster_calls->prove(submit->client, found->index, 0, WAIT_MS_MAX, &proved, &diag);
+
+    if (err != TALLY_OK) return cluster_fail(submit->output, err, &diag);
+    *ret_proof = arena_copy(submit->arena, bytes_of(proved->proof.data, proved->proof.size));
+    cluster_calls->free_result(proved);
+    if (ret_proof->data == NULL) return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
+    if (!submit->has_trust) return TALLY_OK;
+    err = submit_check(submit->output, submit->client, submit->trust, found->index,
+                       &found->event.hash, deadline_ms, submit->arena, ret_proof,
+                       &submit->unwitnessed);
+    if (err != TALLY_OK) return err;
+    err = tally_receipt_verify_members(submit->trust.data, submit->trust.size, ret_proof->data,
+                                       ret_proof->size, &verdict, &receipt, &diag);
+    tally_receipt_free(receipt);
+    if (err == TALLY_OK && verdict != TALLY_VERDICT_ALLOWED)
+        err = fail(&diag, TALLY_E_MISMATCH,
+                   "a node reported record %llu as allowed, but its receipt disagrees",
+                   (unsigned long long)found->index);
+    return err == TALLY_OK ? err : output_fail(submit->output, err, &diag);
+}
+
+enum tally_err submit_receipt_found(struct submit *submit, const struct history_event *found)
+{
+    const uint64_t deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
+    const struct event *pending = &submit->pending.event;
+    struct tally_diag diag = {""};
+    struct bytes proof = {0};
+
+    if (submit->options.dry_run) submit->out = NULL;
+    if (submit->out == NULL) return TALLY_OK;
+    enum tally_err err = prove_found(submit, found, deadline_ms, &proof);
+
+    if (err != TALLY_OK) return err;
+    if (submit->has_pending && strcmp(pending->actor, found->event.actor) == 0 &&
+        memcmp(pending->id, found->event.id, sizeof pending->id) == 0)
+        (void)!disk_remove(submit->pending_path, NULL); /* it has lost the race for its id */
+    err = submit->options.names_out ? receipt_file_create(submit->out, proof, &diag)
+                                    : save_under_default_name(submit, proof, &diag);
+    if (err != TALLY_OK && submit->options.names_out)
+        return output_fail(submit->output, err, &diag);
+    if (err != TALLY_OK) {
+        output_note(submit->output, "warning: the receipt cannot be saved: %s", diag.text);
+        submit->out = NULL;
+        return TALLY_OK;
+    }
+    write_file_list(submit);
+    if (!submit->unwitnessed) return TALLY_OK;
+    err = submit_await_witnesses(submit->output, submit->trust, proof, submit->out, deadline_ms,
+                                 submit->arena);
+    submit->unwitnessed = err != TALLY_OK;
     return err;
 }

@@ -35,6 +35,12 @@ TALLY_NODISCARD enum tally_err submit_receipt_of(struct submit *submit,
                                                  const struct record *record,
                                                  uint64_t deadline_ms);
 
+struct history_event;
+/* Fetches, verifies and saves the receipt of the event that --once found, unless the command
+ * wants none. Sets submit->out to the file that holds it, or to NULL. Prints only errors. */
+TALLY_NODISCARD enum tally_err submit_receipt_found(struct submit *submit,
+                                                    const struct history_event *found);
+
 /* Verifies a proof file. While it has too few cosignatures for the trust file, requests a new
  * one until the deadline, so *proof may be replaced by one allocated in the arena. If
  * `event_hash` is NULL, any event is accepted. Errors are reported through output_fail.

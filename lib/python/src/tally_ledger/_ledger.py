@@ -623,8 +623,10 @@ class Ledger:
 
         If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
         With `once=True`, an event that you have already recorded is not sent again, and the method
-        returns its receipt. If another client changes the subject at the same moment, the method
-        tries again, provided that the command still describes the same change.
+        returns its receipt, also if several processes call it at once. Other files or inputs, or a
+        retracted registration, then raise ConflictError. If another client changes the subject at
+        the same moment, the method tries again, provided that the command still describes the same
+        change.
 
         Args:
             name: The command, such as "deploy start".

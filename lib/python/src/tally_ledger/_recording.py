@@ -17,7 +17,15 @@ from ._gate import Gate
 from ._present import Question
 from ._receipt import Receipt, denied, prove, trusted
 from ._tally import ffi, lib
-from .errors import DeadlineError, DeniedError, InvalidError, MismatchError, QuorumError, TallyError
+from .errors import (
+    ConflictError,
+    DeadlineError,
+    DeniedError,
+    InvalidError,
+    MismatchError,
+    QuorumError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     import os
@@ -30,8 +38,15 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("tally_ledger")
 MEMBERS_MAX = 23  # LIMIT_MEMBERS
+ONCE_ATTEMPTS_MAX = 16  # as in once.h
 BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
 PAUSE_S, PAUSE_MAX_S = 0.02, 1.0  # the first and the last limit of a pause between attempts
+
+
+class SubjectConflictError(ConflictError, DeniedError):
+    """`once=True` found another event of the subject, because of which the rules deny this one."""
+
+    remedy = ""
 
 
 class Attempts:
@@ -88,9 +103,10 @@ def command(
         refuse_once(options, "a dry run")
     store = ledger._store_of(options)
     options["documents"] = store
-    if name == "dataset register" and not dry_run:
+    yields_left = ONCE_ATTEMPTS_MAX - 1 if options.get("once") else 0
+    if options.get("once") or (name == "dataset register" and not dry_run):
         options.setdefault("detect_races", True)
-    event, staged = ledger._stage(name, folder, options)
+    event, staged = _stage(ledger, name, folder, options)
     attempts = Attempts(ledger._timeout_s)
     while "recorded" not in event:
         if dry_run:
@@ -99,13 +115,30 @@ def command(
             return record(
                 ledger, event, staged, store, record_denial=record_denial, skip_effects=skip
             )
+        except ConflictError:  # with once=True, another attempt has taken the event's id
+            if not yields_left:
+                raise
+            yields_left -= 1
+            event, staged = _stage(ledger, name, folder, options)
         except DeniedError as denial:
             if not attempts.go_on(denial):
                 if remedy := _overtaken(ledger, event, denial):
                     raise DeniedError(denial.why, remedy, denial.rules, denial.receipt) from None
                 raise
-            event = renewed(event, ledger._stage(name, folder, options)[0], denial)
+            event = renewed(event, _stage(ledger, name, folder, options)[0], denial)
     return earlier_receipt(ledger, event["recorded"], event["event_hash"])
+
+
+def _stage(
+    ledger: Ledger, name: str, folder: str | os.PathLike[str] | None, options: dict[str, Option]
+) -> tuple[dict[str, Any], Any]:
+    try:
+        return ledger._stage(name, folder, options)
+    except ConflictError as conflict:
+        if not options.get("once"):
+            raise
+        rule = "subject_ended" if name == "run complete" else "subject_exists"
+        raise SubjectConflictError(f"{rule}: {conflict.why}", rules=(rule,)) from None
 
 
 def _overtaken(ledger: Ledger, event: Event, denial: DeniedError) -> str:

@@ -7,15 +7,18 @@
 
 static enum tally_err run(struct cli *cli)
 {
-    struct submit_workflow made;
-    enum tally_err err = submit_workflow_open(cli, &workflow_register, 0, &made);
+    for (uint32_t yields = 0;; yields++) {
+        struct submit_workflow made;
+        enum tally_err err = submit_workflow_open(cli, &workflow_register, 0, yields, &made);
 
-    if (err == TALLY_OK)
-        err = made.run.repeated != NULL ? submit_workflow_unchanged(cli, &made.run)
-                                        : signers_append(&made.submit, EVENT_VERSION_REGISTERED,
-                                                         json_incref(made.run.event));
-    submit_workflow_close(&made);
-    return err;
+        if (err == TALLY_OK)
+            err = made.run.repeated != NULL
+                      ? submit_workflow_unchanged(cli, &made)
+                      : signers_append(&made.submit, EVENT_VERSION_REGISTERED,
+                                       json_incref(made.run.event));
+        submit_workflow_close(&made);
+        if (!made.submit.yielded) return err;
+    }
 }
 
 static const struct cli_option options[] = {

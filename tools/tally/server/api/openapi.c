@@ -9,6 +9,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "client/workflow/once.h"
 #include "output/out.h"
 #include "program/allocated.h"
 #include "server/api/routes.h"
@@ -113,6 +114,10 @@ static json_t *describe_own_options(const struct workflow *row, bool exact, json
         if (remote_form(row, &option) == REMOTE_REFUSED) continue;
         out_put(properties, option.name, describe_option(row, &option, exact));
         if (option.required) out_push(required, json_string(option.name));
+    }
+    if (once_is_offered(row->type)) {
+        option = (struct workflow_option){"once", .flag = true, .text = ONCE_TEXT};
+        out_put(properties, option.name, describe_option(row, &option, exact));
     }
     out_put_pack(components,
                  command_identifier("", row, exact ? "Arguments" : "Options", component),

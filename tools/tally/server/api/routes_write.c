@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text/base64.h"
+#include "client/workflow/once.h"
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "server/api/guard.h"
@@ -37,6 +38,22 @@ static enum tally_err make_event(struct call *call, const struct write_request *
 
     if (err == TALLY_OK) err = write_draft_make(draft, request);
     return err == TALLY_OK ? writer_admit(call, &draft->event) : err;
+}
+
+/* Builds the event and evaluates it. With the option "once", it starts again if another attempt
+ * takes the event's id in between. */
+static enum tally_err make_and_consult(struct call *call, const struct write_request *request,
+                                       struct write_draft *draft)
+{
+    for (uint32_t n = 1;; n++) {
+        enum tally_err err = make_event(call, request, draft);
+
+        if (err != TALLY_OK) return err;
+        err = write_draft_consult(draft);
+        if (err != TALLY_E_CONFLICT || !request->once || n == ONCE_ATTEMPTS_MAX) return err;
+        write_draft_end(draft);
+        *draft = draft_for(call);
+    }
 }
 
 /* Sets the problem for an event that was not sent. Its outcome is known even after a timeout,
@@ -91,9 +108,10 @@ static json_t *describe_draft(const struct write_draft *draft)
 
     if (text == NULL) return NULL;
     base64_encode(event.data, event.size, text);
-    return json_pack("{s:s%, s:o, s:o, s:O}", "event", text, BASE64_TEXT_SIZE(event.size),
+    return json_pack("{s:s%, s:o, s:o, s:O, s:o*}", "event", text, BASE64_TEXT_SIZE(event.size),
                      "expected", describe_expected(draft, false), "salts",
-                     write_draft_salts(draft), "notes", draft->notes);
+                     write_draft_salts(draft), "notes", draft->notes, "recorded",
+                     draft->found == 0 ? NULL : out_json_number(draft->found));
 }
 
 static enum tally_err post_draft(struct call *call)
@@ -106,8 +124,7 @@ static enum tally_err post_draft(struct call *call)
     if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
 
-    err = make_event(call, &request, &draft);
-    if (err == TALLY_OK) err = write_draft_consult(&draft);
+    err = make_and_consult(call, &request, &draft);
     if (err == TALLY_OK)
         err = write_draft_store(&draft, call->caller.browser || call->route->dry_run);
     err = err == TALLY_OK ? call_json(call, describe_draft(&draft))
@@ -228,6 +245,10 @@ static enum tally_err take_command(struct call *call, struct write_request *ret_
                          "use /v1/drafts and /v1/batches");
     const enum tally_err err = write_request_decode(call, call_text(call, "name"), ret_request);
 
+    if (err == TALLY_OK && !ret_request->once &&
+        json_object_get(call->body, "event_id") == NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'event_id' is required unless the request has the option 'once'");
     ret_request->signers = writer->signer;
     ret_request->signers_count = 1;
     return err == TALLY_OK ? writer_require(call) : err;
@@ -260,6 +281,51 @@ static enum tally_err post_command_dry_run(struct call *call)
     return err;
 }
 
+/* Returns the members of a command's response that do not depend on its record. */
+static json_t *command_members(const struct write_draft *draft)
+{
+    return call_keep(draft->call,
+                     json_pack("{s:O, s:o*, s:o*, s:o*}", "notes", draft->notes, "why",
+                               why_of(draft), "salts",
+                               draft->unstored ? write_draft_salts(draft) : NULL, "repeated",
+                               draft->found != 0 ? json_true() : NULL));
+}
+
+static enum tally_err refuse_command(struct call *call, enum tally_err err,
+                                     const struct write_draft *draft)
+{
+    if (err != TALLY_E_DENIED || draft->dry_run == NULL) return refuse_unsent(call, err, draft);
+    json_t *members = command_members(draft);
+
+    (void)json_object_set_new(members, "failed_rules", failed_rules(draft));
+    return writer_deny(call, false, members);
+}
+
+static enum tally_err build_attempt(struct call *call, struct writer_attempt *ret_attempt)
+{
+    struct write_request request = {0};
+    enum tally_err err = take_command(call, &request);
+
+    if (err != TALLY_OK) return err;
+    struct write_draft draft = draft_for(call);
+
+    err = make_and_consult(call, &request, &draft);
+    if (err == TALLY_OK && draft.dry_run != NULL && draft.dry_run->slip &&
+        !call_flag(call, "record_denial"))
+        err = TALLY_E_DENIED;
+    if (err == TALLY_OK) err = write_draft_store(&draft, false);
+    if (err == TALLY_OK)
+        *ret_attempt = (struct writer_attempt){
+            .event = draft.event,
+            .found = draft.found,
+            .effects = call_keep(call, write_effects_if_allowed(draft.dry_run, false)),
+            .members = command_members(&draft)};
+    else
+        err = refuse_command(call, err, &draft);
+    write_draft_end(&draft);
+    return err;
+}
+
 static enum tally_err post_command(struct call *call)
 {
     struct sidecar_entry entry = {0};
@@ -267,21 +333,15 @@ static enum tally_err post_command(struct call *call)
     enum tally_err err = take_command(call, &request);
 
     if (err != TALLY_OK) return err;
+    if (request.once) return writer_send_once(call, build_attempt);
     struct sidecar_state *state = call->api->writer->state;
     struct write_draft draft = draft_for(call);
 
     sidecar_state_announce(state);
     const enum tally_err found = find_event(call, &request, &draft, &entry);
-    json_t *members = call_keep(
-        call, json_pack("{s:O, s:o*, s:o*}", "notes", draft.notes, "why", why_of(&draft),
-                        "salts", draft.unstored ? write_draft_salts(&draft) : NULL));
+    json_t *members = command_members(&draft);
 
-    if (found == TALLY_E_DENIED && draft.dry_run != NULL) {
-        (void)json_object_set_new(members, "failed_rules", failed_rules(&draft));
-        err = writer_deny(call, false, members);
-    } else if (found != TALLY_OK) {
-        err = refuse_unsent(call, found, &draft);
-    }
+    if (found != TALLY_OK) err = refuse_command(call, found, &draft);
     json_t *effects = found == TALLY_OK && draft.asked
                           ? call_keep(call, write_effects_if_allowed(draft.dry_run, false))
                           : NULL;
@@ -313,7 +373,7 @@ SCHEMA(salt_schema, "Salt", "The salt of a commitment.",
        HASH("salt", "Its salt, which is as secret as the content."),
        TEXT("text", "The committed comment, if it may have lost a credential.", MAYBE));
 
-/* An outcome has all of these members but the last two. */
+/* An outcome has all of these members but the last three. */
 static const struct api_field result_fields[] = {
     NUMBER("index", "The index of the event's record."),
     NUMBER("time_ms", "The time of the record, in milliseconds since 1970."),
@@ -327,12 +387,13 @@ static const struct api_field result_fields[] = {
     NOTES,
     LIST("salts", &salt_schema, "The salts of a stop's documents, if they were not stored.",
          MAYBE),
+    FLAG("repeated", "The option `once` found this record, and nothing was sent.", MAYBE),
 };
 static const struct api_schema command_result_schema = {
     "CommandResult", "The record of a command.", API_FIELDS(result_fields)};
 static const struct api_schema outcome_schema = {"Outcome", "The record of one event.",
                                                  .fields = result_fields,
-                                                 .fields_count = COUNT(result_fields) - 2};
+                                                 .fields_count = COUNT(result_fields) - 3};
 
 SCHEMA(batch_result_schema, "BatchResult", "The records of a batch.",
        LIST("outcomes", &outcome_schema, "The records, in the order of the events."), NOTES);
@@ -365,6 +426,10 @@ SCHEMA(batch_dry_run_schema, "BatchDryRun", "The dry run of a batch.",
 SCHEMA(draft_result_schema, "Draft", "An unsigned event.",
        BASE64("event", "The encoded event. Decode and check it before you sign."), EXPECTED,
        LIST("salts", &salt_schema, "The salts of the commitments that the gateway added."),
+       NUMBER("recorded",
+              "The option `once` found the same event in this record, and `event` is that "
+              "event. Fetch and verify its receipt instead of signing.",
+              MAYBE),
        NOTES);
 
 /* ---- routes -------------------------------------------------------------------------- */
@@ -372,7 +437,7 @@ SCHEMA(draft_result_schema, "Draft", "An unsigned event.",
 static const struct route_error draft_errors[] = {
     {404,
      .text = "The command, or a subject or document that an option names, does not exist."},
-    {409, .text = "The event id was used for another event."},
+    {409, .text = "The event id was used for another event, or `once` found a conflict."},
     {0},
 };
 static const struct route_error dry_run_errors[] = {
@@ -382,7 +447,8 @@ static const struct route_error dry_run_errors[] = {
 };
 static const struct route_error record_errors[] = {
     {404, .text = "The command, a subject or a document does not exist, or the route is off."},
-    {409, .text = "The event id was used for another event."},
+    {409, .text = "The event id was used for another event, `once` found a conflict, or a "
+                  "repeated stop may have been undone."},
     {422, .text = "The rules denied an event.", .schema = &denial_schema},
     {504, .text = "The outcome is unknown. Send the same request again."},
     {0},

@@ -10,6 +10,7 @@
 #include "base/text/inert.h"
 #include "base/text/leak.h"
 #include "base/text/out_values.h"
+#include "client/read/history.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/workflow_documents.h"
 #include "formats/event/draft.h"
@@ -56,7 +57,8 @@ static enum tally_err encode_event(struct write_draft *draft,
     struct tally_diag said = {""};
     struct bytes bytes = {0};
 
-    out_put(draft->run.event, "event_id", out_json_hex(request->id, sizeof request->id));
+    if (json_object_get(draft->run.event, "event_id") == NULL)
+        out_put(draft->run.event, "event_id", out_json_hex(request->id, sizeof request->id));
     enum tally_err err =
         draft_encode(draft->run.event, &fill, draft->call->arena, &bytes, &said);
 
@@ -81,7 +83,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
     struct workflow_run *run = &draft->run;
 
     draft->remote =
-        (struct command_remote){draft->store, request->artifact, hide_erased, draft};
+        (struct command_remote){draft->store, request->artifact, hide_erased, draft, false};
     draft->context = (struct command_context){.options = request->options,
                                               .options_count = request->options_count,
                                               .say = take_message,
@@ -99,6 +101,12 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 
     if (err == TALLY_OK) err = workflow_make(run);
     if (err != TALLY_OK) return err;
+    if (run->repeated != NULL) {
+        workflow_drop_staged(run);
+        draft->event = run->repeated->event;
+        draft->found = run->repeated->index;
+        return TALLY_OK;
+    }
     if (run->unchanged[0] != '\0')
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
     if (request->row->type == EVENT_ERASURE_EXECUTED)

@@ -18,6 +18,7 @@ struct write_draft {
     struct documents limited;               /* `store`, with the time limit of a stop */
     struct event event;                     /* in the arena */
     const struct tally_ask_result *dry_run; /* or NULL */
+    uint64_t found;                         /* the index of `event` if "once" found it, or 0 */
     bool asked;                             /* a dry run was tried */
     bool unstored;                          /* a stop lacks its documents */
 

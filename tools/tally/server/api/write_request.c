@@ -103,9 +103,9 @@ SCHEMA(artifact_schema, "Artifact",
             "`pickle`.",
             MAYBE));
 
-#define EVENT_ID(...)                                                                          \
-    TEXT("event_id", "A UUID of version 7, with or without hyphens.",                          \
-         .example = "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37", __VA_ARGS__)
+#define EVENT_ID(rule)                                                                         \
+    TEXT("event_id", "A UUID of version 7, with or without hyphens. " rule, MAYBE,             \
+         .example = "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37")
 #define OPTIONS PART("options", &options_schema, "The command's options.")
 #define ARTIFACT                                                                               \
     PART("artifact", &artifact_schema, "The folder, if the command registers one.", MAYBE)
@@ -116,8 +116,8 @@ SCHEMA(artifact_schema, "Artifact",
 #define SKIP_EFFECTS FLAG("skip_effects", "Leave the effects unknown, which is faster.", MAYBE)
 
 SHARED_SCHEMA(command_request_schema, "CommandRequest",
-              "An event for the sidecar to sign and record.", EVENT_ID(.optional = false),
-              OPTIONS, ARTIFACT,
+              "An event for the sidecar to sign and record.",
+              EVENT_ID("Give either this or the option `once`."), OPTIONS, ARTIFACT,
               FLAG("record_denial", "Record a denial even if only a precondition fails.",
                    MAYBE),
               SKIP_EFFECTS);
@@ -134,7 +134,7 @@ static const struct api_field draft_fields[] = {
     TEXT("actor", "The id of the principal that acts.", .example = "ci"),
     LIST("signers", &signer_schema, "The keys that must sign. The first is the actor's.",
          .min = 1, .max = LIMIT_EVENT_SIGNERS),
-    EVENT_ID(.optional = true),
+    EVENT_ID("It cannot be combined with the option `once`."),
     SKIP_EFFECTS,
 };
 const struct api_schema draft_request_schema = {
@@ -479,6 +479,10 @@ enum tally_err write_request_decode(struct call *call, const char *command,
                          "the gateway has no command '%.60s'; /v1/openapi.json lists its "
                          "commands, such as model-create",
                          command);
+    ret_request->once = out_true_in(json_object_get(call->body, "options"), "once");
+    if (ret_request->once && json_object_get(call->body, "event_id") != NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "the option 'once' chooses the event's id; omit 'event_id'");
     enum tally_err err =
         take_id(call, out_text_or_null(call->body, "event_id"), ret_request->id);
 

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/text/out_values.h"
 #include "client/recorder/recorder.h"
+#include "client/workflow/once.h"
 #include "crypto/hash.h"
 #include "formats/event/event_leaks.h"
 #include "formats/record/batch.h"
@@ -61,12 +62,14 @@ struct sending {
     bool denied;                            /* one of these events was denied */
     struct document *documents;             /* that came with a batch */
     size_t documents_count;
-    json_t *notes;      /* an array that says what the stops of a batch lack, or NULL */
-    json_t *members;    /* of the response */
-    json_t *outcomes;   /* the array in `members`, or NULL for a command */
-    json_t *effects;    /* an array with those of each event, if it is allowed */
-    json_t *denial;     /* the failed rules of the first denied event, or NULL */
-    enum tally_err err; /* of the first event that has no receipt */
+    json_t *notes;       /* an array that says what the stops of a batch lack, or NULL */
+    json_t *members;     /* of the response */
+    json_t *outcomes;    /* the array in `members`, or NULL for a command */
+    json_t *effects;     /* an array with those of each event, if it is allowed */
+    json_t *denial;      /* the failed rules of the first denied event, or NULL */
+    enum tally_err err;  /* of the first event that has no receipt */
+    writer_build *build; /* of a command with the option "once", or NULL */
+    uint32_t attempts;   /* of that command */
 };
 
 void writer_excuse(struct call *call, json_t *notes, const char *note)
@@ -353,6 +356,72 @@ enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *
     sending->count = 1;
     sending->members = members;
     sidecar_state_sync(call->api->writer->state, &sending->waiter);
+    return TALLY_OK;
+}
+
+static void *attempt_again(void *context);
+
+static void on_attempted(void *context, const struct tally_recorded *recorded)
+{
+    struct sending *sending = context;
+
+    if (recorded->err == TALLY_E_CONFLICT && ++sending->attempts < ONCE_ATTEMPTS_MAX)
+        start_errand(attempt_again, sending);
+    else
+        on_recorded(sending, recorded);
+}
+
+static void post_attempt(struct sending *sending, const struct writer_attempt *attempt)
+{
+    struct call *call = sending->call;
+    struct writer *writer = call->api->writer;
+
+    sending->event = attempt->event;
+    sending->members = attempt->members;
+    sending->effects = call_keep(call, json_pack("[O]", attempt->effects));
+    (void)pthread_rwlock_rdlock(&writer->service_lock);
+    const enum tally_err err =
+        attempt->found != 0
+            ? recorder_post_found(writer->service, attempt->found, &attempt->event.hash,
+                                  on_recorded, sending, &call->diag)
+            : recorder_post_event(writer->service, &attempt->event, on_attempted, sending,
+                                  &call->diag);
+
+    (void)pthread_rwlock_unlock(&writer->service_lock);
+    if (err != TALLY_OK) call_answer(call, err);
+}
+
+static void *attempt_again(void *context)
+{
+    struct sending *sending = context;
+    struct call *call = sending->call;
+    struct writer_attempt attempt = {0};
+    const enum tally_err err = sending->build(call, &attempt);
+
+    api_return_client(call->api, call->client);
+    call->client = NULL;
+    if (attempt.members == NULL)
+        call_answer(call, err);
+    else
+        post_attempt(sending, &attempt);
+    return NULL;
+}
+
+enum tally_err writer_send_once(struct call *call, writer_build *build)
+{
+    struct sending *sending = arena_alloc(call->arena, sizeof *sending);
+    struct writer_attempt attempt = {0};
+
+    if (sending == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = build(call, &attempt);
+
+    if (attempt.members == NULL) return err;
+    *sending = (struct sending){.call = call_defer(call),
+                                .events = &sending->event,
+                                .count = 1,
+                                .recorded = &sending->event_recorded,
+                                .build = build};
+    post_attempt(sending, &attempt);
     return TALLY_OK;
 }
 

@@ -71,6 +71,18 @@ TALLY_NODISCARD enum tally_err writer_send_event(struct call *call, struct bytes
  * erased. */
 TALLY_NODISCARD enum tally_err writer_send_batch(struct call *call, struct bytes batch);
 
+/* One attempt at a command with the option "once". The call keeps all of its members. */
+struct writer_attempt {
+    struct event event;
+    uint64_t found;         /* the index of the event if it is recorded already, or 0 */
+    struct json_t *effects; /* as for writer_send_event(), but not NULL */
+    struct json_t *members; /* likewise; NULL if the call has a problem instead */
+};
+typedef enum tally_err writer_build(struct call *call, struct writer_attempt *ret_attempt);
+/* Sends the event that `build` makes, or fetches its receipt, without the sidecar's state. If
+ * another attempt takes the event's id, it calls `build` again in another thread. */
+TALLY_NODISCARD enum tally_err writer_send_once(struct call *call, writer_build *build);
+
 /* Checks a batch and its documents as writer_send_batch() does, but sends nothing, and leaves
  * the call to the caller. */
 TALLY_NODISCARD enum tally_err writer_check_batch(struct call *call, struct bytes batch,

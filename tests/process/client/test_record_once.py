@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+"""Goal: replicas that record the same event get one record and leave no denial, and a repetition hides no undone stop.
+
+Method: commands, C programs and callers of a sidecar race on real nodes.
+"""
+
+import base64
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.http_api import Client, token
+from support import SOURCE, Cluster, check, digest, good, run
+
+POLICY = """
+name: once
+roles: [admin, approver, auditor, author, deployer, evaluator]
+rules:
+  - {id: 1100, permit: anybody}
+"""
+Options = dict[str, str]
+
+
+def tally(line: str, who: str = "author") -> Any:
+    return good("tally", *line.split(), f"--key=keys/{who}", "--json").json()
+
+
+def events() -> list[int]:
+    records = map(json.loads, good("tally", "log", "--fresh", "--json").out.splitlines())
+    return [record["index"] for record in records if "event" in record]
+
+
+def run_c(name: str, options: Options, folder: str) -> Any:
+    where = (os.environ["TALLY_CLUSTER"], os.environ["TALLY_CA"], "keys/author", os.environ["TALLY_TRUST"])
+    return run("record_command", *where, name, folder, *map("=".join, options.items()), "once=")
+
+
+def by_c(name: str, options: Options, folder: str) -> int:
+    result = run_c(name, options, folder)
+    check(result.out.startswith("record "), result.out)
+    return int(result.out.split()[1])
+
+
+def by_command(name: str, options: Options, folder: str) -> int:
+    flags = " ".join(f"--{key}={value}" for key, value in options.items())
+    result = tally(f"{name} --once {flags} {folder}")
+    check(name == "evaluate" or (result["checked"] and Path(result["receipt"]).exists()), result)
+    return int(result["index"])
+
+
+class Sidecar:
+    def __init__(self, cluster: Cluster) -> None:
+        self.address = f"{urllib.parse.urlsplit(cluster.urls[0]).hostname}:7800"
+        self.secret = token("ci", "full")
+        options = f"--listen={self.address} --tokens=tokens --key=keys/author --state=state --documents=store"
+        options += " --upload-quota=100"
+        self.process = subprocess.Popen(["tally", "gateway", *options.split()], stdout=subprocess.PIPE)
+        check(self.process.stdout.readline(), "the gateway did not start")
+
+    def ask(self, path: str, body: Any, status: int = 200) -> Any:
+        return Client(self.address, self.secret).ask(path, body, status).json()
+
+    def request(self, options: Options, folder: str) -> dict[str, Any]:
+        body: dict[str, Any] = {"options": {**options, "once": True}}
+        if folder:
+            files = [
+                {"path": path.name, "size": path.stat().st_size, "sha256": self.upload(path)}
+                for path in Path(folder).iterdir()
+            ]
+            body["artifact"] = {"files": files}
+        return body
+
+    def upload(self, path: Path) -> str:
+        return str(self.ask("/v1/documents", path.read_bytes())["hash"])
+
+    def once(self, name: str, options: Options, folder: str) -> int:
+        result = self.ask("/v1/commands/" + name.replace(" ", "-"), self.request(options, folder))
+        check(f"index {result['index']}\n" in result["receipt"], result)
+        return int(result["index"])
+
+
+def race(ways: list[Any], name: str, options: Options, folder: str = "") -> int:
+    before = events()
+    with ThreadPoolExecutor(8) as pool:
+        indexes = set(pool.map(lambda n: ways[n % len(ways)](name, options, folder), range(8)))
+    indexes |= {way(name, options, folder) for way in ways}
+    check(len(indexes) == 1 and events() == [*before, *indexes], f"{name}: {indexes}, {events()[len(before) :]}")
+    return indexes.pop()
+
+
+def version(name: object) -> Options:
+    return {"model": "m", "version": str(name), "base": "b"}
+
+
+def replicas_share_one_record(sidecar: Sidecar) -> None:
+    ways = [by_command, by_c, sidecar.once]
+    race(ways, "model create", {"model": "m", "owner": "author", "risk-tier": "low"})
+    race(ways, "dataset register", {"dataset": "d"}, "data")
+    for number, some in enumerate([ways, *([way] for way in ways)]):
+        race(some, "register", version(number), "adapter")
+    check(not list(Path().rglob("*.pending")), "an attempt has left its file")
+    receipts = sorted(Path().rglob("*.tlog-proof"))
+    by_command("register", version(1), "adapter")
+    check(sorted(Path().rglob("*.tlog-proof")) == receipts, "a repetition has added a receipt")
+    for _ in range(2):
+        by_command("register", {**version(1), "out": "named.tlog-proof"}, "adapter")
+
+    test = {"version": "m/1", "category": "quality", "suite": "s", "tests": digest("t"), "report": digest("r")}
+    for _ in range(4):  # each retracted failure has used an id
+        index = race(ways, "evaluate", {**test, "result": "failed"})
+        tally(f"evaluate retract --version=m/1 --event={index} --cause=mistake")
+
+
+def differences_are_conflicts(sidecar: Sidecar) -> None:
+    tally("retract --subject=model/m/version/3 --file=data/rows.csv --with=keys/admin", "approver")
+    tally("register m/4 --base=b adapter", "approver")
+    before = events()
+    for options, folder, says in (
+        (version(1), "other", "other files"),
+        ({**version(1), "trained-on": "d"}, "adapter", "other inputs"),
+        (version(3), "adapter", "retracted"),
+        (version(4), "adapter", "another actor"),
+    ):
+        problem = sidecar.ask("/v1/commands/register", sidecar.request(options, folder), 409)
+        said = run_c("register", options, folder).out
+        check(says in problem["detail"] and says in said and "E_CONFLICT" in said, (problem, said))
+    check(events() == before, "a conflict was recorded")
+
+
+def a_draft_names_the_record(sidecar: Sidecar) -> None:
+    key = base64.b64decode(Path("keys/author.pub").read_text().strip().split("+", 2)[2])[1:].hex()
+    signer = {"actor": "author", "signers": [{"public_key": key}]}
+    request = sidecar.request(version(5), "adapter") | signer
+    check("recorded" not in sidecar.ask("/v1/drafts/register", request), "a new version was found")
+    index = by_c("register", version(5), "adapter")
+    draft = sidecar.ask("/v1/drafts/register", request)
+    check(draft["recorded"] == index and draft["salts"] == [], draft)
+
+
+def an_undone_stop_is_a_conflict(sidecar: Sidecar) -> None:
+    stop = {"event_id": "019b7a3e-5c00-7d41-8a55-0c6f2b9e1d37", "options": {"version": "m/1", "cause": "safety"}}
+    first, second = (sidecar.ask("/v1/commands/quarantine", stop) for _ in range(2))
+    check(first["index"] == second["index"], second)
+    tally("release --version=m/1 --with=keys/admin --report=data/rows.csv", "approver")
+    problem = sidecar.ask("/v1/commands/quarantine", stop, 409)
+    check("may have been undone" in problem["detail"], problem)
+
+
+def main(cluster: Cluster) -> None:
+    os.chdir(cluster.dir)
+    os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("store"))
+    for folder in ("store", "data"):
+        Path(folder).mkdir()
+    Path("data/rows.csv").write_text("a,b\n1,2\n")
+    for folder in ("adapter", "other"):
+        good(Path(SOURCE, "cluster/sample-adapter"), folder)
+        Path(folder, "README.md").write_text(f"The model card of {folder}.\n")
+    tally(f"base register --base=b {digest('base')}")
+    sidecar = Sidecar(cluster)
+    try:
+        replicas_share_one_record(sidecar)
+        differences_are_conflicts(sidecar)
+        a_draft_names_the_record(sidecar)
+        an_undone_stop_is_a_conflict(sidecar)
+    finally:
+        sidecar.process.kill()
+        sidecar.process.communicate()
+
+
+if __name__ == "__main__":
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as policy:
+        policy.write(POLICY)
+        policy.flush()
+        with Cluster(options=["--policy=" + policy.name]) as running:
+            main(running)
