@@ -1,0 +1,90 @@
+package tally
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+	"testing"
+
+	"tally.example/tally.git/lib/go/tallypb"
+)
+
+func TestOnce(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	race := func(record func(*Writer) (Result, error)) Result {
+		var results [8]Result
+		var group sync.WaitGroup
+		for i := range results {
+			group.Go(func() {
+				var err error
+				results[i], err = record(f.writer("alice"))
+				wantError(t, err, nil)
+			})
+		}
+		group.Wait()
+		restarted := need(record(f.writer("alice")))
+		for _, result := range results {
+			if !restarted.Repeated || need(f.client.trust.VerifyReceipt(ctx, result.Proof)).EventHash != restarted.EventHash {
+				t.Errorf("got the records %d and %d", result.Index, restarted.Index)
+			}
+		}
+		return restarted
+	}
+	version := race(func(w *Writer) (Result, error) { return w.Register(ctx, f.adapter("scorer/1"), Once()) })
+	result := race(func(w *Writer) (Result, error) { return w.Evaluate(ctx, newEvaluation("scorer/1"), Once()) })
+	f.wantRecords(t, "model/scorer/version/1", 2)
+
+	t.Run("every other field is compared", func(t *testing.T) {
+		ignored := regexp.MustCompile(`^(event_id|claimed_time_ms|required_signers|expected_head|commitments|artifacts\.(size|file_count|media_type|aliases|unknown))\b`)
+		for _, event := range []*tallypb.Event{version.Event, result.Event} {
+			for path, variant := range variants(event) {
+				if got := difference(variant, event); (got == "") != ignored.MatchString(path) {
+					t.Errorf("%s: the difference is %q", path, got)
+				}
+			}
+		}
+	})
+
+	t.Run("the command's event", func(t *testing.T) {
+		f.Run(t, "register", "scorer/2", "--base=tiny-llama", "--once", "adapter")
+		found := need(f.alice.Register(ctx, f.adapter("scorer/2"), Once()))
+		if !found.Repeated || !slices.Equal(found.Event.EventId, sharedID(found.Event, 0)) {
+			t.Errorf("repeated: %v, id: %x", found.Repeated, found.Event.EventId)
+		}
+	})
+
+	t.Run("after denials", func(t *testing.T) {
+		for range 3 {
+			_, err := f.writer("carol").Append(ctx, newModel("late"), Once())
+			wantError(t, err, ErrDenied)
+		}
+		f.Run(t, "role", "grant", "--principal=carol", "--role=author", "--with=bob")
+		need(f.writer("carol").Append(ctx, newModel("late"), Once()))
+	})
+
+	t.Run("a failure is recorded again", func(t *testing.T) {
+		failure := newEvaluation("assistant/1")
+		failure.Result = tallypb.Result_RESULT_FAILED
+		if first := need(f.alice.Evaluate(ctx, failure, Once())); need(f.alice.Evaluate(ctx, failure, Once())).Index == first.Index {
+			t.Error("the second failure was not recorded")
+		}
+	})
+
+	t.Run("conflicts", func(t *testing.T) {
+		conflicts := func(w *Writer, r Registration) {
+			t.Helper()
+			_, err := w.Register(ctx, r, Once())
+			wantError(t, err, ErrConflict)
+		}
+		conflicts(f.writer("bob"), f.adapter("scorer/1"))
+		merge := f.adapter("scorer/1")
+		merge.Merges = []string{"assistant/1"}
+		conflicts(f.alice, merge)
+		f.Run(t, "retract", "--subject=model/scorer/version/2", "--file=policy.yaml", "--key=bob", "--with=carol")
+		conflicts(f.alice, f.adapter("scorer/2"))
+		wantError(t, os.WriteFile(f.Path("adapter", "notes.txt"), []byte("new"), 0o600), nil)
+		conflicts(f.alice, f.adapter("scorer/1"))
+		f.wantRecords(t, "model/scorer/version/1", 2)
+	})
+}
