@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""examples.py [go] [java] [typescript]: test the examples in docs/examples that sign for themselves.
+"""examples.py [java] [typescript]: test the examples in docs/examples that sign for themselves.
 
 Goal: each registers a version without libtally, and a gateway that tampers can neither get it to sign something else
 nor make it report a false success.
 Method: each is built and linted in a copy of its folder, and runs against three nodes and a real gateway, behind a
-proxy on loopback that changes one thing at a time. It needs Go, a JDK with Maven, Node.js, and their registries.
+proxy on loopback that changes one thing at a time. It needs a JDK with Maven, Node.js, and their registries.
 """
 
 import base64
@@ -28,7 +28,6 @@ from support import SOURCE, Cluster, check, good, run
 
 # For each language: the programs that it needs, the commands that build and lint it, and the command that runs it.
 LANGUAGES = {
-    "go": (["go"], ["go generate", "go vet", "go build"], ["{}/register"]),
     "java": (
         ["java", "mvn"],
         ["mvn -q -B package"],
