@@ -410,6 +410,11 @@ void dossier_print_history(struct output *output, const struct dossier *dossier)
     for (size_t i = 0; i < history->setbacks_count; i++)
         if (!is_own_rejection(&history->setbacks[i]))
             print_setback(output, &history->setbacks[i]);
+    dossier_print_limits(output, dossier);
+}
+
+void dossier_print_limits(struct output *output, const struct dossier *dossier)
+{
     for (size_t i = 0; i < dossier->limits.count; i++)
         out_line(output, "  note", "%s", dossier->limits.items[i]);
 }

@@ -16,5 +16,7 @@ void dossier_print_results(struct output *output, const struct dossier *dossier,
                            bool has_table);
 /* Print the runs, the setbacks other than the version's own rejections, and the limits. */
 void dossier_print_history(struct output *output, const struct dossier *dossier);
+/* Print only the limits, which say what the dossier may lack. */
+void dossier_print_limits(struct output *output, const struct dossier *dossier);
 
 #endif

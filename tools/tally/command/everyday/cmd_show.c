@@ -359,6 +359,7 @@ static void print_version(struct output *output, const struct show *show)
         out_line(output, "  warning", "%s", show->lineage_warning);
     next_steps_print(output, &show->lineage_steps);
     dossier_print_results(output, show->dossier, false);
+    dossier_print_limits(output, show->dossier);
     service_page_print(output, &show->periods);
     for (size_t i = 0; i < show->environments_count; i++)
         print_environment(output, &show->environments[i]);

@@ -11,6 +11,8 @@
 #include "server/api/schema.h"
 
 enum { ROUTE_BODY_MAX = 2 * 1024 * 1024 };
+/* The bytes of a sidecar's command, which can hold a registration's documents in base64. */
+enum { ROUTE_COMMAND_MAX = 32 * 1024 * 1024 };
 
 /* An error that is particular to a route. Those of every route are in openapi.c. */
 struct route_error {

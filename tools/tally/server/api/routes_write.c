@@ -478,14 +478,12 @@ WRITE_ROUTE(route_batch, post_batch, "/v1/batches", "recordBatch",
             "Sending the same batch again returns the same records.",
             .request = &batch_request_schema, .response = &batch_result_schema,
             .errors = record_errors);
-/* In bytes. It holds the largest texts and list of tensors of a registration, in base64. */
-enum { COMMAND_BODY_MAX = 32 * 1024 * 1024 };
 WRITE_ROUTE(route_command, post_command, "/v1/commands/{name}", "recordCommand",
             "Build, sign and record an event",
             "Only a sidecar has this route. Sending the same request again within a day "
             "returns the same record.",
             ROUTE_PARAMETERS(command_parameters), .request = &command_request_schema,
-            .request_max = COMMAND_BODY_MAX, .per_command = {"record", "Command"},
+            .request_max = ROUTE_COMMAND_MAX, .per_command = {"record", "Command"},
             .response = &command_result_schema, .errors = record_errors);
 WRITE_ROUTE(route_draft_dry_run, post_draft, "/v1/dry-runs/drafts", "evaluateDraft",
             "Build an unsigned event without storing its documents",
@@ -508,6 +506,6 @@ WRITE_ROUTE(route_command_dry_run, post_command_dry_run, "/v1/dry-runs/commands/
             "Only a sidecar has this route. It signs and stores nothing, and leaves the event "
             "id unused.",
             .dry_run = true, ROUTE_PARAMETERS(command_parameters),
-            .request = &command_request_schema, .request_max = COMMAND_BODY_MAX,
+            .request = &command_request_schema, .request_max = ROUTE_COMMAND_MAX,
             .per_command = {"try", "Command"}, .response = &command_dry_run_schema,
             .errors = draft_errors);

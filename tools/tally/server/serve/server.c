@@ -310,6 +310,7 @@ static struct http_response handle(void *context, const struct http_request *req
 
 static size_t body_max(const struct server_settings *settings)
 {
+    if (settings->sidecar_key != NULL) return max_u64(settings->upload_size, ROUTE_COMMAND_MAX);
     if (settings->upload_quota > 0 && settings->upload_size > ROUTE_BODY_MAX)
         return settings->upload_size;
     if (settings->gateway || settings->console || settings->upload_quota > 0)
