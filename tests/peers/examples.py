@@ -23,7 +23,7 @@ import time
 import urllib.parse
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
-from gateway_examples import adapter, gateway, prepare, registrations
+from gateway_examples import adapter, compare_with_command, gateway, prepare, registrations
 from support import SOURCE, Cluster, check, good, run
 
 # For each language: the programs that it needs, the commands that build and lint it, and the command that runs it.
@@ -136,6 +136,8 @@ BAD_DRAFTS = {
     "another subject": (lambda event: edit(event, 4, flip), DIFFERS),
     "another ledger": (lambda event: edit(event, 2, flip), DIFFERS),
     "another base": (lambda event: edit(event, 157, lambda payload: edit(payload, 2, flip)), DIFFERS),
+    "a hidden pickle": (lambda event: edit(event, 157, lambda payload: edit(payload, 4, lambda _: 0)), DIFFERS),
+    "another document": (lambda event: edit(event, 12, lambda commitment: edit(commitment, 2, flip)), DIFFERS),
     "an unknown field": (lambda event: event + UNKNOWN, DIFFERS),
     "an unknown field in a reference": (lambda event: edit(event, 11, lambda ref: ref + UNKNOWN), DIFFERS),
     "a second subject": (lambda event: b"\x22\x07model/x" + event, DIFFERS),
@@ -234,6 +236,7 @@ class Example:
         result = self.register({})
         check(result.status == 0, result.text)
         good("tally", "verify", f"--proof={self.receipt}", f"--adapter={self.folder}")
+        compare_with_command(self.cluster, self.version, self.folder)
         print(f"{self.language}: registers a version")
 
 

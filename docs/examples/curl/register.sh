@@ -14,10 +14,10 @@ if [ ! -s "$name.id" ]; then
     sync "$name.id"
 fi
 
-# 2. List the files and their digests. The gateway computes the manifest root from this list.
-tally adapter root --json --files -- "$dir" |
+# 2. Read and check the folder as `tally register` does, because the gateway cannot see the files.
+tally adapter root --describe=version -- "$dir" |
     jq --arg id "$(cat "$name.id")" --arg model "$model" --arg version "$version" --arg base "$base" \
-        '{event_id: $id, options: {$model, $version, $base}, artifact: {files, weights, behaviour}}' >"$name.request"
+        '{event_id: $id, options: {$model, $version, $base}, artifact}' >"$name.request"
 
 # 3. Send the request. curl repeats it after status 503 or 504, and fails unless the event was allowed.
 # The token goes through a pipe, because other users can read a command line.

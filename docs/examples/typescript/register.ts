@@ -6,13 +6,17 @@ import { execFileSync } from 'node:child_process';
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { EventSchema, Meaning, Rel, VersionKind } from './gen/event_pb.js';
+import { EventSchema, Meaning, Rel } from './gen/event_pb.js';
 import { RecordSchema, Verdict } from './gen/ledger_pb.js';
 import { base64, sha256, Trust } from './trust.js';
 
 const PKCS8_PREFIX = '302e020100300506032b657004220420';
-const RANKS = ['primary', 'secondary'] as const;
-type Rank = (typeof RANKS)[number];
+
+/** The parts of the output of `tally adapter root --describe` that this program reads. */
+interface Description {
+  event: string;
+  artifact: { inspection: { documents: { kind: string; content: string }[] } };
+}
 
 async function main(args: string[]): Promise<void> {
   assert(args.length === 6, 'usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR');
@@ -22,8 +26,8 @@ async function main(args: string[]): Promise<void> {
   assert(seed, `${keyFile} is not an unencrypted Ed25519 key file`);
   const key = createPrivateKey({ key: Buffer.from(PKCS8_PREFIX + seed, 'hex'), format: 'der', type: 'pkcs8' });
   const publicKey = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32);
-  const { manifest_root, weights, behaviour, files } = describe(dir);
-  const pickle = files.some(({ path }) => /\.(bin|ckpt|pickle|pkl|pt|pth)$/.test(path));
+  const folder = describe(dir);
+  const subject = `model/${model}/version/${version}`;
 
   // 1. Get a draft, unless an earlier attempt stored one.
   const name = `${model}-${version}`;
@@ -34,7 +38,7 @@ async function main(args: string[]): Promise<void> {
       command: 'register',
       actor,
       options: { model, version, base },
-      artifact: { manifest_root, weights, behaviour, pickle },
+      artifact: folder.artifact,
       signers: [{ public_key: publicKey.toString('hex') }],
     });
     assert(draft.expected.verdict === 'allow', `the ledger would deny the event: ${draft.expected.why}`);
@@ -45,20 +49,23 @@ async function main(args: string[]): Promise<void> {
 
   // 2. Encode the intent and compare the bytes, which also refuses unknown fields. Three values
   // come from the draft: the id, the time, and a hash that the ledger checks against the base.
-  const { eventId, claimedTimeMs, refs } = fromBinary(EventSchema, event);
-  const aliases = RANKS.flatMap((rank) => weights[rank].map((hex) => ({ kind: `weights-${rank}`, digest: Buffer.from(hex, 'hex') })));
-  aliases.push({ kind: 'behaviour', digest: Buffer.from(behaviour, 'hex') });
+  const { eventId, claimedTimeMs, refs, commitments } = fromBinary(EventSchema, event);
+  const { artifacts, payload } = fromBinary(EventSchema, base64(folder.event));
+  assert(payload.case === 'versionRegistered');
+  payload.value.baseModel = `base/${base}`;
   const intent = create(EventSchema, {
     schema: 1,
     ledgerId: trust.ledgerId,
     eventId,
     claimedTimeMs,
-    subject: `model/${model}/version/${version}`,
+    subject,
     actor: `principal/${actor}`,
     requiredSigners: [{ keyId: sha256('tally/key/v1\x00', publicKey), meaning: Meaning.AUTHOR }],
-    artifacts: [{ role: 'adapter', manifestRoot: Buffer.from(manifest_root, 'hex'), aliases }],
+    artifacts,
     refs: [{ rel: Rel.BASE, eventHash: refs[0]?.eventHash }],
-    payload: { case: 'versionRegistered', value: { kind: VersionKind.ADAPTER, baseModel: `base/${base}`, pickle } },
+    // A gateway without a document store commits to no documents.
+    commitments: commitments.length > 0 ? commit(folder, subject, claimedTimeMs) : [],
+    payload,
   });
   assert(event.equals(toBinary(EventSchema, intent)), 'the draft differs from the intent');
 
@@ -84,9 +91,20 @@ async function main(args: string[]): Promise<void> {
   console.log(`record ${index}: allowed; receipt in ${name}.tlog-proof`);
 }
 
-/** Returns the manifest root, the weight digests and the files of a folder. */
-function describe(dir: string): { manifest_root: string; weights: Record<Rank, string[]>; behaviour: string; files: { path: string }[] } {
-  const args = ['adapter', 'root', '--json', '--files', '--', dir];
+/** Returns the commitments to a folder's documents, whose salts are derived from its list of files. */
+function commit(folder: Description, subject: string, timeMs: bigint): { kind: string; hash: Buffer }[] {
+  const { documents } = folder.artifact.inspection;
+  const list = documents.find(({ kind }) => kind === 'file_list');
+  assert(list, 'the folder has too many files');
+  return documents.map(({ kind, content }) => {
+    const salt = sha256(`tally/folder-salt/v1 ${subject} ${timeMs} ${kind}\x00`, base64(list.content));
+    return { kind, hash: sha256('tally/commitment/v1\x00', salt, base64(content)) };
+  });
+}
+
+/** Returns what `tally register` would record about a folder. */
+function describe(dir: string): Description {
+  const args = ['adapter', 'root', '--describe=version', '--', dir];
   return JSON.parse(execFileSync('tally', args, { encoding: 'utf8', maxBuffer: Infinity }));
 }
 

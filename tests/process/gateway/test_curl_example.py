@@ -8,7 +8,7 @@ import shutil
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from gateway_examples import adapter, gateway, prepare, registrations
+from gateway_examples import adapter, compare_with_command, gateway, prepare, registrations
 from support import SOURCE, Cluster, check, good, run
 
 SCRIPT = pathlib.Path(SOURCE, "docs/examples/curl/register.sh")
@@ -30,6 +30,7 @@ def main():
         good("tally", "verify", "--proof=scorer-1.tlog-proof", f"--adapter={folder}", cwd=work)
         check(good(SCRIPT, "scorer", "1", "tiny", folder, cwd=work).out == first.out, "a retry got another record")
         check(registrations(cluster, "model/scorer/version/1") == 1, "a retry was recorded")
+        compare_with_command(cluster, "1", folder)
 
         (work / "scorer-1.tlog-proof").unlink()
         (folder / "a.txt").write_text("changed")

@@ -20,6 +20,7 @@ import java.security.spec.NamedParameterSpec;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -46,10 +47,7 @@ public final class Register {
         .generatePrivate(new EdECPrivateKeySpec(NamedParameterSpec.ED25519, Bytes.hex(seed.group(1))));
     String vkey = Files.readString(Path.of(keyFile + ".pub")).strip(); // name+id+base64(type, public key)
     byte[] publicKey = Arrays.copyOfRange(Bytes.base64(vkey.split("\\+", 3)[2]), 1, 33);
-    JsonObject folder = describe(args[5]), weights = folder.getAsJsonObject("weights");
-    String root = folder.get("manifest_root").getAsString(), behaviour = folder.get("behaviour").getAsString();
-    boolean pickle = folder.getAsJsonArray("files").asList().stream().anyMatch(
-        file -> file.getAsJsonObject().get("path").getAsString().matches(".*\\.(bin|ckpt|pickle|pkl|pt|pth)"));
+    JsonObject folder = describe(args[5]), artifact = folder.getAsJsonObject("artifact");
 
     // 1. Get a draft, unless an earlier attempt stored one.
     String name = model + "-" + version;
@@ -59,7 +57,7 @@ public final class Register {
     if (fresh) {
       JsonObject response = post("/v1/drafts", Map.of("command", "register", "actor", actor,
           "options", Map.of("model", model, "version", version, "base", base),
-          "artifact", Map.of("manifest_root", root, "weights", weights, "behaviour", behaviour, "pickle", pickle),
+          "artifact", artifact,
           "signers", List.of(Map.of("public_key", HEX.formatHex(publicKey)))));
       JsonObject expected = response.getAsJsonObject("expected");
       Trust.require(expected.get("verdict").getAsString().equals("allow"),
@@ -73,26 +71,19 @@ public final class Register {
     // come from the draft: the id, the time, and a hash that the ledger checks against the base.
     Event draft = Event.parseFrom(event);
     Trust.require(draft.getRefsCount() == 1, "the draft differs from the intent");
-    var artifact = Artifact.newBuilder().setRole("adapter").setManifestRoot(ByteString.fromHex(root));
-    for (String rank : List.of("primary", "secondary")) {
-      for (var digest : weights.getAsJsonArray(rank)) {
-        artifact.addAliases(Alias.newBuilder().setKind("weights-" + rank).setDigest(ByteString.fromHex(digest.getAsString())));
-      }
-    }
-    artifact.addAliases(Alias.newBuilder().setKind("behaviour").setDigest(ByteString.fromHex(behaviour)));
-    Event intent = Event.newBuilder()
+    Event.Builder intent = Event.parseFrom(Bytes.base64(folder.get("event").getAsString())).toBuilder()
         .setSchema(1).setLedgerId(ByteString.copyFrom(trust.ledgerId))
         .setEventId(draft.getEventId()).setClaimedTimeMs(draft.getClaimedTimeMs())
         .setSubject("model/" + model + "/version/" + version)
         .setActor("principal/" + actor)
         .addRequiredSigners(RequiredSigner.newBuilder().setMeaning(Meaning.MEANING_AUTHOR)
             .setKeyId(ByteString.copyFrom(Bytes.sha256("tally/key/v1\0".getBytes(UTF_8), publicKey))))
-        .addArtifacts(artifact)
-        .addRefs(Ref.newBuilder().setRel(Rel.REL_BASE).setEventHash(draft.getRefs(0).getEventHash()))
-        .setVersionRegistered(VersionRegistered.newBuilder().setKind(VersionKind.VERSION_KIND_ADAPTER)
-            .setBaseModel("base/" + base).setPickle(pickle))
-        .build();
-    Trust.require(Arrays.equals(intent.toByteArray(), event), "the draft differs from the intent");
+        .addRefs(Ref.newBuilder().setRel(Rel.REL_BASE).setEventHash(draft.getRefs(0).getEventHash()));
+    intent.getVersionRegisteredBuilder().setBaseModel("base/" + base);
+    if (draft.getCommitmentsCount() > 0) { // a gateway without a document store commits to no documents
+      commit(artifact, intent);
+    }
+    Trust.require(Arrays.equals(intent.build().toByteArray(), event), "the draft differs from the intent");
 
     // 3. Store the bytes, so that a retry sends the same event.
     if (fresh) {
@@ -119,12 +110,28 @@ public final class Register {
     System.out.println("record " + record.getIndex() + ": allowed; receipt in " + name + ".tlog-proof");
   }
 
-  /** Returns the manifest root, the weight digests and the files of a folder. */
+  /** Adds the commitments to a folder's documents, whose salts are derived from its list of files. */
+  private static void commit(JsonObject artifact, Event.Builder event) throws Exception {
+    var documents = new LinkedHashMap<String, byte[]>();
+    for (var item : artifact.getAsJsonObject("inspection").getAsJsonArray("documents")) {
+      JsonObject document = item.getAsJsonObject();
+      documents.put(document.get("kind").getAsString(), Bytes.base64(document.get("content").getAsString()));
+    }
+    Trust.require(documents.containsKey("file_list"), "the folder has too many files");
+    for (String kind : documents.keySet()) {
+      String label = "tally/folder-salt/v1 " + event.getSubject() + " " + event.getClaimedTimeMs() + " " + kind + "\0";
+      byte[] salt = Bytes.sha256(label.getBytes(UTF_8), documents.get("file_list"));
+      byte[] hash = Bytes.sha256("tally/commitment/v1\0".getBytes(UTF_8), salt, documents.get(kind));
+      event.addCommitments(Commitment.newBuilder().setKind(kind).setHash(ByteString.copyFrom(hash)));
+    }
+  }
+
+  /** Returns what `tally register` would record about a folder. */
   private static JsonObject describe(String dir) throws Exception {
-    Process tally = new ProcessBuilder("tally", "adapter", "root", "--json", "--files", "--", dir)
+    Process tally = new ProcessBuilder("tally", "adapter", "root", "--describe=version", "--", dir)
         .redirectError(ProcessBuilder.Redirect.INHERIT).start();
     String output = new String(tally.getInputStream().readAllBytes(), UTF_8);
-    Trust.require(tally.waitFor() == 0, dir + " cannot be read");
+    Trust.require(tally.waitFor() == 0, dir + " cannot be registered");
     return JsonParser.parseString(output).getAsJsonObject();
   }
 
