@@ -55,8 +55,8 @@ LORA = {
 }
 WHOLE = {"config.json": text(model_type="llama"), "model.safetensors": tensors("embed")}
 INDEX = {
-    "model.safetensors.index.json": text(weight_map={"a": "model-a.safetensors", "b": "model-b.safetensors"}),
-    "model-a.safetensors": tensors("a"),
+    "model.safetensors.index.json": text(weight_map={"a": "model-1.safetensors", "b": "model-2.safetensors"}),
+    "model-1.safetensors": tensors("a"),
 }
 PROMPT = {"prompts/system.txt": b"Be brief.\n"}
 MLX = {"adapters.safetensors": tensors("w")}
@@ -78,7 +78,7 @@ FOLDERS = {
     "mlx-full": Folder(MLX | {"adapter_config.json": text(fine_tune_type="full", lora_parameters={"rank": 2})}, "full"),
     "whole": Folder(WHOLE, "full"),
     "whole-with-adapter": Folder(WHOLE | below("speech", LORA), "full"),
-    "shards": Folder(INDEX | {"model-b.safetensors": tensors("b")}, "full"),
+    "shards": Folder(INDEX | {"model-2.safetensors": tensors("b")}, "full"),
     "quantised": Folder(WHOLE | {"config.json": text(model_type="llama", quantization_config={"bits": 4})}, "quantised"),
     "mergekit": Folder(WHOLE | {"mergekit_config.yml": b"merge_method: linear\n"}, "merge"),
     "merged": Folder(WHOLE | PROMPT, "merge", options={"merges": "scorer/lora.command"}),

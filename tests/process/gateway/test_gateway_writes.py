@@ -161,6 +161,7 @@ def registrations_equal_those_of_the_command(gateway):
     options = {"model": "m", "version": 1, "base": "b"}
     result = gateway.command("register", options, artifact=artifact)
     remote = event_at(result["index"])
+    check(remote["artifacts"][0]["aliases"].pop()["kind"] == "uninspected", remote)
     for part in ("artifacts", "refs", "version_registered"):
         check(remote[part] == native[part], f"{remote[part]} is not {native[part]}")
     kinds = [one["kind"] for one in remote["commitments"]]
