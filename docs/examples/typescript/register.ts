@@ -50,6 +50,7 @@ async function main(args: string[]): Promise<void> {
   // 2. Encode the intent and compare the bytes, which also refuses unknown fields. Three values
   // come from the draft: the id, the time, and a hash that the ledger checks against the base.
   const { eventId, claimedTimeMs, refs, commitments } = fromBinary(EventSchema, event);
+  assert(!fresh || Math.abs(Date.now() - Number(claimedTimeMs)) < 300_000, "the draft's time differs from this machine's clock");
   const { artifacts, payload } = fromBinary(EventSchema, base64(folder.event));
   assert(payload.case === 'versionRegistered');
   payload.value.baseModel = `base/${base}`;
@@ -71,7 +72,6 @@ async function main(args: string[]): Promise<void> {
 
   // 3. Store the bytes, so that a retry sends the same event.
   if (fresh) {
-    assert(Math.abs(Date.now() - Number(claimedTimeMs)) < 300_000, "the draft's time differs from this machine's clock");
     writeFileSync(`${name}.event`, event, { flag: 'wx', flush: true });
   }
 

@@ -71,6 +71,9 @@ public final class Register {
     // come from the draft: the id, the time, and a hash that the ledger checks against the base.
     Event draft = Event.parseFrom(event);
     Trust.require(draft.getRefsCount() == 1, "the draft differs from the intent");
+    long now = System.currentTimeMillis(), claimed = draft.getClaimedTimeMs();
+    Trust.require(!fresh || (now - 300_000 < claimed && claimed < now + 300_000),
+        "the draft's time differs from this machine's clock");
     Event.Builder intent = Event.parseFrom(Bytes.base64(folder.get("event").getAsString())).toBuilder()
         .setSchema(1).setLedgerId(ByteString.copyFrom(trust.ledgerId))
         .setEventId(draft.getEventId()).setClaimedTimeMs(draft.getClaimedTimeMs())
@@ -87,9 +90,6 @@ public final class Register {
 
     // 3. Store the bytes, so that a retry sends the same event.
     if (fresh) {
-      long now = System.currentTimeMillis(), claimed = draft.getClaimedTimeMs();
-      Trust.require(now - 300_000 < claimed && claimed < now + 300_000,
-          "the draft's time differs from this machine's clock");
       Files.write(stored, event, CREATE_NEW, SYNC);
     }
 
