@@ -212,7 +212,7 @@ set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage everything exec gate_files hostile log_key_change lost
-  notify officer_week path python readers review review_history routine_operations story stuck watchers)
+  notify officer_week path python readers review review_history routine_operations same_facts story stuck watchers)
 set(arguments_routine_operations lost-node recovery) # all steps take minutes
 
 # A script's folder is its area (areas.cmake), and is not part of the test's name.

@@ -18,14 +18,17 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "peers"))
 from gateway_examples import facts, gateway, prepare
 from model_folders import FOLDERS, TOKEN
+from peer_cache import use_go
 from python_environments import BUILD, PACKAGE, TESTS, install, tools
 from support import SOURCE, Cluster, Result, check, good, run
 
 Json = dict[str, Any]
 Statuses = dict[str, int]  # by the name of the folder
 KEY = "keys/author"
+UPLOADS = "--upload-quota=100"  # lib/go uploads the documents that are too large for a batch
 WITHOUT_WEIGHTS = {"hosted", "prompts-for"}
 PYTHON = """
 import json, sys, tally_ledger
@@ -114,8 +117,9 @@ def by_python() -> Statuses:
 
 
 def by_go() -> Statuses:
+    use_go()
     program, source = Path("register_folders").resolve(), Path(SOURCE, "tests/support/program/register_folders.go")
-    good("go", "build", "-trimpath", "-o", program, source, cwd=Path(SOURCE, "lib/go"), timeout=900)
+    good("go", "build", "-o", program, source, cwd=Path(SOURCE, "lib/go"), timeout=900)
     kinds = ["", "adapter", "full", "merge", "quantised", "distilled"]
     requests = {
         name: {
@@ -197,7 +201,7 @@ def test_wrong_inspection() -> None:
 def main() -> None:
     with (
         Cluster(nodes=1) as cluster,
-        gateway(cluster, "--key=" + cluster.key("author"), "--state=" + cluster.path("state")) as url,
+        gateway(cluster, "--key=" + cluster.key("author"), "--state=" + cluster.path("state"), UPLOADS) as url,
     ):
         os.environ["TALLY_GATEWAY"] = url
         os.chdir(cluster.dir)
@@ -208,9 +212,9 @@ def main() -> None:
         check(describe("shards").json()["artifact"]["inspection"]["indexed_weights"], "no digest depends on the level")
         test_missing_inspection()
         test_wrong_inspection()
+        test_bases()
         for way in sys.argv[1:] or WAYS:
             compare(way, WAYS[way]())
-        test_bases()
         check(run("grep", "-r", TOKEN, os.environ["TALLY_DOCUMENTS"]).status == 1, "a credential was stored")
 
 
