@@ -163,10 +163,19 @@ static enum tally_err check_newest(struct workflow_run *run)
         .oldest_first = true,
         .accept = is_of_repeated_suite,
         .context = run};
+    const char *difference = NULL;
     struct history retractions;
     enum tally_err err = find_first(run, &later, &newer);
 
     if (err != TALLY_OK) return err;
+    /* A concurrent attempt has recorded the result since the search. */
+    if (newer != NULL &&
+        event_compare(newer->event.bytes, same->event.bytes, run->arena, &difference) ==
+            TALLY_OK &&
+        difference == NULL) {
+        run->repeated = newer;
+        return TALLY_OK;
+    }
     if (newer != NULL)
         return context_failf(run->context, TALLY_E_INVALID,
                              "record %llu has the same result, but record %llu has a newer "

@@ -113,7 +113,7 @@ def replicas_share_one_record(sidecar: Sidecar) -> None:
         by_command("register", {**version(1), "out": "named.tlog-proof"}, "adapter")
 
     test = {"version": "m/1", "category": "quality", "suite": "s", "tests": digest("t"), "report": digest("r")}
-    for _ in range(4):  # each retracted failure has used an id
+    for _ in range(3):  # each retracted failure has used an id
         index = race(ways, "evaluate", {**test, "result": "failed"})
         tally(f"evaluate retract --version=m/1 --event={index} --cause=mistake")
 
