@@ -64,7 +64,7 @@ MLX = {"adapters.safetensors": tensors("w")}
 FOLDERS = {
     "lora": Folder(LORA),
     "texts": Folder(
-        LORA | PROMPT | {"README.md": b"# Card\n", "a b/é.txt": "é\n".encode("utf-16"), "empty.txt": b"", "Z.png": b"\0"}
+        LORA | PROMPT | {"README.md": b"# Card\n", "a b/é.txt": "é\n".encode("utf-16"), "0.txt": b"", "Z.png": b"\0"}
     ),
     "long-texts": Folder(LORA | {f"{n}.txt": b"%d, \n" % n * 60_000 for n in range(7)}),  # over 2 MiB in a request
     "withheld": Folder(LORA | PROMPT, options={"withhold": "prompts/*"}),
@@ -79,7 +79,7 @@ FOLDERS = {
     "whole": Folder(WHOLE, "full"),
     "whole-with-adapter": Folder(WHOLE | below("speech", LORA), "full"),
     "shards": Folder(INDEX | {"model-2.safetensors": tensors("b")}, "full"),
-    "quantised": Folder(WHOLE | {"config.json": text(model_type="llama", quantization_config={"bits": 4})}, "quantised"),
+    "quantised": Folder(WHOLE | {"config.json": text(model_type="llama", quantization={"bits": 4})}, "quantised"),
     "mergekit": Folder(WHOLE | {"mergekit_config.yml": b"merge_method: linear\n"}, "merge"),
     "merged": Folder(WHOLE | PROMPT, "merge", options={"merges": "scorer/lora.command"}),
     "gguf": Folder({"tiny.gguf": gguf("{{ messages }}")}, "full"),
@@ -87,7 +87,7 @@ FOLDERS = {
     "chosen-kind": Folder(WHOLE | LORA, "distilled", options={"kind": "distilled"}),
     "any-files": Folder(PROMPT, options={"any-files": True}),
     "prompts": Folder(PROMPT | {"cache.dat": PICKLE}, pickle=True, options={"prompts-for": "scorer/lora.command"}),
-    "hosted": Folder(PROMPT | {"cache.dat": PICKLE}, "full", pickle=True, options={"hosted": "openai:gpt-4o-2024-08-06"}),
+    "hosted": Folder(PROMPT | {"cache.dat": PICKLE}, "full", pickle=True, options={"hosted": "openai:gpt-4-0613"}),
     "no-weights": Folder(PROMPT, status=INVALID),
     "missing-shard": Folder(INDEX, status=INVALID),
     "two-kinds": Folder(WHOLE | LORA, status=INVALID),

@@ -16,7 +16,6 @@
 #include "formats/event/event_values.h"
 #include "formats/event/json/event_json.h"
 #include "governance/eligibility/input_classes.h"
-#include "program/allocated.h"
 #include "review/dossier_work.h"
 
 /* ---- copying into the dossier's region --------------------------------------------------- */
@@ -70,16 +69,17 @@ struct dossier_decision dossier_decision_of(const struct dossier_work *work,
 
 /* ---- the version's own records ----------------------------------------------------------- */
 
-/* Did the registrant give only a manifest root, or a list of files without their facts? */
+/* Did the registrant give only a manifest root, or a list of files without their facts?
+ * Without memory, an inspection is not assumed. */
 static bool is_uninspected(const struct event *event, struct arena *arena)
 {
     const struct event_artifact *artifact = event_artifact(event, "adapter");
 
     if (artifact->file_count == 0) return !hash_is_zero(&artifact->files_root);
-    json_t *tree = allocated(event_json_tree(event->bytes, arena));
+    json_t *tree = event_json_tree(event->bytes, arena);
     const json_t *own = out_find(json_object_get(tree, "artifacts"), "role", "adapter");
-    const bool marked =
-        out_find(json_object_get(own, "aliases"), "kind", DESCRIPTION_UNINSPECTED) != NULL;
+    const bool marked = tree == NULL || out_find(json_object_get(own, "aliases"), "kind",
+                                                 DESCRIPTION_UNINSPECTED) != NULL;
 
     json_decref(tree);
     return marked;

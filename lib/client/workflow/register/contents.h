@@ -119,10 +119,10 @@ enum content_state contents_tensors(struct contents *contents,
 /* Stage the documents of run->manifest, except for the files of the option "withhold" and those
  * with a credential, and say in notes what they hold and what they lack. `tally documents add`
  * repeats this to supply them again, so a folder and its options must keep giving the same
- * bytes. `tensors` was opened as a listed table, or is NULL. A remote caller's texts
- * are those of its inspection, or else those that it has uploaded. Errors, reported: TALLY_E_INVALID (a pattern matches no
- * file), TALLY_E_MISMATCH (a file changed after it was hashed), TALLY_E_NO_MEMORY, and those of
- * files. */
+ * bytes. `tensors` was opened as a listed table, or is NULL. A remote caller's texts are those
+ * of its inspection, or else those that it has uploaded. Errors, reported: TALLY_E_INVALID (a
+ * pattern matches no file), TALLY_E_MISMATCH (a file changed after it was hashed),
+ * TALLY_E_NO_MEMORY, and those of files. */
 TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 /* Receives a document, which is valid only during the call. It reports its own errors. */
 typedef enum tally_err contents_sink(void *context, const char *kind, struct bytes content);

@@ -1,6 +1,6 @@
 /* Writes the facts about a folder in two forms: `artifact`, from which a server builds the
- * event, and `event`, for a client that builds it itself. Only the second depends on the feature
- * level, which a server looks up. */
+ * event, and `event`, for a client that builds it itself. Only the second depends on the
+ * feature level, which a server looks up. */
 #include "client/workflow/register/description.h"
 
 #include <jansson.h>

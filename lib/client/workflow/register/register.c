@@ -189,8 +189,9 @@ static enum tally_err mark_uninspected(struct workflow_run *run)
 }
 
 /* Add the artifact to the event, and fill the zeroed `adapter` and `view` from its inspection,
- * or else from the files' names and an uploaded adapter_config.json. adapter->pickles stays NULL. Errors,
- * reported: those of workflow_described() and adapter_parse(), and TALLY_E_TOO_LARGE. */
+ * or else from the files' names and an uploaded adapter_config.json. adapter->pickles stays
+ * NULL. Errors, reported: those of workflow_described() and adapter_parse(), and
+ * TALLY_E_TOO_LARGE. */
 static enum tally_err inspect_described(struct workflow_run *run, struct adapter *adapter,
                                         struct kind_view *view)
 {
