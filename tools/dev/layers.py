@@ -108,7 +108,7 @@ MAY = {
 }
 MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/tally/"))}
 MAY["tools/tally"] = CRYPTO | tally("cli output")
-MAY["tools/verifier"] = LIB | tally("cli output")
+MAY["tools/verifier"] = LIB | tally("cli command output status")  # it shares questions and answers with tally check
 MAY["tests"] = set(MAY)
 
 # The files that belong to another layer than their folder.
@@ -141,7 +141,7 @@ THIRD = {
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/workflow|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/(tally|verifier)/main|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/workflow|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/tally/main|tools/verifier/\w+|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
@@ -155,7 +155,7 @@ THIRD = {
 GENERATED = r"(lib/formats/event(/rows|/json)?|lib/formats/record|lib/client|lib/client/rpc|lib/governance/policy|node/net)/\w+\.c"
 
 # In tools/tally, only the parser, the commands and main.c see the command line or read an option by name.
-COMMAND_LINE_USERS = r"tools/tally/(cli/cli\w*\.[ch]|command/.*|main\.c)|tools/verifier/main\.c"
+COMMAND_LINE_USERS = r"tools/tally/(cli/cli\w*\.[ch]|command/.*|main\.c)|tools/verifier/\w+\.[ch]"
 COMMAND_LINE = re.compile(r'"(cli/)?cli\w*\.h"|\bstruct cli\b|\bcontext_(text|flag|number)\(')
 
 INCLUDE_ROOTS = ("lib", "node", "tools/tally", "tests")
