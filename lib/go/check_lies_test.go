@@ -155,10 +155,17 @@ func TestCheckAgainstLyingServer(t *testing.T) {
 	})
 	t.Run("outside witness", func(t *testing.T) {
 		vkey, cosigned := cosignOutside(yes.Proof, yes.AsOf)
+		edit := []string{"quorum members", "witness outside " + vkey + "\ngroup both 2 members outside\nquorum both"}
 		_, old := cosignOutside(yes.Proof, yes.AsOf.Add(-time.Hour))
 		for want, proof := range map[Code][]byte{0: cosigned, ErrStale: old, ErrQuorum: yes.Proof} {
-			expectCheck(t, checker(t, l, claim(t, 0, yes.Root, proof), "quorum members",
-				"witness outside "+vkey+"\ngroup both 2 members outside\nquorum both"), q, want)
+			expectCheck(t, checker(t, l, claim(t, 0, yes.Root, proof), edit...), q, want)
+		}
+		trust := checker(t, l, l.URL, edit...).trust
+		for maxAge, want := range map[time.Duration]Code{0: ErrInvalid, time.Hour / 2: ErrStale, 2 * time.Hour: 0} {
+			_, err := trust.VerifyStatus(t.Context(), old, Question{Environment: "production", Root: yes.Root}, maxAge)
+			if exitStatus(err) != want {
+				t.Errorf("offline, with the maximum age %v: got %v, want %d", maxAge, err, want)
+			}
 		}
 	})
 	t.Run("concurrent checks are not replays", func(t *testing.T) {

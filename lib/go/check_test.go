@@ -220,6 +220,18 @@ func TestCheckAgreesWithCommand(t *testing.T) {
 		expectCheck(t, checker(t, l, url), q, ErrLevel)
 		expectCheck(t, checker(t, l, url, "# tally-require verified-answers\n", ""), q, ErrLevel)
 	})
+	t.Run("the server's limits on weight digests", func(t *testing.T) {
+		weights := make([]Hash, 257)
+		for i := range weights {
+			weights[i] = Hash{1, byte(i)}
+		}
+		with := func(digests []Hash) *Client {
+			return checker(t, l, changeQuestion(t, l, map[string]any{"weights": digests}))
+		}
+		expectCheck(t, with(weights[:256]), Question{Environment: "production", Root: root}, ErrRevoked)
+		expectCheck(t, with(weights), Question{Environment: "production", Root: root}, ErrInvalid, ErrTooLarge)
+		expectCheck(t, with(weights[:1]), Question{Environment: "production", Version: "scorer/1"}, ErrInvalid)
+	})
 	t.Run("invalid questions", func(t *testing.T) {
 		for _, q := range []Question{
 			{Dir: live},

@@ -75,5 +75,5 @@ if __name__ == "__main__":
     step = {"test": test, "lint": lint, "get": get}.get(" ".join(sys.argv[1:]))
     if step is None:
         sys.exit(__doc__)
-    peer_cache.use_go(MODULE)
+    peer_cache.use_go()
     step()

@@ -52,8 +52,8 @@ def _entry(*key: str) -> Iterator[Path]:
         yield folder
 
 
-def use_go(module: Path = Path(__file__).resolve().parents[2] / "lib" / "go") -> None:
-    """Put a recent Go without cgo on PATH, and download what the module needs.
+def use_go() -> None:
+    """Put a recent Go without cgo on PATH, and download what lib/go needs.
 
     Debian 12 has Go 1.19, which cannot switch toolchains, but can download one as a module.
     """
@@ -71,7 +71,7 @@ def use_go(module: Path = Path(__file__).resolve().parents[2] / "lib" / "go") ->
                 (folder / "complete").touch()
         os.environ.update(GOROOT=str(root), PATH=f"{root / 'bin'}:{os.environ['PATH']}")
     os.environ.update(CGO_ENABLED="0", GOFLAGS="-trimpath -buildvcs=false", GOTOOLCHAIN="local")
-    _install("go", "mod", "download", cwd=module)
+    _install("go", "mod", "download", cwd=Path(__file__).resolve().parents[2] / "lib" / "go")
 
 
 def go_program(package: str) -> Path:
