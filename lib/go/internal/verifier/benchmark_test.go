@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	tally "tally.example/tally/lib/go"
-	"tally.example/tally/lib/go/internal/tallytest"
+	tally "tally.example/tally.git/lib/go"
+	"tally.example/tally.git/lib/go/internal/tallytest"
 )
 
 var (
