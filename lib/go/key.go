@@ -21,6 +21,9 @@ const keyTypeP256 = 1
 
 // LoadKey reads a key file and calls [ParseKey].
 func LoadKey(path string) (crypto.Signer, error) {
+	if path == "" {
+		return nil, errorf(ErrInvalid, "the path of the key file is empty; if it comes from TALLY_KEY, export that variable")
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, pathError("the key file", err)
@@ -42,7 +45,7 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 	}
 	version := fields["tally-key"]
 	if version != "v1" && version != "v2" || fields["kind"] != "user" {
-		return nil, errorf(ErrMalformed, "the text is not a user's secret key file")
+		return nil, errorf(ErrMalformed, "the text is not a user's secret key file; give the key itself, and not its .pub file")
 	}
 	if fields["seed"] == "" {
 		return nil, errorf(ErrInvalid, "the key is encrypted or held by another program; use an unencrypted key file or another crypto.Signer")

@@ -41,6 +41,9 @@ func (w *Writer) Register(ctx context.Context, r Registration, opts ...WriteOpti
 		return Result{}, errorf(ErrInvalid, "the registration of %s needs Dir and Base", r.Version)
 	}
 	base := withPrefix("base/", r.Base)
+	if strings.Count(base, "/") > 1 {
+		return Result{}, errorf(ErrInvalid, "the base %q is not a name; give the base model's registered name, and not its folder or hub id", r.Base)
+	}
 	inputs := []input{{tallypb.Rel_REL_BASE, base}}
 	for _, name := range r.TrainedOn {
 		inputs = append(inputs, input{tallypb.Rel_REL_TRAINED_ON, withPrefix("dataset/", name)})

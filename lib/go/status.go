@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -89,7 +90,7 @@ type Warning struct {
 // [ErrStale]. The results are otherwise those of [Client.Check].
 func (t *Trust) VerifyStatus(ctx context.Context, proof []byte, q Question, maxAge time.Duration) (Answer, error) {
 	if maxAge < time.Second {
-		return Answer{}, errorf(ErrInvalid, "the maximum age %v is less than a second", maxAge)
+		return Answer{}, errorf(ErrInvalid, "the maximum age %v is less than a second; give a duration such as time.Hour", maxAge)
 	}
 	if q.Dir == "" && q.Root.IsZero() && q.Hosted == "" {
 		return Answer{}, errorf(ErrInvalid,
@@ -118,6 +119,16 @@ func (q Question) validate() error {
 		return errorf(ErrInvalid, "the question has AnyPrompt, which requires Hosted")
 	case strings.ContainsRune(q.Environment+q.Endpoint+q.Dir+q.Version+q.Model+q.BaseDir+q.Hosted, 0):
 		return errorf(ErrInvalid, "the question contains a zero byte")
+	}
+	if q.Version != "" {
+		if _, err := versionSubject(q.Version); err != nil {
+			return err
+		}
+	}
+	if q.BaseDir != "" {
+		if _, err := os.Stat(q.BaseDir); errors.Is(err, os.ErrNotExist) {
+			return errorf(ErrNotFound, "cannot find BaseDir: %w; give the base model's folder, and not its name or hub id", err)
+		}
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ type Trust struct {
 // LoadTrust reads a trust file. Get that file from the ledger's operator, and never from
 // the server whose responses it is to verify.
 func LoadTrust(ctx context.Context, path string) (*Trust, error) {
+	if path == "" {
+		return nil, errorf(ErrInvalid, "the path of the trust file is empty; if it comes from TALLY_TRUST, export that variable")
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, pathError("the trust file", err)

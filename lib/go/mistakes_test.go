@@ -1,0 +1,34 @@
+package tally
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Errors name what a Go caller wrote, and not the options of the embedded commands.
+func TestMistakesHaveRemedies(t *testing.T) {
+	ctx, client := t.Context(), &Client{trust: new(Trust)}
+	writer := &Writer{client: client}
+	missing := filepath.Join(t.TempDir(), "tiny-llama")
+	errOf := func(_ any, err error) error { return err }
+	for _, c := range []struct {
+		err  error
+		code Code
+		text string
+	}{
+		{errOf(LoadTrust(ctx, "")), ErrInvalid, "TALLY_TRUST"},
+		{errOf(LoadKey("")), ErrInvalid, "TALLY_KEY"},
+		{errOf(ParseKey([]byte("alice+0e3494ef+AXYg"))), ErrMalformed, ".pub"},
+		{errOf(client.Check(ctx, Question{Environment: "e", Model: "m", Version: "1"})), ErrInvalid, "MODEL/VERSION"},
+		{errOf(client.Check(ctx, Question{Environment: "e", Version: "m/1", BaseDir: missing})), ErrNotFound, "BaseDir"},
+		{errOf(client.trust.VerifyStatus(ctx, nil, Question{}, 3600*time.Nanosecond)), ErrInvalid, "time.Hour"},
+		{errOf(writer.Register(ctx, Registration{Version: "m/1", Dir: "d", Base: "acme/llama"})), ErrInvalid, "hub id"},
+	} {
+		if !errors.Is(c.err, c.code) || !strings.Contains(c.err.Error(), c.text) {
+			t.Errorf("got %v; want code %d and a mention of %q", c.err, int(c.code), c.text)
+		}
+	}
+}
