@@ -33,6 +33,7 @@
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
+#include "formats/event/miss_phrases.h"
 
 /* ---- the test digest --------------------------------------------------------------------- */
 
@@ -796,7 +797,7 @@ static bool misses_threshold(struct report *copy, const char *field, const char 
     if (err == TALLY_OK) err = event_screen(&event, run->arena, &run->diag);
     if (err == TALLY_OK) err = cluster_foresee(run->cluster, event, false, &result, &run->diag);
     if (err != TALLY_OK) return false;
-    const bool misses = strstr(result->why, "as a failed evaluation") != NULL ||
+    const bool misses = strstr(result->why, MISS_FAILS) != NULL ||
                         strstr(result->why, "counts this report as") != NULL;
 
     run->cluster.calls->free_result(result);

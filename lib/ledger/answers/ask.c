@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/miss_phrases.h"
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
@@ -112,7 +113,7 @@ static const char *why_of(const struct facts *all, const struct decide_verdict *
         return NULL;
     /* A client may ask before it has added the other signers. */
     if (all->recheck == RECHECK_MISSED)
-        text_put(&text, "%sif it is allowed, this result counts as a failed evaluation",
+        text_put(&text, "%sif it is allowed, this result counts " MISS_FAILS,
                  joined[0] == '\0' ? "" : "; ");
     return arena_strdup(arena, joined);
 }
@@ -128,10 +129,9 @@ static const char *overruling_of(const struct event *event, const struct facts *
     struct threshold_miss miss;
 
     if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED)
-        text_put(&text,
-                 "this result misses a threshold of %s, so the ledger counts it "
-                 "as a failed evaluation: %s",
-                 facts->recheck_by_policy ? "the policy" : "a current approval",
+        text_put(&text, "this result %s, so the ledger counts it " MISS_FAILS ": %s",
+                 facts->recheck_by_policy ? "misses a threshold of the policy"
+                                          : MISS_OF_APPROVAL,
                  facts->recheck_text);
     else if (event->type == EVENT_EVALUATION_RECORDED && !hash_is_zero(&facts->result.reuses))
         text_put(&text,

@@ -1,0 +1,11 @@
+/* miss_phrases - The words by which a dry run's `why` says that a result misses a threshold.
+ *
+ * They are part of the protocol, because the response has no field for this fact. Released
+ * clients and lib/go search for them, so they must not change. */
+#ifndef EVENT_MISS_PHRASES_H
+#define EVENT_MISS_PHRASES_H
+
+#define MISS_FAILS       "as a failed evaluation"                   /* for every miss */
+#define MISS_OF_APPROVAL "misses a threshold of a current approval" /* and not of the policy */
+
+#endif
