@@ -373,7 +373,7 @@ SCHEMA(salt_schema, "Salt", "The salt of a commitment.",
        HASH("salt", "Its salt, which is as secret as the content."),
        TEXT("text", "The committed comment, if it may have lost a credential.", MAYBE));
 
-/* An outcome has all of these members but the last three. */
+/* An outcome has all of these members but the last four. */
 static const struct api_field result_fields[] = {
     NUMBER("index", "The index of the event's record."),
     NUMBER("time_ms", "The time of the record, in milliseconds since 1970."),
@@ -388,12 +388,13 @@ static const struct api_field result_fields[] = {
     LIST("salts", &salt_schema, "The salts of a stop's documents, if they were not stored.",
          MAYBE),
     FLAG("repeated", "The option `once` found this record, and nothing was sent.", MAYBE),
+    TEXT("why", "The facts behind the decision, such as a missed threshold.", MAYBE),
 };
 static const struct api_schema command_result_schema = {
     "CommandResult", "The record of a command.", API_FIELDS(result_fields)};
 static const struct api_schema outcome_schema = {"Outcome", "The record of one event.",
                                                  .fields = result_fields,
-                                                 .fields_count = COUNT(result_fields) - 3};
+                                                 .fields_count = COUNT(result_fields) - 4};
 
 SCHEMA(batch_result_schema, "BatchResult", "The records of a batch.",
        LIST("outcomes", &outcome_schema, "The records, in the order of the events."), NOTES);
