@@ -1,11 +1,16 @@
 #include "client/read/undoing.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "base/count.h"
+#include "base/os/clock.h"
 #include "client/read/history.h"
 #include "client/stops.h"
 #include "crypto/hash.h"
+#include "formats/event/draft.h"
+#include "formats/event/json/event_json.h"
+#include "formats/event/miss_phrases.h"
 
 /* Returns the type, other than a correction, that can give the permission back although the
  * stop's lookups find nothing new to stop; or 0. */
@@ -104,4 +109,52 @@ enum tally_err stop_find_undoing(struct cluster cluster, const struct event *sto
         if (later[i].type != 0)
             err = history_scan_query(cluster, &later[i], note_undoing, (void *)stop, diag);
     return err;
+}
+
+/* Returns TALLY_E_CONFLICT if the result, with a new id, would be a failure. */
+static enum tally_err predict_miss(struct cluster cluster, const struct event *result,
+                                   struct arena *arena, struct tally_diag *diag)
+{
+    const struct draft_fill fill = {.time_ms = clock_wall_ms()};
+    const struct tally_ask_result *asked = NULL;
+    json_t *draft = event_json_tree(result->bytes, arena);
+    struct bytes event = {0};
+
+    if (draft == NULL) return TALLY_E_NO_MEMORY;
+    (void)json_object_del(draft, "event_id");
+    (void)json_object_del(draft, "claimed_time_ms");
+    enum tally_err err = draft_encode(draft, &fill, arena, &event, diag);
+
+    json_decref(draft);
+    if (err == TALLY_OK) err = cluster_foresee(cluster, event, false, &asked, diag);
+    if (err != TALLY_OK) return err;
+    const bool fails = strstr(asked->why, MISS_FAILS) != NULL;
+
+    cluster.calls->free_result(asked);
+    return fails ? TALLY_E_CONFLICT : TALLY_OK;
+}
+
+enum tally_err stop_find_ended_miss(struct cluster cluster, const struct event *result,
+                                    uint64_t index, struct arena *arena,
+                                    struct tally_diag *diag)
+{
+    const struct tally_approvals_query query = {.version = result->subject};
+    const struct tally_approvals_result *version = NULL;
+    bool listed = false, ended = false;
+
+    if (result->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
+    enum tally_err err = cluster.calls->approvals(cluster.client, &query, &version, diag);
+
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < version->judged_count && !listed; i++) {
+        const struct tally_version_result *judged = &version->judged[i];
+
+        listed = judged->index == index;
+        ended = listed && strcmp(judged->outcome, "failed") == 0 && !judged->blocks;
+    }
+    cluster.calls->free_result(version);
+    if (listed) return ended ? TALLY_E_CONFLICT : TALLY_OK;
+    /* A node lists no retracted result, and below feature level 5 no result at all. */
+    err = stop_find_undoing(cluster, result, index, false, diag);
+    return err == TALLY_E_CONFLICT ? predict_miss(cluster, result, arena, diag) : err;
 }

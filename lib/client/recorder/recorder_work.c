@@ -567,8 +567,14 @@ static enum tally_err check_repeated_stop(struct tally_service *service,
 
     if (err == TALLY_OK) err = history_event(cluster, &queued->hash, arena, &stop, diag);
     if (err == TALLY_OK)
-        err = stop_find_undoing(cluster, &stop.event, queued->index, false, diag);
+        err = queued->is_stated_stop
+                  ? stop_find_undoing(cluster, &stop.event, queued->index, false, diag)
+                  : stop_find_ended_miss(cluster, &stop.event, queued->index, arena, diag);
     arena_close(arena);
+    /* Metrics may be a pass, whose retry must work without read access and with older nodes. */
+    if (!queued->is_stated_stop &&
+        (err == TALLY_E_ACCESS || err == TALLY_E_MALFORMED || err == TALLY_E_NOT_FOUND))
+        return TALLY_OK;
     if (err == TALLY_E_CONFLICT)
         tally_diag_set(diag, UNDOING_FORMAT, (unsigned long long)queued->index);
     else if (err == TALLY_E_ACCESS)
@@ -603,7 +609,7 @@ static enum tally_err take_receipt(struct tally_service *service,
         memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0)
         err = fail(diag, TALLY_E_MISMATCH, "a node sent the receipt of a different event");
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
-    if (err == TALLY_OK && queued->repeated && queued->is_stated_stop)
+    if (err == TALLY_OK && queued->repeated && queued->is_stop)
         err = check_repeated_stop(service, queued, diag);
     if (err != TALLY_OK) {
         tally_receipt_free(receipt);

@@ -24,6 +24,10 @@ name: once
 roles: [admin, approver, auditor, author, deployer, evaluator]
 rules:
   - {id: 1100, permit: anybody}
+  - id: 1200
+    require: accuracy
+    events: [stage.transitioned]
+    clauses: [{evidence: {kind: quality, metrics: [{name: auc, at_least: 0.8}]}}]
 """
 Options = dict[str, str]
 
@@ -90,7 +94,7 @@ def race(ways: list[Any], name: str, options: Options, folder: str = "") -> int:
     before = events()
     with ThreadPoolExecutor(8) as pool:
         indexes = set(pool.map(lambda n: ways[n % len(ways)](name, options, folder), range(8)))
-    indexes |= {way(name, options, folder) for way in ways}
+        indexes |= set(pool.map(lambda way: way(name, options, folder), ways))
     check(len(indexes) == 1 and events() == [*before, *indexes], f"{name}: {indexes}, {events()[len(before) :]}")
     return indexes.pop()
 
@@ -103,8 +107,8 @@ def replicas_share_one_record(sidecar: Sidecar) -> None:
     ways = [by_command, by_c, sidecar.once]
     race(ways, "model create", {"model": "m", "owner": "author", "risk-tier": "low"})
     race(ways, "dataset register", {"dataset": "d"}, "data")
-    for number, some in enumerate([ways, *([way] for way in ways)]):
-        race(some, "register", version(number), "adapter")
+    for number, way in enumerate(ways, 1):
+        race([way], "register", version(number), "adapter")
     check(not list(Path().rglob("*.pending")), "an attempt has left its file")
     receipts = sorted(Path().rglob("*.tlog-proof"))
     by_command("register", version(1), "adapter")
@@ -113,7 +117,7 @@ def replicas_share_one_record(sidecar: Sidecar) -> None:
         by_command("register", {**version(1), "out": "named.tlog-proof"}, "adapter")
 
     test = {"version": "m/1", "category": "quality", "suite": "s", "tests": digest("t"), "report": digest("r")}
-    for _ in range(3):  # each retracted failure has used an id
+    for _ in range(2):  # each retracted failure has used an id
         index = race(ways, "evaluate", {**test, "result": "failed"})
         tally(f"evaluate retract --version=m/1 --event={index} --cause=mistake")
 
@@ -153,6 +157,29 @@ def an_undone_stop_is_a_conflict(sidecar: Sidecar) -> None:
     check("may have been undone" in problem["detail"], problem)
 
 
+def a_cleared_miss_is_a_conflict(sidecar: Sidecar) -> None:
+    def measure(number: int, auc: str, status: int = 200) -> Any:
+        options = {"version": "m/6", "category": "quality", "suite": "holdout", "tests": digest("t")}
+        options |= {"report": digest(f"report {number}"), "result": "measured", "metrics": f"auc={auc}"}
+        body = {"event_id": f"019b7a3e-5c00-7d41-8a55-{number:012}", "options": options}
+        return sidecar.ask("/v1/commands/evaluate", body, status).get("index")
+
+    def retract(index: int) -> None:
+        tally(f"evaluate retract --version=m/6 --event={index} --cause=mistake")
+
+    tally("register m/6 --base=b other", "approver")
+    miss = measure(1, "0.5")
+    check(measure(1, "0.5") == miss, "a failure that is in force was not repeated")
+    retract(miss)
+    measure(1, "0.5", 409)
+    measure(2, "0.6")
+    passed = measure(3, "0.9")
+    measure(2, "0.6", 409)
+    check(measure(3, "0.9") == passed, "a pass was not repeated")
+    retract(passed)
+    check(measure(3, "0.9") == passed, "a retracted pass was taken for a stop")
+
+
 def main(cluster: Cluster) -> None:
     os.chdir(cluster.dir)
     os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("store"))
@@ -169,6 +196,7 @@ def main(cluster: Cluster) -> None:
         differences_are_conflicts(sidecar)
         a_draft_names_the_record(sidecar)
         an_undone_stop_is_a_conflict(sidecar)
+        a_cleared_miss_is_a_conflict(sidecar)
     finally:
         sidecar.process.kill()
         sidecar.process.communicate()
