@@ -1,7 +1,8 @@
 """Install pinned third-party programs into a cache that the scripts in this folder share.
 
 The cache is $TALLY_PEERS, or tally-peers in the user's cache folder. Each function exits with
-status 77 (skipped) if a toolchain is missing or a registry cannot deliver a package.
+status 77 (skipped) if a toolchain is missing or a registry cannot deliver a package. With CI=true, a
+failed download of `go` fails the test instead, because lib/go is part of the product.
 """
 
 import contextlib
@@ -38,7 +39,8 @@ def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> str:
         words, cwd=cwd, env=os.environ | env, capture_output=True, text=True, check=False
     )
     if done.returncode != 0:
-        skip(f"{' '.join(map(str, words))} failed:\n{done.stderr[-2000:]}")
+        give_up = sys.exit if words[0] == "go" and os.environ.get("CI") == "true" else skip
+        give_up(f"{' '.join(map(str, words))} failed:\n{done.stderr[-2000:]}")
     return done.stdout
 
 
