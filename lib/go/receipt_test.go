@@ -1,11 +1,11 @@
 package tally
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"os"
 	"reflect"
+	"regexp"
 	"testing"
 
 	"tally.example/tally.git/lib/go/internal/tallytest"
@@ -25,7 +25,7 @@ func TestVerifyReceiptAgreesWithCommand(t *testing.T) {
 	l.Try("promote", "scorer/1", "--environment=production", "--record-denial", "--out=denied")
 	l.Run(t, "check", "--endpoint=chat", "--out=status", "live-adapter")
 	writeFile(t, l.Path("cut"), read("allowed")[:200])
-	writeFile(t, l.Path("moved"), bytes.Replace(read("allowed"), []byte("\nindex 2"), []byte("\nindex 1"), 1))
+	writeFile(t, l.Path("moved"), regexp.MustCompile(`\nindex \d+`).ReplaceAll(read("allowed"), []byte("\nindex 1")))
 
 	for name, code := range map[string]Code{
 		"allowed": 0, "denied": ErrDenied, "status": ErrInvalid, "cut": ErrMalformed, "moved": ErrProof,
