@@ -3,6 +3,7 @@ package tally
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -76,4 +77,9 @@ func (c *Client) upload(ctx context.Context, doc document) (Hash, error) {
 	path := fmt.Sprint("/v1/documents?salted=", doc.kind != "")
 	err := retry(ctx, func() error { return c.call(ctx, http.MethodPost, path, doc.content, &stored) })
 	return stored.Salt, err
+}
+
+// lacksStore reports whether the server says that it has no document store.
+func (c *Client) lacksStore(ctx context.Context) bool {
+	return errors.Is(c.call(ctx, http.MethodPost, "/v1/dry-runs/documents", []byte("probe"), nil), ErrNotFound)
 }
