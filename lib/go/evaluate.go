@@ -84,6 +84,9 @@ func (w *Writer) Evaluate(ctx context.Context, e Evaluation, opts ...WriteOption
 
 // decimal converts a finite number. Its at most 17 digits always fit.
 func decimal(number float64) *tallypb.Decimal {
+	if number == math.Trunc(number) && math.Abs(number) < 1e15 { // as the command records a count
+		return &tallypb.Decimal{Value: int64(number)}
+	}
 	mantissa, power, _ := strings.Cut(strconv.FormatFloat(number, 'e', -1, 64), "e")
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	value, _ := strconv.ParseInt(whole+fraction, 10, 64)

@@ -3,6 +3,7 @@ package tally
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,6 +44,9 @@ var onceTypes = map[string]string{
 	"version_registered":    "version.registered",
 }
 
+// missFails is the protocol's mark of a missed threshold (lib/formats/event/miss_phrases.h).
+const missFails = "as a failed evaluation"
+
 const (
 	maxRaces     = 16
 	maxSharedIDs = 1 << 24
@@ -56,12 +60,19 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 		return Result{}, errorf(ErrInvalid, "the option Once does not apply to %s; omit it", payloadName(d.event))
 	case len(d.event.EventId) > 0 || len(d.event.Commitments) > 0 || !d.isReproducible():
 		return Result{}, errorf(ErrInvalid, "the option Once cannot be combined with an EventId, Commitments or WithDocument")
+	case d.event.GetEvaluationRecorded().GetResult() == tallypb.Result_RESULT_FAILED:
+		return w.send(ctx, d, w.stamp(d.event))
 	}
 	for race := 1; ; race++ {
 		// The id is chosen first, so an attempt that the search misses has taken that id.
 		event, expected, err := w.stampShared(ctx, d.event)
-		if mayBeFailure(d.event, expected) {
-			return w.send(ctx, d, w.stamp(d.event))
+		if len(d.event.GetEvaluationRecorded().GetMetrics()) > 0 {
+			if err != nil || expected.Verdict == "unknown" {
+				return w.sendUnpredicted(ctx, d)
+			}
+			if strings.Contains(expected.Why, missFails) {
+				return w.send(ctx, d, w.stamp(d.event))
+			}
 		}
 		if err != nil {
 			return Result{}, err
@@ -81,12 +92,19 @@ func (w *Writer) sendOnce(ctx context.Context, d *draft) (Result, error) {
 	}
 }
 
-// mayBeFailure reports whether an evaluation can stop its version. Only a dry run tells whether
-// metrics miss a threshold.
-func mayBeFailure(event *tallypb.Event, expected prediction) bool {
-	return event.GetEvaluationRecorded().GetResult() == tallypb.Result_RESULT_FAILED ||
-		event.GetEvaluationRecorded() != nil && (strings.Contains(expected.Why, "as a failed evaluation") ||
-			strings.Contains(expected.Why, "misses a threshold of a current approval"))
+// sendUnpredicted records metrics for which the dry run failed, because they may be a stop. If
+// they are in the log, neither choice is safe: a failure may have been cleared, and a second
+// record of a pass could clear a later failure.
+func (w *Writer) sendUnpredicted(ctx context.Context, d *draft) (Result, error) {
+	found, err := w.client.findSame(ctx, d.event)
+	if err != nil {
+		return Result{}, err
+	}
+	if found.Repeated {
+		return Result{}, errorf(ErrIO, "record %d has the same result, but the server cannot tell whether it is a failure; "+
+			"try again, or omit Once if you ran the test again", found.Index)
+	}
+	return w.send(ctx, d, w.stamp(d.event))
 }
 
 // stampShared returns a copy of the event with the first unused shared id, and its dry run.
@@ -116,20 +134,31 @@ func (w *Writer) stampShared(ctx context.Context, wanted *tallypb.Event) (unused
 	return unused, expected, nil
 }
 
-// sharedID returns the n-th id of the attempts that exclude each other. Except for evaluations,
-// it is the id that lib/client/workflow/once.c derives.
+// sharedID returns the n-th id of the attempts that exclude each other. It is the id that
+// lib/client/workflow/once.c derives.
 func sharedID(event *tallypb.Event, n int) []byte {
 	text := fmt.Appendf(nil, "tally once %d %s %s", n, onceTypes[payloadName(event)], event.Subject)
 	if e := event.GetEvaluationRecorded(); e != nil {
-		var metrics []string
-		for _, m := range e.Metrics {
-			metrics = append(metrics, fmt.Sprintf("%q%q%de%d", m.GetName(), m.GetGroup(), m.GetValue().GetValue(), m.GetValue().GetExponent()))
-		}
-		slices.Sort(metrics)
-		text = fmt.Appendf(text, " %d %d %s %s", e.Category, e.Result, e.Suite, metrics)
+		text = fmt.Appendf(text, " %d %d %d", e.Category, e.Result, evaluationTerm(event.Actor, e))
 	}
 	hash := leafHash(text)
 	return uuidV7(0, [10]byte(hash[:]))
+}
+
+// evaluationTerm is term_of_evaluation() of lib/formats/event/event_terms.c.
+func evaluationTerm(actor string, e *tallypb.EvaluationRecorded) uint32 {
+	var tests, report Hash
+	copy(tests[:], e.SuiteDigest)
+	copy(report[:], e.ReportDigest)
+	parts := map[Hash]bool{taggedHash(e.Suite, tests[:], report[:]): true, taggedHash(actor): true}
+	for _, m := range e.Metrics {
+		parts[taggedHash(m.GetName(), binary.BigEndian.AppendUint64(nil, uint64(m.GetValue().GetValue())))] = true
+	}
+	var term uint32
+	for part := range parts {
+		term ^= binary.BigEndian.Uint32(part[:])
+	}
+	return term
 }
 
 // findSame returns the record of the wanted event with Repeated set, or else a zero Result.

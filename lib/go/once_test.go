@@ -1,9 +1,13 @@
 package tally
 
 import (
+	"crypto/sha256"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -54,6 +58,34 @@ func TestOnce(t *testing.T) {
 		}
 	})
 
+	t.Run("the command's evaluation", func(t *testing.T) {
+		f.Run(t, "evaluate", "--version=scorer/2", "--category=quality", "--suite=smoke", "--tests=policy.yaml",
+			"--result=measured", "--metrics=loss=-12.5,acc=0.93,rows=1200,errors=0", "--once")
+		e := newEvaluation("scorer/2")
+		e.Tests, e.Report = sha256.Sum256(need(os.ReadFile(f.Path("policy.yaml")))), nil
+		e.Metrics = []Metric{{"acc", "", 0.93}, {"loss", "", -12.5}, {"rows", "", 1200}, {"errors", "", 0}}
+		found := need(f.alice.Evaluate(ctx, e, Once()))
+		if !found.Repeated || !slices.Equal(found.Event.EventId, sharedID(found.Event, 0)) {
+			t.Errorf("repeated: %v, id: %x", found.Repeated, found.Event.EventId)
+		}
+	})
+
+	t.Run("metrics without a dry run", func(t *testing.T) {
+		for suite, status := range map[string]int{"refused": http.StatusInternalServerError, "unknown": http.StatusOK} {
+			f.alter(t, "/v1/dry-runs", func(response *httptest.ResponseRecorder) {
+				response.Code = status
+				response.Body.Reset()
+				response.Body.WriteString(`{"verdict": "unknown"}`)
+			})
+			e := newEvaluation("scorer/2")
+			e.Suite = suite
+			_, err := f.alice.Evaluate(ctx, e, Once())
+			wantError(t, err, nil)
+			_, err = f.alice.Evaluate(ctx, e, Once()) // it may be a failure that was cleared
+			wantError(t, err, ErrIO)
+		}
+	})
+
 	t.Run("after denials", func(t *testing.T) {
 		for range 3 {
 			_, err := f.writer("carol").Append(ctx, newModel("late"), Once())
@@ -68,6 +100,19 @@ func TestOnce(t *testing.T) {
 		failure.Result = tallypb.Result_RESULT_FAILED
 		if first := need(f.alice.Evaluate(ctx, failure, Once())); need(f.alice.Evaluate(ctx, failure, Once())).Index == first.Index {
 			t.Error("the second failure was not recorded")
+		}
+	})
+
+	t.Run("a missed threshold is recorded again", func(t *testing.T) {
+		const rule = "\n  - {id: 1999, require: accuracy, events: [stage.transitioned], " +
+			"clauses: [{evidence: {kind: quality, metrics: [{name: acc, at_least: 0.99}]}}]}"
+		policy := strings.Replace(string(need(os.ReadFile(f.Path("policy.yaml")))), "\nrules:", "\nrules:"+rule, 1)
+		wantError(t, os.WriteFile(f.Path("policy.yaml"), []byte(policy), 0o600), nil)
+		f.Run(t, "policy", "publish", "--policy=sandbox", "--file=policy.yaml", "--delay=0s", "--with=bob")
+		for range 2 {
+			if need(f.alice.Evaluate(ctx, newEvaluation("scorer/2"), Once())).Repeated {
+				t.Error("the miss was not recorded")
+			}
 		}
 	})
 

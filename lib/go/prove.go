@@ -83,6 +83,8 @@ func (t *Trust) openReceipt(ctx context.Context, proof []byte) (proven, error) {
 	}
 	receipt := output.Receipts[0]
 	leaf, err := hex.DecodeString(receipt.Record)
+	// With the subtrees, one receipt proves a whole page. The module's root confirms that they
+	// are those of the path that it has verified.
 	before := frontierBefore(receipt.Index, receipt.Size, inclusionPath(proof))
 	if err != nil || len(before.roots) != bits.OnesCount64(before.size) || before.with(leaf).cursor().Root != receipt.RootAfter {
 		return proven{}, errorf(ErrProof, "cannot read the inclusion path of record %d", receipt.Index)
