@@ -212,9 +212,24 @@ func difference(recorded, wanted *tallypb.Event) string {
 	case !sameSet(recorded.GetEvaluationRecorded().GetMetrics(), wanted.GetEvaluationRecorded().GetMetrics()),
 		!sameSet(recorded.GetRunCompleted().GetMetrics(), wanted.GetRunCompleted().GetMetrics()),
 		!proto.Equal(remainder(recorded), remainder(wanted)):
-		return "other values"
+		return otherValue(recorded, wanted)
 	}
 	return ""
+}
+
+// otherValue names the first field in which the payloads of two unequal events differ.
+func otherValue(recorded, wanted *tallypb.Event) string {
+	a, b := remainder(recorded).ProtoReflect(), remainder(wanted).ProtoReflect()
+	if payload := b.WhichOneof(b.Descriptor().Oneofs().ByName("payload")); payload != nil {
+		a, b = a.Get(payload).Message(), b.Get(payload).Message()
+		fields := b.Descriptor().Fields()
+		for i := range fields.Len() {
+			if field := fields.Get(i); !a.Get(field).Equal(b.Get(field)) {
+				return fmt.Sprintf("another value of '%s'", field.Name())
+			}
+		}
+	}
+	return "other values"
 }
 
 // remainder returns the event without the fields that vary between attempts, and without those

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"tally.example/tally.git/lib/go/tallypb"
 )
 
@@ -46,6 +48,16 @@ func TestOnce(t *testing.T) {
 				if got := difference(variant, event); (got == "") != ignored.MatchString(path) {
 					t.Errorf("%s: the difference is %q", path, got)
 				}
+			}
+		}
+	})
+
+	t.Run("a conflict names the value", func(t *testing.T) {
+		other := proto.CloneOf(version.Event)
+		other.GetVersionRegistered().Pickle = true
+		for _, got := range []string{difference(other, version.Event), difference(version.Event, other)} {
+			if got != "another value of 'pickle'" {
+				t.Errorf("the difference is %q", got)
 			}
 		}
 	})

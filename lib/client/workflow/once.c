@@ -217,7 +217,7 @@ static enum tally_err check_repeated(struct workflow_run *run)
 struct comparison {
     const struct event *wanted;
     struct arena *scratch;
-    const char *difference; /* of the last event */
+    const char *difference; /* of the last event; it may live in `scratch` */
     enum tally_err err;
 };
 
@@ -228,6 +228,7 @@ static bool ends_search(void *context, const struct history_event *item)
     const struct event *wanted = comparison->wanted;
 
     if (strcmp(item->event.subject, wanted->subject) != 0) return false;
+    comparison->difference = NULL;
     arena_reset(comparison->scratch);
     comparison->err = event_compare(item->event.bytes, wanted->bytes, comparison->scratch,
                                     &comparison->difference);
@@ -253,6 +254,10 @@ static enum tally_err find_same(struct workflow_run *run, const struct event *wa
     }
     comparison.err = arena_open(0, &comparison.scratch);
     if (comparison.err == TALLY_OK) err = find_first(run, &search, &run->repeated);
+    if (comparison.difference != NULL) {
+        comparison.difference = arena_strdup(run->arena, comparison.difference);
+        if (comparison.difference == NULL) comparison.err = TALLY_E_NO_MEMORY;
+    }
     arena_close(comparison.scratch);
     if (comparison.err != TALLY_OK) return context_fail(run->context, comparison.err, NULL);
     if (err != TALLY_OK || run->repeated == NULL) return err;

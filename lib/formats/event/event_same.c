@@ -56,8 +56,27 @@ static bool are_same_artifacts(const json_t *earlier, const json_t *wanted)
     return json_array_size(earlier) == json_array_size(wanted);
 }
 
+/* Returns the first key of `a` whose value `b` does not share, or NULL. */
+static const char *differing_key(json_t *a, const json_t *b)
+{
+    for (void *at = json_object_iter(a); at != NULL; at = json_object_iter_next(a, at))
+        if (!agree(a, b, json_object_iter_key(at))) return json_object_iter_key(at);
+    return NULL;
+}
+
+/* Names a field in which two payloads differ. Never returns NULL. */
+static const char *other_value(json_t *earlier, json_t *wanted, struct arena *arena)
+{
+    const char *key = differing_key(wanted, earlier);
+
+    if (key == NULL) key = differing_key(earlier, wanted);
+    const char *text = key == NULL ? NULL : arena_printf(arena, "another value of '%s'", key);
+
+    return text == NULL ? "other values" : text;
+}
+
 static const char *difference_of(enum event_type type, const json_t *earlier,
-                                 const json_t *wanted)
+                                 const json_t *wanted, struct arena *arena)
 {
     const char *name = event_payload_name(type);
     const json_t *before = json_object_get(earlier, "refs"),
@@ -70,7 +89,8 @@ static const char *difference_of(enum event_type type, const json_t *earlier,
         return "other files";
     if (!includes(before, now) || !includes(now, before)) return "other inputs";
     if (!is_same_payload(type, json_object_get(earlier, name), json_object_get(wanted, name)))
-        return "other values";
+        return other_value(json_object_get(earlier, name), json_object_get(wanted, name),
+                           arena);
     if (!agree(earlier, wanted, "actor") || !agree(earlier, wanted, "on_behalf_of"))
         return "another actor";
     return NULL;
@@ -89,7 +109,7 @@ enum tally_err event_compare(struct bytes recorded, struct bytes wanted, struct 
     if (a == NULL || b == NULL)
         err = TALLY_E_NO_MEMORY;
     else
-        *ret_difference = difference_of(event.type, a, b);
+        *ret_difference = difference_of(event.type, a, b, arena);
     json_decref(a);
     json_decref(b);
     return err;

@@ -10,7 +10,8 @@
 #include "formats/event/event.h"
 
 /* Sets *ret_difference to NULL if the encoded event `recorded` states what `wanted` does, and
- * otherwise to a static text such as "other files". Errors: those of event_decode(). */
+ * otherwise to a text such as "other files", which may live in the arena.
+ * Errors: those of event_decode(). */
 TALLY_NODISCARD enum tally_err event_compare(struct bytes recorded, struct bytes wanted,
                                              struct arena *arena, const char **ret_difference);
 
