@@ -46,6 +46,12 @@ def test_a_check_needs_no_files(cluster, people, ledger, tmp_path, form):  # noq
     assert ledger.check(**question).reason == "revoked"
 
 
+def test_a_check_spells_a_version_as_a_registration_does(ledger):
+    for model in "scorer", "model/scorer":
+        answer = ledger.check(model=model, version="1", **PRODUCTION)
+        assert answer.version == "model/scorer/version/1"
+
+
 def test_a_cache_needs_the_root(ledger, adapter, tmp_path):
     cached = {"cache": tmp_path, "max_age": timedelta(hours=1), **PRODUCTION}
     assert ledger.check(root=manifest_root(adapter.folder), **cached).verified
@@ -91,6 +97,8 @@ def test_a_registration_needs_no_files(ledger, tmp_path):
     receipt = ledger.register(**digests, **names, pickle=True, source="s3://models/1")
     again = ledger.register(**digests, **names, pickle=True, source="s3://models/1", once=True)
     assert ledger.verify(receipt, folder).index == again.index
+    with pytest.raises(errors.ConflictError, match="another value of 'pickle'"):
+        ledger.register(**digests, **names, source="s3://models/1", once=True)
     [event] = ledger._history("model/rooted/version/1")
     assert event["version_registered"]["pickle"]
     found, wanted = (

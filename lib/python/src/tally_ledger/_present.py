@@ -241,6 +241,9 @@ class Question:
         self._keep: list[Any] = []
         self.struct = ffi.new("struct tally_question *")
         self.struct.strict, self.struct.check.proof = strict, proof
+        model, version = names.get("model"), names.get("version")
+        if model and version and "/" not in version:  # as register() takes them
+            names["version"] = f"{subject('model', model)}/version/{version}"
         for kind, name in names.items():
             full = subject(kind, name)
             value = full and full.removeprefix("environment/")
