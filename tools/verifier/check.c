@@ -14,6 +14,7 @@
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 #include "client/gate/gate_internal.h"
+#include "client/workflow/register/folder.h"
 #include "command/everyday/question.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
@@ -310,6 +311,10 @@ static enum tally_err answer_question(struct check *check)
         question_with_leftovers(&question->base, ask_again, check);
     if (gate_is_yes(check->result) && !check->result->public.verified)
         return cli_fail(check->cli, check->result->defect, &check->result->unverified);
+    if (check->result->answer.check.answer == TALLY_E_ABSENT && !question_is_hosted(question) &&
+        question->artifact.directory != NULL)
+        (void)folder_check(&check->cli->context, question->artifact.directory,
+                           &question->artifact.manifest, true);
     err = print_result(check);
     return err != TALLY_OK ? err : check->result->answer.check.answer;
 }
@@ -347,19 +352,13 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust"},
-    {.name = "environment"},
-    {.name = "endpoint"},
-    {.name = "model"},
-    {.name = "version"},
-    {.name = "root"},
-    {.name = "base"},
-    {.name = "hosted"},
-    {.name = "any-prompt"},
-    {.name = "strict"},
-    {.name = "quiet"},
-    {.name = "seen-size"},
-    {.name = "seen-recovered-ms"},
+    {.name = "trust"},      {.name = "environment"},
+    {.name = "endpoint"},   {.name = "model"},
+    {.name = "version"},    {.name = "root"},
+    {.name = "base"},       {.name = "hosted"},
+    {.name = "any-prompt"}, {.name = "strict"},
+    {.name = "quiet"},      {.name = "json"},
+    {.name = "seen-size"},  {.name = "seen-recovered-ms"},
 };
 
 const struct cli_command command_host_check = {

@@ -109,11 +109,16 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "trust") == 0) return (int)describe_trust(&cli, argv[2]);
     if (argc >= 3 && strcmp(argv[1], "registration") == 0)
         return (int)registration_describe(&cli, argv + 2);
-    if (argc == 4 && strcmp(argv[1], "files") == 0)
+    if (argc == 4 && strcmp(argv[1], "files") == 0 &&
+        (strcmp(argv[2], "model") == 0 || strcmp(argv[2], "whole") == 0))
         return (int)list_files(&cli, argv[3], strcmp(argv[2], "whole") == 0);
     if (argc >= 2 && strcmp(argv[1], "check") == 0)
         return (int)run(&cli, &command_host_check, argv + 2);
     if (argc >= 2 && strcmp(argv[1], "verify") == 0)
         return (int)run(&cli, &command_verify, argv + 2);
+    output.command = NULL;
+    cli_note(&cli, "the command or its arguments are unknown; use 'interface', 'verify ...', "
+                   "'check ...', 'receipts TRUST_FILE RECEIPT...', 'registration ... DIR', "
+                   "'trust FILE' or 'files model|whole DIR'");
     return CLI_USAGE;
 }

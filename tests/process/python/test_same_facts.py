@@ -170,6 +170,8 @@ def test_missing_inspection() -> None:
         notes = str(post(options_of("sklearn", way), {key: artifact[key] for key in members}).get("notes"))
         shown = good("tally", "show", f"scorer/sklearn.{way}").out
         check(("no 'inspection'" in notes) == ("were inspected" in shown) == (way != "all"), notes + shown)
+    good("tally", "report", "pack", "--version=scorer/sklearn.root", "--out=root-pack")
+    check("whose files are not listed" in Path("root-pack/evidence.html").read_text(), "the pack counts no files")
     payload = facts()["model/scorer/version/sklearn.list"]["version_registered"]
     check(payload["kind"] == "VERSION_KIND_FULL" and payload["pickle"], f"the names were not used: {payload}")
     for name in "renamed-pickle", "harmless-settings":

@@ -39,8 +39,12 @@ func TestInterface(t *testing.T) {
 	if version := decode[struct{ Interface int }](t, printed).Interface; version != 1 {
 		t.Errorf("the module has interface %d, and the host is written for 1", version)
 	}
-	expect(t, 64, Call{Args: []string{"unknown"}})
-	expect(t, 64, Call{})
+	for _, line := range []string{"", "unknown", "trust", "files typo /", "check --json"} {
+		got := expect(t, 64, Call{Args: strings.Fields(line)})
+		if got.Stderr == "" || strings.Contains(got.Stderr, "'--json' is not expected") {
+			t.Errorf("%q: the message is %q", line, got.Stderr)
+		}
+	}
 }
 
 // By wazero's own clock, the proof would be from the future.

@@ -10,6 +10,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_values.h"
@@ -318,6 +319,9 @@ static void put_artifacts(struct page *page, const struct event *event)
                      (unsigned long long)artifact->file_count,
                      artifact->file_count == 1 ? "" : "s", (unsigned long long)artifact->size,
                      artifact->size == 1 ? "" : "s");
+        } else if (page->pack->edition >= 5 && artifact->file_count == 0 &&
+                   !hash_is_zero(&artifact->files_root)) {
+            page_put(page, " whose files are not listed");
         } else {
             page_put(page, " of ");
             page_amount(page->to, artifact->file_count, "file");
