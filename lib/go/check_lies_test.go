@@ -83,7 +83,7 @@ func TestCheckAgainstLyingServer(t *testing.T) {
 	l := tallytest.Start(t)
 	honest := checker(t, l, l.URL)
 	l.Run(t, "register", "scorer/1", "--base=tiny-llama", "adapter")
-	q := Question{Environment: "production", Version: "assistant/1"}
+	q := Question{Environment: "production", Version: "assistant/1", NoFiles: true}
 	yes := expectCheck(t, honest, q, 0)
 	replay := claim(t, 0, yes.Root, yes.Proof)
 
@@ -99,11 +99,11 @@ func TestCheckAgainstLyingServer(t *testing.T) {
 			{Endpoint: "other", Root: yes.Root},
 			{Environment: "production", Dir: l.Path("adapter")},
 			{Environment: "production", Root: Hash{1}, Version: "assistant/1"},
-			{Environment: "production", Version: "scorer/1"},
+			{Environment: "production", Version: "scorer/1", NoFiles: true},
 			{Environment: "production", Root: yes.Root, Model: "scorer"},
 			{Environment: "production", Root: yes.Root, BaseRoot: Hash{1}},
 			{Environment: "production", Root: yes.Root, BaseDir: l.Path("adapter")},
-			{Environment: "production", Hosted: "openai:gpt-4o-2024-08-06"},
+			{Environment: "production", Hosted: "openai:gpt-4o-2024-08-06", NoFiles: true},
 		} {
 			expectCheck(t, c, other, ErrMismatch, ErrNotApproved)
 		}

@@ -132,7 +132,7 @@ func agree(t *testing.T, l *tallytest.Ledger, c *Client, want Code, q Question) 
 		return
 	}
 	if q.Dir == "" && q.Hosted == "" && q.Root.IsZero() {
-		q.Root = got.Root
+		q.Root, q.NoFiles = got.Root, false
 	}
 	offline, err := c.trust.VerifyStatus(t.Context(), got.Proof, q, time.Hour)
 	if exitStatus(err) != want || !reflect.DeepEqual(got, offline) {
@@ -151,11 +151,11 @@ func TestCheckAgreesWithCommand(t *testing.T) {
 			t.Helper()
 			agree(t, l, c, want, Question{Dir: adapter, BaseDir: base})
 			agree(t, l, c, want, Question{Root: root, BaseRoot: baseRoot, Model: "scorer"})
-			agree(t, l, c, want, Question{Version: "scorer/1"})
+			agree(t, l, c, want, Question{Version: "scorer/1", NoFiles: true})
 		}
 		agree(t, l, c, ErrAbsent, Question{Dir: adapter})
 		agree(t, l, c, ErrAbsent, Question{Root: root, BaseRoot: baseRoot})
-		agree(t, l, c, ErrNotFound, Question{Version: "scorer/1"})
+		agree(t, l, c, ErrNotFound, Question{Version: "scorer/1", NoFiles: true})
 		l.Run(t, "register", "scorer/1", "--base=tiny-llama", "adapter")
 		everyWay(ErrNotApproved)
 		approveVersion(t, l, "scorer/1")
@@ -177,7 +177,7 @@ func TestCheckAgreesWithCommand(t *testing.T) {
 		agree(t, l, c, ErrNotFound, Question{Dir: live, Endpoint: "nowhere"})
 		agree(t, l, c, ErrNotFound, Question{Dir: l.Path("missing")})
 		agree(t, l, c, ErrNotFound, Question{Dir: live, BaseDir: l.Path("missing")})
-		agree(t, l, c, ErrInvalid, Question{Version: "no version"})
+		agree(t, l, c, ErrInvalid, Question{Version: "no version", NoFiles: true})
 		writeFile(t, filepath.Join(live, "__pycache__", "a.pyc"), []byte("code"))
 		agree(t, l, c, 0, Question{Dir: live})
 		agree(t, l, c, ErrWarning, Question{Dir: live, Strict: true})
@@ -195,7 +195,7 @@ func TestCheckAgreesWithCommand(t *testing.T) {
 		approveVersion(t, l, "scorer/hosted")
 		agree(t, l, c, 0, Question{Hosted: gpt, Dir: prompts})
 		agree(t, l, c, 0, Question{Hosted: gpt, AnyPrompt: true, Model: "scorer"})
-		agree(t, l, c, ErrAbsent, Question{Hosted: gpt})
+		agree(t, l, c, ErrAbsent, Question{Hosted: gpt, NoFiles: true})
 	})
 	t.Run("omitted weight digests", func(t *testing.T) {
 		repackaged := writeWeights(t, l, "repackaged", "a")
@@ -230,11 +230,24 @@ func TestCheckAgreesWithCommand(t *testing.T) {
 		}
 		expectCheck(t, with(weights[:256]), Question{Environment: "production", Root: root}, ErrRevoked)
 		expectCheck(t, with(weights), Question{Environment: "production", Root: root}, ErrInvalid, ErrTooLarge)
-		expectCheck(t, with(weights[:1]), Question{Environment: "production", Version: "scorer/1"}, ErrInvalid)
+		expectCheck(t, with(weights[:1]), Question{Environment: "production", Version: "scorer/1", NoFiles: true}, ErrInvalid)
+	})
+	t.Run("a folder above a snapshot", func(t *testing.T) {
+		writeWeights(t, l, "models--x/snapshots/abc", "cached")
+		writeFile(t, l.Path("models--x/refs/main"), []byte("abc"))
+		_, err := c.Check(t.Context(), Question{Endpoint: "chat", Dir: l.Path("models--x")})
+		if !errors.Is(err, ErrAbsent) || !strings.Contains(err.Error(), "snapshots/abc") {
+			t.Errorf("got %v; want a no that names the snapshot", err)
+		}
 	})
 	t.Run("invalid questions", func(t *testing.T) {
 		for _, q := range []Question{
 			{Dir: live},
+			{Endpoint: "chat", Version: "assistant/1"},
+			{Endpoint: "chat", Hosted: "openai:gpt-4o-2024-08-06"},
+			{Endpoint: "chat", NoFiles: true},
+			{Endpoint: "chat", Version: "assistant/1", NoFiles: true, Dir: live},
+			{Endpoint: "chat", Version: "assistant/1", NoFiles: true, Root: root},
 			{Environment: "production"},
 			{Environment: "production", Endpoint: "chat", Dir: live},
 			{Environment: "production\x00", Dir: live},

@@ -13,7 +13,7 @@ import (
 
 func TestClientFailures(t *testing.T) {
 	l := tallytest.Start(t)
-	q := Question{Endpoint: "chat", Version: "assistant/1"}
+	q := Question{Endpoint: "chat", Version: "assistant/1", NoFiles: true}
 	for _, response := range []struct {
 		name   string
 		status int

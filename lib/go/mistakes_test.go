@@ -22,9 +22,10 @@ func TestMistakesHaveRemedies(t *testing.T) {
 		{errOf(LoadTrust(ctx, "")), ErrInvalid, "TALLY_TRUST"},
 		{errOf(LoadKey("")), ErrInvalid, "TALLY_KEY"},
 		{errOf(ParseKey([]byte("alice+0e3494ef+AXYg"))), ErrMalformed, ".pub"},
-		{errOf(client.Check(ctx, Question{Environment: "e", Model: "m", Version: "1"})), ErrInvalid, "MODEL/VERSION"},
-		{errOf(client.Check(ctx, Question{Environment: "e", Version: "m/1", BaseDir: missing})), ErrNotFound, "BaseDir"},
+		{errOf(client.Check(ctx, Question{Environment: "e", Model: "m", Version: "1", Dir: "d"})), ErrInvalid, "MODEL/VERSION"},
+		{errOf(client.Check(ctx, Question{Environment: "e", Dir: "d", BaseDir: missing})), ErrNotFound, "BaseDir"},
 		{errOf(client.trust.VerifyStatus(ctx, nil, Question{}, 3600*time.Nanosecond)), ErrInvalid, "time.Hour"},
+		{errOf(client.trust.VerifyStatus(ctx, nil, Question{Environment: "e", Hosted: "p:m"}, time.Hour)), ErrInvalid, "NoFiles"},
 		{errOf(writer.Register(ctx, Registration{Version: "m/1", Dir: "d", Base: "acme/llama"})), ErrInvalid, "hub id"},
 	} {
 		if !errors.Is(c.err, c.code) || !strings.Contains(c.err.Error(), c.text) {

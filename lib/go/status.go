@@ -13,7 +13,8 @@ import (
 )
 
 // A Question asks whether an artifact may run. It needs exactly one of Environment and
-// Endpoint, and at least one of Dir, Root, Version and Hosted.
+// Endpoint, and either Dir, Root, or an explicit request for an answer without files:
+// NoFiles or AnyPrompt.
 type Question struct {
 	Environment string // such as "production"
 	Endpoint    string // such as "chat"; a yes has a warning if the artifact is not deployed there
@@ -23,8 +24,11 @@ type Question struct {
 	Dir  string
 	Root Hash
 
-	// Version, such as "scorer/1", accepts only an approval as that version. By itself,
-	// it asks about the registered artifact, and says nothing about any local files.
+	// NoFiles replaces Dir and Root. It asks about the artifact that is registered as
+	// Version, or about Hosted without prompts. A yes says nothing about any local files.
+	NoFiles bool
+
+	// Version, such as "scorer/1", accepts only an approval as that version.
 	Version string
 	// Model accepts only an approval as a version of that model.
 	Model string
@@ -84,7 +88,7 @@ type Warning struct {
 
 // VerifyStatus answers a question from a saved status proof, as "tally verify" does.
 // The proof comes from [Answer.Proof] or "tally check --out", for the same question.
-// If that question had only a Version, add [Answer.Root] to it.
+// If that question had NoFiles without Hosted, replace NoFiles with [Answer.Root].
 //
 // A proof cannot show a later revocation, so one that is older than maxAge gives
 // [ErrStale]. The results are otherwise those of [Client.Check].
@@ -108,11 +112,19 @@ func (t *Trust) VerifyStatus(ctx context.Context, proof []byte, q Question, maxA
 }
 
 func (q Question) validate() error {
+	hasFiles := q.Dir != "" || !q.Root.IsZero()
 	switch {
 	case (q.Environment == "") == (q.Endpoint == ""):
 		return errorf(ErrInvalid, "the question needs exactly one of Environment and Endpoint")
 	case q.Dir != "" && !q.Root.IsZero():
 		return errorf(ErrInvalid, "the question has both Dir and Root; set only one")
+	case !hasFiles && !q.NoFiles && !q.AnyPrompt:
+		return errorf(ErrInvalid, "the question has an empty Dir and no Root; give the files that "+
+			"will be loaded, or set NoFiles for an answer that says nothing about them")
+	case q.NoFiles && hasFiles:
+		return errorf(ErrInvalid, "the question has NoFiles, and also Dir or Root; set only one")
+	case q.NoFiles && q.Version == "" && q.Hosted == "":
+		return errorf(ErrInvalid, "the question has NoFiles, which requires Version or Hosted")
 	case q.BaseDir != "" && !q.BaseRoot.IsZero():
 		return errorf(ErrInvalid, "the question has both BaseDir and BaseRoot; set only one")
 	case q.AnyPrompt && q.Hosted == "":
@@ -185,7 +197,12 @@ func (out *answerOutput) answer(proof []byte, err error) (Answer, error) {
 	var code Code
 	switch {
 	case errors.Is(err, ErrMayNotRun) && errors.As(err, &code):
-		return answer, &Error{Code: code, Detail: answer.Why}
+		detail := answer.Why
+		var notes *Error // the faults of an unregistered folder
+		if code == ErrAbsent && errors.As(err, &notes) && notes.Detail != "" {
+			detail += "; " + notes.Detail
+		}
+		return answer, &Error{Code: code, Detail: detail}
 	case err != nil:
 		return Answer{}, err
 	case !out.Yes || !answer.Verified:
