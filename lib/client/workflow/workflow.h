@@ -89,6 +89,7 @@ struct workflow_run {
     workflow_policy *policy;            /* NULL: only compiled policies are accepted */
     workflow_recipe *recipe;            /* NULL: only recipes in JSON are accepted */
     const struct tally_hash *ledger_id; /* NULL: a node is asked if it is needed */
+    bool explains_denial;               /* the caller does, so no note predicts one */
 
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */
 

@@ -119,6 +119,7 @@ struct report {
     struct table table;              /* the passes and the printing check it */
     struct report_policy *policies;  /* that were published, the newest first */
     MAP_OF(const char *) key_owners; /* by key id in hexadecimal */
+    MAP_OF(bool) environments;       /* the names of the registered ones */
     struct recoveries recoveries;    /* of the log */
     struct incidents incidents;      /* of the ledger, for --model and for a bundle */
     bool found;                      /* the subject is named by an event */
@@ -186,9 +187,8 @@ bool report_recipe(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1]);
 /* Keep a copy of a record until the end of the audit. Errors: those of spool_add(). */
 TALLY_NODISCARD enum tally_err report_keep(struct report *report,
                                            const struct replay_item *item);
-/* Collect the names that later rows need: those of policy rules and of key owners, and the
- * recoveries. Errors:
- * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+/* Collect the names that later rows need: those of policy rules, key owners and environments,
+ * and the recoveries. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_learn(struct report *report,
                                             const struct replay_item *item);
 extern const enum event_type report_learn_types[]; /* that it reads; they end with 0 */
