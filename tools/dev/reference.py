@@ -241,9 +241,8 @@ def c_members(kind: str, body: str) -> list[tuple[str, ...]]:
 
 def c_errors(source: str) -> list[tuple[str, ...]]:
     """Return the table of enum tally_err, whose constants a macro defines."""
-    notes = {"E_DENIED": " (but a denied dry run or a failed precondition records nothing)"}
     return [("constant", "value", "retry", "text")] + [
-        (f"TALLY_{name}", value, "yes" if retry == "true" else "no", text + notes.get(name, ""))
+        (f"TALLY_{name}", value, "yes" if retry == "true" else "no", text)
         for name, value, retry, text in ERROR_ROW.findall(source)
     ]
 

@@ -43,7 +43,7 @@ extern "C" {
     X(E_CONFLICT, 13, false, "an event id or a file already exists with other content")        \
     X(E_QUORUM, 14, false, "too few cosignatures")                                             \
     X(E_MISMATCH, 15, false, "the content differs from what was expected")                     \
-    X(E_DENIED, 16, false, "the event was denied, and the denial was recorded")                \
+    X(E_DENIED, 16, false, "the rules denied the event")                                       \
     X(E_STALE, 17, false, "expired or out of date")                                            \
     X(E_UNKNOWN_KEY, 18, false, "the key is not enrolled in this ledger")                      \
     X(E_WRONG_LEDGER, 19, false, "the data belongs to a different ledger")                     \
@@ -62,7 +62,11 @@ extern "C" {
     X(E_ACCESS, 32, false, "the node refused access to this client")                           \
     X(E_FAULT, 33, false, "the rules failed on the request, or exceeded their work budget")
 
-/* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`. */
+/* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`.
+ *
+ * TALLY_E_DENIED does not say whether the denial was recorded. An event that is appended and
+ * denied gets a record. A dry run records nothing, and by default neither does a command whose
+ * event fails only a precondition. */
 enum tally_err {
 #define X(name, value, retry, text) TALLY_##name = (value),
     TALLY_ERR_TABLE(X)

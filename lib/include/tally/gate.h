@@ -140,7 +140,7 @@ struct tally_gate_result {
  *                     than the trust file's checkpoint; or the trust file has expired.
  *   TALLY_E_LEVEL     The ledger's feature level is too low to prove this answer.
  *   TALLY_E_TIMEOUT   No node answered, or the tile server did not, and the cache cannot.
- *   TALLY_E_PROOF     A server sent an invalid proof.
+ *   TALLY_E_PROOF     A node or the tile server sent an invalid proof.
  *   TALLY_E_ACCESS    A node or the tile server refused access.
  *   TALLY_E_IO        The answer is not a yes, and a cached yes could not be removed; or a
  *                     file cannot be read.

@@ -1,8 +1,9 @@
 /* tally/replica.h - Records which artifacts a model server is serving.
  *
- * A replica is one server process behind an endpoint. It has a name that is unique at that
- * endpoint, and the ledger keeps the observations of each replica apart. A server states the
- * whole set of its artifacts whenever that set changes, and the empty set when it stops.
+ * A replica is one process of a model server behind an endpoint. It has a name that is unique
+ * at that endpoint, and the ledger keeps the observations of each replica apart. A replica
+ * states the whole set of its artifacts whenever that set changes, and the empty set when it
+ * shuts down.
  *
  * The functions are thread-safe, but only one thread may use a client at a time, and calls for
  * one replica must not overlap. Arguments are borrowed for the duration of the call. */
@@ -34,7 +35,7 @@ struct tally_replica {
      * tally_replica_name_claim() supplies a default. */
     const char *name;
     /* The manifest roots of the artifacts, in any order; duplicates count once. With no roots,
-     * the replica has stopped. */
+     * the replica has shut down. */
     const struct tally_hash *roots;
     size_t roots_count;
     /* The key that signs. A service's key needs a delegation for `deployment.observed`. */
@@ -49,9 +50,9 @@ struct tally_replica {
 struct tally_replica_result {
     /* The number of artifacts whose start this call recorded. */
     uint32_t started;
-    /* The number of artifacts whose stop this call recorded. */
+    /* The number of artifacts whose observation this call ended. */
     uint32_t stopped;
-    /* What the ledger's feature level cannot record, as a sentence for the server's log; "" if
+    /* What the ledger's feature level cannot record, as a sentence for the replica's log; "" if
      * the ledger now has exactly this set for the replica. */
     char note[256];
 };
@@ -65,7 +66,7 @@ struct tally_replica_result {
  * certificate needs the access level `full`.
  *
  * Below feature level 5 the ledger has no replicas, and the function sets `note`. It then
- * records no stop, and records a start only if the artifact is not yet observed at the
+ * ends no observation, and records a start only if the artifact is not yet observed at the
  * endpoint. Below level 4, an endpoint has one observation, which the function never replaces.
  *
  * The errors are those of tally_client_append() and tally_batch_sign(), and these:
@@ -78,11 +79,11 @@ TALLY_API TALLY_NODISCARD enum tally_err
 tally_replica_record(struct tally_client *client, const struct tally_replica *replica,
                      struct tally_replica_result *ret_result, struct tally_diag *diag);
 
-/* How often a server calls tally_replica_record_own() while nothing changes, in
+/* How often a replica calls tally_replica_record_own() while nothing changes, in
  * milliseconds. */
 enum { TALLY_REPLICA_REPEAT_MS = 10000 };
 
-/* Identifies the observations that one server process has recorded. The process zeroes it once,
+/* Identifies the observations that one process has recorded. The process zeroes it once,
  * and passes it to every call of tally_replica_record_own(). */
 struct tally_replica_memory {
     /* Private. Whether a call has succeeded. */
@@ -97,13 +98,13 @@ struct tally_replica_memory {
     uint64_t records[TALLY_REPLICA_ROOTS_MAX];
 };
 
-/* Works like tally_replica_record(), for a server that may share its name with another one, as
+/* Works like tally_replica_record(), for a replica that may share its name with another one, as
  * in a rolling update. The first successful call takes the name over: it replaces all of its
  * observations, even equal ones. Later calls end only the observations that are in `memory`, so
- * a server that stops does not hide its successor.
+ * a replica that shuts down does not hide its successor.
  *
  * Repeat the call every TALLY_REPLICA_REPEAT_MS unless it sets `note`. It then records again
- * whatever another server has ended, such as a successor that stopped first. */
+ * whatever another replica has ended, such as a successor that shut down first. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_replica_record_own(struct tally_client *client, const struct tally_replica *replica,
                          struct tally_replica_memory *memory,
@@ -134,8 +135,8 @@ struct tally_replica_name {
 TALLY_API TALLY_NODISCARD enum tally_err tally_replica_name_claim(
     const char *endpoint, struct tally_replica_name *ret_name, struct tally_diag *diag);
 
-/* Releases a name. Record the replica's stop first, because another process may take the name
- * at once. A zeroed or released structure is accepted. */
+/* Releases a name. Record the replica's shutdown first, because another process may take the
+ * name at once. A zeroed or released structure is accepted. */
 TALLY_API void tally_replica_name_release(struct tally_replica_name *name);
 
 #ifdef __cplusplus

@@ -760,7 +760,8 @@ static void print_exit_statuses(FILE *out)
     print_paragraphs(
         out, "A status has the same general meaning in every command. The table "
              "under a command describes the cases that are specific to it. "
-             "A denied dry run or a failed precondition gives 16, but records nothing.");
+             "Status 16 does not say whether the denial was recorded: a dry run records "
+             "nothing, and by default neither does a failed precondition.");
     (void)fputs("| Exit status | Name | Meaning |\n|---|---|---|\n", out);
 #define X(name, value, retry, text)                                                            \
     (void)fprintf(out, "| %d | `TALLY_%s` | %s |\n", value, #name, text);
