@@ -274,7 +274,7 @@ class LostError(TallyError):
 
 
 class AccessError(TallyError):
-    """A node or a document server restricts access, and refuses the client's credentials."""
+    """A node or the Tally server restricts access, and refuses the client's credentials."""
 
     code = 32
     remedy = "pass connect(cert=FILE) or set TALLY_CERT; the ledger's operator issues certificates"

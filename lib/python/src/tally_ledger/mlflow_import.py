@@ -2,7 +2,7 @@
 
 Run `python -m tally_ledger.mlflow_import --help`. It links the versions that `tally import` has
 recorded, and records the other versions and the aliases. It changes no alias, stage or READY status
-in MLflow. It may run while the server runs, and a second run continues an interrupted one.
+in MLflow. It may run while MLflow runs, and a second run continues an interrupted one.
 """
 
 from __future__ import annotations

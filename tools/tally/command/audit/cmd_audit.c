@@ -262,7 +262,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_CORRUPT, "the copy in --state is damaged"},
     {TALLY_E_NOT_FOUND, "a file is missing, or no checkpoint has been published yet"},
     {TALLY_E_BUSY, "the HTTP server is overloaded or not ready, or --state is in use"},
-    {TALLY_E_TIMEOUT, "no server responded before the timeout"},
+    {TALLY_E_TIMEOUT, "no node or tile server responded before the timeout"},
     {TALLY_E_IO,
      "a file cannot be read, or an HTTP server is unreachable or sent a damaged copy"},
     {TALLY_E_CONFLICT, "two records have the same event id"},

@@ -187,7 +187,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "a file in DIR is missing, or no checkpoint has been published yet"},
     {TALLY_E_BUSY, "the HTTP server is overloaded or not ready"},
     {TALLY_E_TIMEOUT,
-     "no server responded before the timeout; run the command again to resume"},
+     "no node or tile server responded before the timeout; run the command again to resume"},
     {TALLY_E_IO,
      "a file cannot be written, or an HTTP server is unreachable or sent a damaged copy"},
     {TALLY_E_QUORUM, "the cosignatures that the trust file requires did not arrive in time"},

@@ -207,7 +207,7 @@ const struct cli_command command_check = {
         "answer is no for any other base. With --hosted, the artifact is a model at a provider "
         "together with the prompts and settings in DIR.\n\n"
         "A process that can write to DIR could change the files between the check and the "
-        "load. To prevent this, have servers load the copy that --copy makes.\n\n"
+        "load. To prevent this, have model servers load the copy that --copy makes.\n\n"
         "docs/reference/check.md describes proofs, caches and watches.",
     .examples =
         "tally check --environment=production ./credit-scorer-lora\n"
@@ -443,12 +443,12 @@ static const struct cli_option exec_options[] = {
     CHECK_OPTIONS,
     OPTION_DURATION(
         "grace", "DURATION", 0, 86400,
-        "time between SIGTERM and SIGKILL when the command is stopped (default 10s)"),
+        "time between SIGTERM and SIGKILL when the command is terminated (default 10s)"),
     OPTION_TEXT(
         "key", "FILE",
-        "with --endpoint: secret key of a service, which records the start and the stop"),
+        "with --endpoint: secret key of a service, which records the start and the exit"),
     OPTION_TEXT("replica", "NAME",
-                "with --key: name of this server at its endpoint (default: from the host "
+                "with --key: name of this replica at its endpoint (default: from the host "
                 "name)"),
 };
 static const struct cli_exit exec_exits[] = {
@@ -460,7 +460,7 @@ const struct cli_command command_exec = {
     .arguments = "[DIR] -- COMMAND...",
     .takes_program = true,
     CLI_OPTIONS(exec_options),
-    .summary = "run a server for as long as its artifact may run",
+    .summary = "run a model server for as long as its artifact may run",
     .description =
         "Checks the artifact in DIR as 'tally check' does, starts COMMAND if the answer is "
         "yes, and watches the answer. If it becomes a no, or no node confirms it for "
@@ -470,9 +470,9 @@ const struct cli_command command_exec = {
         "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
         "links in the path are resolved before the check. Standard output belongs to COMMAND, "
         "so the answer goes to standard error.\n\n"
-        "A server must run in the foreground. If it ends by itself, its exit status is passed "
-        "on. With --endpoint and --key, the start and the stop are recorded; $TALLY_KEY is "
-        "ignored. To clear a server that was killed, run 'tally observe --replica=NAME "
+        "COMMAND must run in the foreground. If it ends by itself, its exit status is passed "
+        "on. With --endpoint and --key, the start and the exit are recorded; $TALLY_KEY is "
+        "ignored. To clear a replica that was killed, run 'tally observe --replica=NAME "
         "--stopped'. docs/reference/check.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"

@@ -136,7 +136,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("full-clients", "NAME[,NAME]",
                 "give full access to certificates with one of these subject alternative names"),
     OPTION_TEXT("gate-clients", "NAME[,NAME]",
-                "give gate access to certificates with one of these names"),
+                "give the access level gate to certificates with one of these names"),
     HTTP_OPTION_PUBLIC_URL,
     HTTP_OPTION_PROXY_SECRET,
     OPTION_TEXT(

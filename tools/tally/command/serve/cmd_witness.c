@@ -99,7 +99,7 @@ const struct cli_command command_witness_status = {
     .name = "witness status",
     .arguments = "DIR",
     CLI_OPTIONS(status_options),
-    .summary = "show what a witness has audited and cosigned, and why it stopped",
+    .summary = "show what a witness has audited and cosigned, and why it halted",
     .description = "Reads the state in DIR, whether or not the witness is running, and changes "
                    "nothing. The exit status is 0 even if the witness has stopped signing.",
     .examples = "tally witness status witness",
@@ -136,7 +136,7 @@ static const struct cli_option accept_options[] = {
     CLI_JSON,
 };
 static const struct cli_exit accept_exits[] = {
-    {TALLY_E_INVALID, "the witness has not stopped at the recovery with this id"},
+    {TALLY_E_INVALID, "the witness has not halted at the recovery with this id"},
     {TALLY_E_CORRUPT, "the witness's state is missing or damaged"},
     {TALLY_E_NOT_FOUND, "DIR is not the folder of a witness"},
     {TALLY_E_IO, "DIR cannot be written"},

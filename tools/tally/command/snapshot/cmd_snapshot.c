@@ -485,10 +485,10 @@ const struct cli_command command_snapshot_restore = {
     CLI_OPTIONS(restore_options),
     .summary = "put a server's state and the documents back from a snapshot",
     .description =
-        "Audits the snapshot, and fills the folders of a stopped server with the documents, "
-        "the notifier's queues and positions, the log with the witnesses' cosignatures, and "
-        "the evidence of conflicts. Run it as the server's user. It contacts no node; 'tally "
-        "cluster recover' restores the ledger itself.\n\n"
+        "Audits the snapshot, and fills the folders of a server that is shut down with the "
+        "documents, the notifier's queues and positions, the log with the witnesses' "
+        "cosignatures, and the evidence of conflicts. Run it as the server's user. It contacts "
+        "no node; 'tally cluster recover' restores the ledger itself.\n\n"
         "The notifier then continues from the saved positions, so it repeats the messages that "
         "it sent after the snapshot. Documents that were erased after the snapshot return "
         "until you run 'tally documents purge'.",
