@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""console_picture.py BIN_DIR: regenerate docs/guides/console.png, the review page on the demo ledger.
+"""console_picture.py BIN_DIR: regenerate the pictures of the review page on the demo ledger.
 
 BIN_DIR has the programs tally and tallyd. The command needs Chromium, and installs pngquant.
 """
@@ -13,12 +13,21 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PICTURE = ROOT / "docs/guides/console.png"
+CROPPED = ROOT / "docs/review.png"  # for the README: the changed prompt, beside the decision
 SIZE_MAX = 200_000
 WIDTH = 1240
 PAGE = "#/review/dispute-assistant/2/production"
 LOADED = """document.querySelector('#review-status .proven')
     && document.querySelectorAll(':is(#summary, #about-model) .document').length === 2
     && !document.querySelector('#summary .checking, #diff .checking')"""
+
+
+def compress(picture: Path) -> None:
+    subprocess.run(["pngquant", "--force", "--nofs", "--speed=1", "--output", picture, picture], check=True)
+    size = picture.stat().st_size
+    if size > SIZE_MAX:
+        sys.exit(f"{picture} has {size} bytes, but the limit is {SIZE_MAX}; capture a smaller part of the page")
+    print(f"{picture}: {size} bytes")
 
 
 def main(arguments: list[str]) -> None:
@@ -39,11 +48,13 @@ def main(arguments: list[str]) -> None:
         bottom = browser.ask("document.querySelector('.diff-file:nth-child(3)').getBoundingClientRect().bottom")
         browser.look(WIDTH, int(bottom) + 6)
         browser.picture(str(PICTURE), whole=False)
-    subprocess.run(["pngquant", "--force", "--nofs", "--speed=1", "--output", PICTURE, PICTURE], check=True)
-    size = PICTURE.stat().st_size
-    if size > SIZE_MAX:
-        sys.exit(f"{PICTURE} has {size} bytes, but the limit is {SIZE_MAX}; capture a smaller part of the page")
-    print(f"{PICTURE}: {size} bytes")
+        top = browser.ask("document.getElementById('diff').getBoundingClientRect().top") - 15
+        bottom = browser.ask("document.querySelector('.diff-file').getBoundingClientRect().bottom")
+        browser.look(WIDTH, int(bottom - top) + 7)
+        browser.ask(f"scrollTo(0, {top})")
+        browser.picture(str(CROPPED), whole=False)
+    compress(PICTURE)
+    compress(CROPPED)
 
 
 if __name__ == "__main__":
