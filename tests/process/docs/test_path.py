@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: the ten pages under "Start here" in docs/README.md work as one story, in which a revocation stops a server.
+"""Goal: the operators' path in docs/README.md works as one story, in which a revocation ends a model server.
 
 Method: the pages before setup.md run on their own sandboxes. setup.md and the guides after it run on seven machines
 that share no files, in one shell for each person. The guides also run on one sandbox, which needs no namespaces.
@@ -26,7 +26,7 @@ from support import SOURCE, check, good, until
 INDEX = Path(SOURCE, "docs/README.md").resolve()
 SETUP = INDEX.parent / "operations/setup.md"
 SKIPPED, REVOKED, NO_ACCESS = 77, 21, 32
-PAGES, SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX = 10, 17, 7
+SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX = 17, 7
 NODES = {"n1": "10.0.0.1", "n2": "10.0.1.1", "n3": "10.0.2.1"}
 PEOPLE = {"alice": "10.0.4.1", "bob": "10.0.5.1", "carol": "10.0.6.1"}
 SERVER = "tally.acme.example"
@@ -34,11 +34,18 @@ HOSTS = {**NODES, SERVER: "10.0.3.1", **{f"{name}.acme.example": address for nam
 CARD = "Answers questions in German."
 
 
+def reading_path(readers: str) -> list[Path]:
+    """Return the pages that the index lists for one kind of reader."""
+    section = INDEX.read_text().partition(f"### For {readers}\n")[2].partition("\n#")[0]
+    links = re.findall(r"^\d+\. \[.*?\]\(([^)#]*)", section, re.MULTILINE)
+    return [(INDEX.parent / link).resolve() for link in links]
+
+
 def listed_pages() -> list[Path]:
-    """Return the pages in the order of the index, and check that each links to the next."""
-    section = INDEX.read_text().partition("## Start here\n")[2].partition("\n## ")[0]
-    pages = [(INDEX.parent / link).resolve() for link in re.findall(r"^\d+\. \[.*?\]\((.*?)\)", section, re.MULTILINE)]
-    check(len(pages) == PAGES, f"the index lists {len(pages)} pages")
+    """Return the operators' pages. Check that each links to the next, and that every path has the guarantees."""
+    for readers in ("operators", "developers", "auditors and approvers"):
+        check(INDEX.parent / "guarantees.md" in reading_path(readers), f"the path for {readers} lacks the guarantees")
+    pages = [INDEX.parents[1] / "README.md", *reading_path("operators")]
     for page, following in zip(pages, [*pages[1:], INDEX], strict=True):
         link = os.path.relpath(following, page.parent)
         check(f"]({link})" in page.read_text().rpartition("\nNext: ")[2], f"{page} does not lead to {link}")
