@@ -88,6 +88,19 @@ START_TEST(denied)
 }
 END_TEST
 
+/* The node records one decision, and reports the other one to the retry. */
+START_TEST(the_receipt_must_confirm_the_decision)
+{
+    fake.deny = _i == 0;
+    fake.lose_answer = true;
+    ck_assert_int_eq(cli_run(APPEND), TALLY_E_TIMEOUT);
+    fake.deny = !fake.deny;
+    ck_assert_int_eq(cli_run(APPEND), TALLY_E_MISMATCH);
+    ck_assert_str_eq(cli_run_out, "");
+    ck_assert(!cli_run_exists("r") && cli_run_exists("r.pending"));
+}
+END_TEST
+
 START_TEST(committed)
 {
     must_run("append --cluster=u --key=author --ack=committed event.json");
@@ -459,6 +472,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, registration_again);
     tcase_add_test(all, registration_faults);
     tcase_add_test(all, prove);
+    tcase_add_loop_test(all, the_receipt_must_confirm_the_decision, 0, 2);
     suite_add_tcase(suite, all);
     return suite;
 }

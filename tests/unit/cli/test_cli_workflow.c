@@ -101,7 +101,7 @@ START_TEST(whole_story)
 {
     for (size_t i = 0; i < COUNT(story); i++) {
         cli_as(story[i].who, 0, story[i].line);
-        ck_assert_msg(printed("allowed\nreceipt in ") && printed("event      "), "%s",
+        ck_assert_msg(printed("allowed\nreceipt in ") && printed(".\nevent      "), "%s",
                       cli_run_out);
     }
     ck_assert_uint_eq(ledger_cluster.appends, COUNT(story));

@@ -166,6 +166,14 @@ static enum tally_err report(const struct cleanup *cleanup, bool dry_run)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:b, s:O}", "sent", cleanup->ended > 0, "observations",
                         cleanup->rows);
+    const size_t count = json_array_size(cleanup->rows);
+
+    if (count > 0)
+        cli_line(cli, NULL, "%s %zu old %s at the endpoint %s.",
+                 dry_run ? "This dry run changed nothing. The command would have ended"
+                         : "Ended",
+                 count, count == 1 ? "observation" : "observations",
+                 text_last_segment(cleanup->endpoint));
     JSON_EACH (cleanup->rows, row) {
         const char *replica = out_text_in(row, "replica");
 
@@ -173,11 +181,11 @@ static enum tally_err report(const struct cleanup *cleanup, bool dry_run)
                  out_text_in(row, "recorded"), out_text_in(row, "manifest_root"),
                  replica[0] == '\0' ? "" : " at replica ", replica);
     }
-    if (json_array_size(cleanup->rows) == 0)
+    if (count == 0)
         cli_line(cli, "unchanged", "%s has no observation of that age; nothing was recorded",
                  cleanup->endpoint);
     else
-        cli_line(cli, "total", "%zu", json_array_size(cleanup->rows));
+        cli_line(cli, "total", "%zu", count);
     return TALLY_OK;
 }
 

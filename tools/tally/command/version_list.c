@@ -654,6 +654,27 @@ static json_t *list_json(const struct list *list)
     return json_pack("{s:o, s:s*}", "rows", rows, "confirm", text_or_null(list->confirmation));
 }
 
+/* `err` is that of recording the rows and getting their receipts. */
+static void print_summary(const struct list *list, enum tally_err err)
+{
+    const enum event_type type = list->workflow->type;
+    const size_t recorded = count_rows(list, RECORDED);
+    const char *noun = type == EVENT_APPROVAL_REQUESTED ? "request"
+                       : type == EVENT_APPROVAL_GRANTED ? "vote"
+                                                        : "approval";
+    size_t rows = 0;
+
+    for (enum state state = READY; state < STATES; state++) rows += count_rows(list, state);
+    if (recorded > 0)
+        cli_line(list->cli, NULL, "Recorded the %s for %zu of %zu %s%s.", noun, recorded, rows,
+                 rows == 1 ? "row" : "rows",
+                 err == TALLY_OK && list->submit.has_trust && list->submit.out != NULL
+                     ? ""
+                     : " (unverified)");
+    else if (err == TALLY_OK) /* after an error, the outcome can be unknown */
+        cli_line(list->cli, NULL, "No %s has been added.", noun);
+}
+
 /* Prints the result, and returns `err` or else the status of the rows. */
 static enum tally_err report(const struct list *list, enum tally_err err)
 {
@@ -671,6 +692,7 @@ static enum tally_err report(const struct list *list, enum tally_err err)
             text_put(&total, "%s%zu %s", line[0] == '\0' ? "" : ", ", count,
                      state_words[state]);
     }
+    if (!output->json) print_summary(list, err);
     const enum tally_err printed =
         output->json ? out_json(output, list_json(list)) : print_table(list);
 
@@ -741,6 +763,7 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
     struct tally_diag diag = {""};
     struct cli own = *list->cli;
     const char *path = own.receipt;
+    const struct submit_claim claim = {&row->event.hash, row->state == RECORDED};
     bool unwitnessed = false;
 
     if (index == 0) return TALLY_OK;
@@ -753,7 +776,7 @@ static enum tally_err save_receipt(struct list *list, struct row *row)
     arena_reset(list->scratch);
     options_name_receipt(&own, row->subject, row->event.type, UINT32_MAX);
     if (submit->has_trust)
-        err = submit_check(own.output, submit->client, submit->trust, index, &row->event.hash,
+        err = submit_check(own.output, submit->client, submit->trust, index, &claim,
                            deadline_ms, list->scratch, &proof, &unwitnessed);
     if (err == TALLY_OK && receipt_file_refresh(path, proof, &diag) != TALLY_OK)
         err = cli_fail(&own, TALLY_E_IO, &diag);

@@ -26,6 +26,7 @@
 #include "submit/leftover.h"
 #include "submit/recipe_file.h"
 #include "submit/submit_receipt.h"
+#include "submit/summary.h"
 
 /* ---- building and submitting an event -------------------------------------------------- */
 
@@ -119,6 +120,14 @@ enum tally_err submit_workflow_unchanged(struct cli *cli, struct submit_workflow
         }
         if (receipt != NULL) out_put(object, "checked", json_boolean(submit->has_trust));
         return out_json(cli->output, object);
+    }
+    if (found != NULL) {
+        const struct tally_outcome outcome = {
+            .index = found->index, .allowed = true, .repeated = true};
+        const struct summary summary =
+            summary_of_record(made->run.cluster, &found->event, &outcome, NULL, cli->region);
+
+        cli_line(cli, NULL, "%s", summary.line);
     }
     cli_line(cli, "unchanged", "%s; nothing was recorded", made->run.unchanged);
     if (receipt != NULL)
@@ -368,27 +377,12 @@ static void fill_next(struct workflow_run *run)
     }
 }
 
-/* A rollback names only an artifact, so this reads the version that the rules restored. The
- * event is recorded by now, and a failure only omits the line. */
-static void print_restored(struct cli *cli, const struct workflow_run *run, uint64_t index)
+static void print_event(struct output *output, const void *details)
 {
-    enum { WAIT_MS = 2000 };
-    const struct tally_serving_query query = {.endpoint = run->subject,
-                                              .without_answers = true};
-    const struct client_terms terms = cluster_terms(run->cluster);
-    struct pages pages = {.cluster = run->cluster};
+    const struct event *event = details;
 
-    if (run->row->type != EVENT_DEPLOYMENT_ROLLED_BACK || cli_flag(cli, "json")) return;
-    cluster_set_terms(run->cluster, (struct client_terms){WAIT_MS, terms.fresh});
-    while (pages_serving(&pages, query)) {
-        for (size_t i = 0; i < pages.serving->items_count; i++) {
-            const struct tally_serving *item = &pages.serving->items[i];
-
-            if (item->index == index)
-                cli_line(cli, "restored", "%s at %s", item->version, item->subject);
-        }
-    }
-    cluster_set_terms(run->cluster, terms);
+    out_line(output, "event", "%s of %s by %s", event_type_name(event->type), event->subject,
+             out_actor(event->actor));
 }
 
 static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
@@ -400,15 +394,12 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
 
     if (err != TALLY_OK) return err;
     if (run->next[0] == '\0' && run->row->next != NULL) fill_next(run);
-    if (!cli_flag(cli, "json"))
-        cli_line(cli, "event", "%s of %s by %s", type, run->subject,
-                 out_actor(submit->pending.event.actor));
+    submit->print_details = print_event;
+    submit->details = &submit->pending.event;
     submit->extra =
         cli_keep(cli, json_pack("{s:s, s:s}", "event", type, "subject", run->subject));
     submit->next = run->next;
-    err = submit_send(submit);
-    if (err == TALLY_OK && submit->index != 0) print_restored(cli, run, submit->index);
-    return err;
+    return submit_send(submit);
 }
 
 /* Will this command neither print a draft nor wait for an absent signer? */

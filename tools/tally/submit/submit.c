@@ -30,6 +30,7 @@
 #include "submit/confirm.h"
 #include "submit/leftover.h"
 #include "submit/submit_receipt.h"
+#include "submit/summary.h"
 
 enum { TEXT_SIZE = 2048, ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
@@ -165,6 +166,16 @@ static enum tally_err refuse_precondition(struct submit *submit,
     return TALLY_E_DENIED;
 }
 
+static void summarise_dry_run(struct submit *submit, const struct tally_outcome *outcome)
+{
+    struct region *region = region_open();
+
+    out_line(submit->output, NULL, "%s",
+             summary_of_dry_run(cluster_of(submit->client), &submit->pending.event, outcome,
+                                region));
+    region_close(region);
+}
+
 static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     struct output *output = submit->output;
@@ -183,6 +194,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
             err = out_json(output, json_incref(object));
         json_decref(object);
     } else {
+        if (result->outcome.allowed) summarise_dry_run(submit, &result->outcome);
         out_line(output, "event", "%s of %s by %s", type, event->subject,
                  out_actor(event->actor));
         err = preview_print(output, &preview);
@@ -275,6 +287,14 @@ static void print_effects(struct submit *submit)
         return;
     if (!effects_none(submit->effects)) effects_print(submit->output, submit->effects);
     submit->effects_told = true;
+}
+
+void submit_print_details(struct submit *submit)
+{
+    if (submit->print_details != NULL && !submit->output->json)
+        submit->print_details(submit->output, submit->details);
+    submit->print_details = NULL;
+    print_effects(submit);
     (void)fflush(submit->output->out);
 }
 
@@ -701,14 +721,13 @@ static enum tally_err conclude(const struct submit *submit, enum tally_err err)
     return submit->quiet ? err : submit_status(submit, err);
 }
 
-enum tally_err submit_send(struct submit *submit)
+static enum tally_err send_pending(struct submit *submit)
 {
     struct output *output = submit->output;
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
     const uint64_t deadline_ms = clock_monotonic_ms() + submit->options.cluster.timeout_ms;
 
-    print_effects(submit);
     if (submit->pending.signers_count < submit->pending.event.signers_count) {
         struct record record;
 
@@ -722,6 +741,7 @@ enum tally_err submit_send(struct submit *submit)
             if (err != TALLY_OK) return err;
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
         }
+        submit_print_details(submit);
         return refuse_unsigned(submit);
     }
     if (submit->unheard) return send_failed(submit, TALLY_E_TIMEOUT, &submit->why);
@@ -737,6 +757,15 @@ enum tally_err submit_send(struct submit *submit)
     if (err == TALLY_OK) err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
     return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);
+}
+
+enum tally_err submit_send(struct submit *submit)
+{
+    const enum tally_err err = send_pending(submit);
+
+    /* An event may have been recorded, with its effects, although the command failed. */
+    if (!submit->passed_over) submit_print_details(submit);
+    return err;
 }
 
 /* ---- further signers --------------------------------------------------------------------- */

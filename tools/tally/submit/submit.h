@@ -7,8 +7,8 @@
  *
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
  * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other
- * denial is recorded. The effects that the dry run reports are printed before the event is
- * sent. A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending
+ * denial is recorded. The effects that the dry run reports are printed after the summary
+ * (summary.h). A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending
  * fail, and it uses OUT.pending only as leftover.h allows.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
@@ -79,7 +79,7 @@ struct submit {
     bool has_ledger_id;
     enum tally_ack ack;
     const char *out;      /* NULL with --ack=committed */
-    bool quiet;           /* set after submit_open() by a command that prints its own success */
+    bool quiet;           /* set after submit_open() by a command that prints its own details */
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool may_race;        /* set by a command that can build a stop again for a new head */
@@ -103,6 +103,9 @@ struct submit {
     uint32_t deleted;         /* the documents that an erasure deleted from the store */
     struct signer *signers;   /* of --with, in the arena, until they have signed */
     uint32_t signers_count;
+    /* Prints the command's own lines for submit_print_details(); or NULL. */
+    void (*print_details)(struct output *output, const void *details);
+    const void *details; /* borrowed until submit_send() returns */
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };
@@ -127,6 +130,9 @@ TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes f
  * of an event that another signer has submitted.
  * TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
+
+/* Prints the command's own lines and the event's effects, unless they are already printed. */
+void submit_print_details(struct submit *submit);
 
 /* Report the missing signatures, as one line each or as a JSON list of {key_id, meaning}. */
 void submit_print_missing(struct output *output, const struct pending *pending);

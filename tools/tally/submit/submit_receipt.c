@@ -32,6 +32,7 @@
 #include "output/out.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "submit/summary.h"
 
 /* ---- files that must not be replaced ---- */
 
@@ -142,7 +143,7 @@ enum { WAIT_MS_MAX = 10 * 1000, PAUSE_MS = 250, TEXT_SIZE = 2048 };
 
 /* Verifies the proof once. On failure, `diag` holds the reason. */
 static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof,
-                                 uint64_t index, const struct tally_hash *event_hash,
+                                 uint64_t index, const struct submit_claim *claim,
                                  bool *ret_unwitnessed, struct tally_diag *diag)
 {
     enum tally_verdict verdict = TALLY_VERDICT_NONE;
@@ -154,9 +155,14 @@ static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof
     if (receipt->index != index) {
         err = fail(diag, TALLY_E_PROOF, "the node sent a proof for the wrong record (%llu)",
                    (unsigned long long)receipt->index);
-    } else if (event_hash != NULL &&
-               memcmp(receipt->event_hash, event_hash->bytes, TALLY_HASH_BYTES) != 0) {
+    } else if (claim != NULL &&
+               memcmp(receipt->event_hash, claim->event_hash->bytes, TALLY_HASH_BYTES) != 0) {
         err = fail(diag, TALLY_E_MISMATCH, "the node sent a proof for a different event");
+    } else if (claim != NULL && claim->allowed != (verdict == TALLY_VERDICT_ALLOWED)) {
+        err = fail(
+            diag, TALLY_E_MISMATCH,
+            "the receipt proves that the event was %s, although the node reported the opposite",
+            claim->allowed ? "not allowed" : "allowed");
     }
     tally_receipt_free(receipt);
     return err;
@@ -191,7 +197,7 @@ static bool try_another(struct tally_client *client, uint32_t *tries)
 
 enum tally_err submit_check(struct output *output, struct tally_client *client,
                             struct bytes trust, uint64_t index,
-                            const struct tally_hash *event_hash, uint64_t deadline_ms,
+                            const struct submit_claim *claim, uint64_t deadline_ms,
                             struct arena *arena, struct bytes *proof, bool *ret_unwitnessed)
 {
     struct tally_diag diag = {""};
@@ -200,7 +206,7 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
 
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     receipt_judge_assume_outsiders(judge, receipt_renew_expected(receipt_judge_trust(judge)));
-    err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
+    err = check_once(judge, *proof, index, claim, ret_unwitnessed, &diag);
     for (uint32_t tries = 0; err == TALLY_E_QUORUM || err == TALLY_E_SIGNATURE;) {
         if (err == TALLY_E_SIGNATURE && !try_another(client, &tries)) break;
         const uint64_t now_ms = clock_monotonic_ms();
@@ -216,7 +222,7 @@ enum tally_err submit_check(struct output *output, struct tally_client *client,
             receipt_judge_close(judge);
             return cluster_fail(output, asked, &why);
         }
-        err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
+        err = check_once(judge, *proof, index, claim, ret_unwitnessed, &diag);
         /* If the trust file lacks the further cosigners, nodes answer without waiting. */
         if (err == TALLY_E_QUORUM && receipt_judge_cosigners(judge) <= cosigners &&
             !try_another(client, &tries))
@@ -354,6 +360,51 @@ static const char *verification_text(const struct submit *submit)
     return submit->has_trust ? "verified" : "not verified (no --trust)";
 }
 
+/* Scripts read the line that begins with "record". */
+static void print_record(struct submit *submit, const struct tally_outcome *outcome,
+                         const char *decision)
+{
+    FILE *out = submit->output->out;
+
+    submit_print_details(submit);
+    (void)fprintf(out, "record %llu at %s: %s%s\n", (unsigned long long)outcome->index,
+                  OUT_TIME_MS(outcome->time_ms), decision,
+                  outcome->repeated ? " (already recorded earlier)" : "");
+    if (submit->out != NULL)
+        (void)fprintf(out, "receipt in %s, %s\n", submit->out, verification_text(submit));
+}
+
+static void print_sequel(const struct submit *submit, const struct summary *summary)
+{
+    struct output *output = submit->output;
+
+    if (submit->out == NULL)
+        out_line(output, "unverified", "no proof of this result was obtained");
+    if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
+        out_line(output, "documents",
+                 "%u deleted from this store; run 'tally documents purge' on every other copy",
+                 submit->deleted);
+    if (summary->restored != NULL)
+        out_line(output, "restored", "%s at %s", summary->restored,
+                 submit->pending.event.subject);
+    if (summary->next != NULL) out_line(output, "next", "%s", summary->next);
+}
+
+static void print_allowed(struct submit *submit, const struct tally_outcome *outcome)
+{
+    struct region *region = region_open();
+    const struct summary summary =
+        summary_of_record(cluster_of(submit->client), &submit->pending.event, outcome,
+                          text_or_null(submit->next), region);
+
+    out_line(submit->output, NULL, "%s", summary.line);
+    if (!submit->quiet) {
+        print_record(submit, outcome, "allowed");
+        print_sequel(submit, &summary);
+    }
+    region_close(region);
+}
+
 static enum tally_err print_outcome(struct submit *submit, const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
@@ -365,24 +416,13 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                           decision, sizeof decision);
     submit->index = outcome->index;
-    if (submit->quiet && outcome->allowed) return TALLY_OK;
-    if (output->json) {
+    if (submit->quiet && outcome->allowed && output->json) return TALLY_OK;
+    if (output->json)
         err = print_json(submit, outcome);
-    } else {
-        (void)fprintf(output->out, "record %llu at %s: %s%s\n",
-                      (unsigned long long)outcome->index, OUT_TIME_MS(outcome->time_ms),
-                      decision, outcome->repeated ? " (already recorded earlier)" : "");
-        if (submit->out != NULL)
-            (void)fprintf(output->out, "receipt in %s, %s\n", submit->out,
-                          verification_text(submit));
-        if (outcome->allowed && submit->pending.event.type == EVENT_ERASURE_EXECUTED)
-            out_line(
-                output, "documents",
-                "%u deleted from this store; run 'tally documents purge' on every other copy",
-                submit->deleted);
-        if (outcome->allowed && text_or_null(submit->next) != NULL)
-            out_line(output, "next", "%s", submit->next);
-    }
+    else if (outcome->allowed)
+        print_allowed(submit, outcome);
+    else
+        print_record(submit, outcome, decision);
     if (err != TALLY_OK || outcome->allowed) return err;
     err =
         output_failf(output, TALLY_E_DENIED, "record %llu", (unsigned long long)outcome->index);
@@ -452,9 +492,10 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
 
     struct bytes proof = bytes_of(result->proofs[0].data, result->proofs[0].size);
     if (submit->has_trust) {
-        err = submit_check(output, submit->client, submit->trust, outcome->index,
-                           &submit->pending.event.hash, deadline_ms, submit->arena, &proof,
-                           &submit->unwitnessed);
+        const struct submit_claim claim = {&submit->pending.event.hash, outcome->allowed};
+
+        err = submit_check(output, submit->client, submit->trust, outcome->index, &claim,
+                           deadline_ms, submit->arena, &proof, &submit->unwitnessed);
         if (err != TALLY_OK) {
             output_note(
                 output,
@@ -562,8 +603,7 @@ static enum tally_err prove_found(struct submit *submit, const struct history_ev
                                   uint64_t deadline_ms, struct bytes *ret_proof)
 {
     const struct tally_prove_result *proved = NULL;
-    enum tally_verdict verdict = TALLY_VERDICT_NONE;
-    struct tally_receipt *receipt = NULL;
+    const struct submit_claim claim = {&found->event.hash, .allowed = true};
     struct tally_diag diag = {""};
     enum tally_err err =
         cluster_calls->prove(submit->client, found->index, 0, WAIT_MS_MAX, &proved, &diag);
@@ -573,18 +613,8 @@ static enum tally_err prove_found(struct submit *submit, const struct history_ev
     cluster_calls->free_result(proved);
     if (ret_proof->data == NULL) return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
     if (!submit->has_trust) return TALLY_OK;
-    err = submit_check(submit->output, submit->client, submit->trust, found->index,
-                       &found->event.hash, deadline_ms, submit->arena, ret_proof,
-                       &submit->unwitnessed);
-    if (err != TALLY_OK) return err;
-    err = tally_receipt_verify_members(submit->trust.data, submit->trust.size, ret_proof->data,
-                                       ret_proof->size, &verdict, &receipt, &diag);
-    tally_receipt_free(receipt);
-    if (err == TALLY_OK && verdict != TALLY_VERDICT_ALLOWED)
-        err = fail(&diag, TALLY_E_MISMATCH,
-                   "a node reported record %llu as allowed, but its receipt disagrees",
-                   (unsigned long long)found->index);
-    return err == TALLY_OK ? err : output_fail(submit->output, err, &diag);
+    return submit_check(submit->output, submit->client, submit->trust, found->index, &claim,
+                        deadline_ms, submit->arena, ret_proof, &submit->unwitnessed);
 }
 
 enum tally_err submit_receipt_found(struct submit *submit, const struct history_event *found)

@@ -41,13 +41,19 @@ struct history_event;
 TALLY_NODISCARD enum tally_err submit_receipt_found(struct submit *submit,
                                                     const struct history_event *found);
 
+/* What a node has said about a record, and its receipt must confirm. */
+struct submit_claim {
+    const struct tally_hash *event_hash;
+    bool allowed;
+};
+
 /* Verifies a proof file. While it has too few cosignatures for the trust file, requests a new
  * one until the deadline, so *proof may be replaced by one allocated in the arena. If
- * `event_hash` is NULL, any event is accepted. Errors are reported through output_fail.
+ * `claim` is NULL, any record is accepted. Errors are reported through output_fail.
  * *ret_unwitnessed says that only outside cosignatures are missing. */
 TALLY_NODISCARD enum tally_err submit_check(struct output *output, struct tally_client *client,
                                             struct bytes trust, uint64_t index,
-                                            const struct tally_hash *event_hash,
+                                            const struct submit_claim *claim,
                                             uint64_t deadline_ms, struct arena *arena,
                                             struct bytes *proof, bool *ret_unwitnessed);
 /* Waits until the deadline for the outside cosignatures of `proof`, which is saved in `path`,

@@ -104,8 +104,10 @@ static void print_files(struct output *output, const struct attest_found *found)
 }
 
 /* Prints on standard output which checks were made and which were not. */
-static void print_result(struct output *output, const struct attest_found *found)
+static void print_result(struct output *output, const void *details)
 {
+    const struct attest_found *found = details;
+
     out_line(output, "kind", "%s", attest_kind_word(found->view.kind));
     if (found->view.statement.predicate[0] != '\0')
         out_line(output, "predicate", "%s", found->view.statement.predicate);
@@ -439,7 +441,8 @@ static enum tally_err append_event(struct cli *cli, struct submit *submit,
                         json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"),
                                   "attestation_attached", payload));
     if (err != TALLY_OK) return err;
-    if (!cli_flag(cli, "json")) print_result(cli->output, found);
+    submit->print_details = print_result;
+    submit->details = found;
     submit->extra = cli_keep(cli, json_result(found));
     return submit->extra == NULL ? cli_fail(cli, TALLY_E_NO_MEMORY, NULL) : submit_send(submit);
 }

@@ -1,0 +1,259 @@
+/* Goal: a recording command first says what its event did, and never contradicts `tally check`.
+ * Method: the example of every event type, and commands against a real ledger in memory. */
+#include <check.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/text/text.h"
+#include "formats/event/event_fields.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "submit/event_phrase.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+#include "support/event_text.h"
+
+/* Returns false if the event is invalid. */
+static bool check_phrase(const json_t *json, struct region *region)
+{
+    struct tally_diag diag = {""};
+    struct event event;
+
+    if (event_text_decode(json, region_arena(region), &event, &diag) != TALLY_OK) return false;
+    const struct event_phrase phrase =
+        event_phrase_of(&event, &(struct event_referents){0}, region);
+
+    ck_assert_msg(!text_same(phrase.past, "recorded the event"), "%s has no phrase",
+                  event_type_name(event.type));
+    ck_assert_msg(strpbrk(phrase.past, "?{}[]") == NULL, "%s", phrase.past);
+    ck_assert_msg(phrase.next == NULL || strpbrk(phrase.next, "?{}[]") == NULL, "%s",
+                  phrase.next);
+    ck_assert_ptr_null(strstr(phrase.past, "record "));
+    ck_assert_msg(
+        text_begins(phrase.perfect + strcspn(phrase.perfect, " ") - 2, "ed ") ||
+            text_word_in("set withdrawn", phrase.perfect, strcspn(phrase.perfect, " ")),
+        "would have %s", phrase.perfect);
+    return true;
+}
+
+START_TEST(every_type_has_a_phrase_without_each_optional_field)
+{
+    struct region *region = region_open();
+
+    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
+        const struct event_type_info *info = event_types[i];
+        json_t *example = event_text_example(info->type, region_arena(region));
+
+        if (info->type == EVENT_LEDGER_GENESIS) event_text_set(example, "actor", NULL);
+        ck_assert_msg(check_phrase(example, region), "%s", info->name);
+        for (size_t k = 0; k < info->payload->fields_count; k++) {
+            json_t *copy = json_deep_copy(example);
+
+            (void)json_object_del(json_object_get(copy, event_payload_name(info->type)),
+                                  info->payload->fields[k].name);
+            (void)check_phrase(copy, region);
+            json_decref(copy);
+        }
+        json_decref(example);
+    }
+    region_close(region);
+}
+END_TEST
+
+static void first_line_is(const char *line)
+{
+    ck_assert_msg(text_begins(cli_run_out, line) && cli_run_out[strlen(line)] == '\n',
+                  "the first line is not '%s':\n%s", line, cli_run_out);
+}
+
+static void open_with_version(uint32_t level)
+{
+    team_open(level);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "--trained-on=d");
+}
+
+#define REQUEST    "request m/1 --environment=production"
+#define QUARANTINE "quarantine m/1 --cause=safety"
+#define RELEASE    "release m/1 --report=report"
+#define REVOKE     "revoke m/1 --cause=safety"
+#define EVALUATE   "evaluate m/1 --category=safety --suite=s --tests=report --result="
+
+static const struct {
+    const char *who, *command, *line;
+} life[] = {
+    {"ann", REQUEST, "Requested approval of m/1 for production. It is not approved there yet."},
+    {"val", "approve m/1",
+     "Voted to approve m/1 for production. It is not approved there yet."},
+    {"ops", "promote m/1 --environment=production --dry-run",
+     "This dry run changed nothing. The command would have approved m/1 for production."},
+    {"ops", "promote m/1 --environment=production", "Approved m/1 for production."},
+    {"ops", "deploy start m/1 --endpoint=e",
+     "Recorded the start of a deployment of m/1 to the endpoint e."},
+    {"ops", "deploy activate --endpoint=e --root=a",
+     "Recorded that m/1 is live at the endpoint e."},
+    {"ann", "register m/2 --base=b --trained-on=d a",
+     "Registered m/2. It is not approved yet."},
+    {"ria", QUARANTINE, "Quarantined m/1. It may not run in any environment."},
+    {"ria+rob", RELEASE,
+     "Released m/1 from one quarantine. It may run in production (unverified)."},
+    {"ria+rob", REVOKE, "Revoked m/1. It may not run in any environment."},
+};
+
+START_TEST(the_life_of_a_version_at_each_level)
+{
+    open_with_version((uint32_t)_i);
+    first_line_is("Registered m/1. It is not approved yet.");
+    cli_must_print("tally request m/1 --environment=NAME\n");
+    cli_must_print("\nunverified ");
+    for (size_t i = 0; i < COUNT(life); i++) {
+        team_do(life[i].who, "%s", life[i].command);
+        first_line_is(life[i].line);
+        if (strstr(life[i].command, "--dry-run") == NULL) cli_must_print("\nrecord ");
+    }
+    team_close();
+}
+END_TEST
+
+static const struct {
+    const char *who, *command, *cause;
+} other_stops[] = {
+    {"eve", EVALUATE "failed", "because a failed result applies to it."},
+    {"ria", "dataset quarantine --dataset=d --cause=privacy",
+     "because it depends on data that are in quarantine."},
+    {"ria+rob", "base status --base=b --status=revoked",
+     "because one of its inputs is revoked."},
+    {"ria", "quarantine copy/1 --cause=security", "because a quarantine applies to it."},
+    {"ria+rob", "revoke copy/1 --cause=security", "because a revocation applies to it."},
+};
+
+START_TEST(a_release_and_a_retry_name_the_stop_that_remains)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_register("copy/1", "a", "");
+    team_approve("m/1");
+    team_do("ria", QUARANTINE);
+    team_do(other_stops[_i].who, "%s", other_stops[_i].command);
+    team_do("ria+rob", RELEASE);
+    cli_must_print("Released m/1 from one quarantine. It may not run in any environment, ");
+    cli_must_print(other_stops[_i].cause);
+    cli_must_print("next       tally show m/1 ");
+    team_register("m/1", "a", "--trained-on=d --once");
+    cli_must_print("An earlier attempt already registered m/1. It may not run in any ");
+    cli_must_print(other_stops[_i].cause);
+    team_close();
+}
+END_TEST
+
+START_TEST(a_new_version_with_failed_weights_is_not_sent_to_approval)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("eve", EVALUATE "failed");
+    team_adapter("saved", 1, "again");
+    team_register("m/2", "saved", "");
+    first_line_is("Registered m/2. It may not run in any environment, because a failed result "
+                  "applies to it.");
+    ck_assert_ptr_null(strstr(cli_run_out, "tally request"));
+    team_close();
+}
+END_TEST
+
+#define STILL " for production. It may run there under an existing approval (unverified)."
+
+START_TEST(the_end_of_a_renewal_leaves_the_approval)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    team_do("ann", REQUEST);
+    first_line_is("Requested approval of m/1" STILL);
+    team_do("val", "approve m/1");
+    team_do("val", "withdraw m/1");
+    first_line_is("Withdrew a vote to approve m/1" STILL);
+    team_do("ann", "withdraw m/1");
+    first_line_is("Withdrew a request to approve m/1" STILL);
+    team_do("ann", REQUEST);
+    team_do("val", "reject m/1 --cause=quality");
+    first_line_is("Rejected the request to approve m/1" STILL);
+    team_do("val", "withdraw m/1 --approval --environment=production");
+    first_line_is("Withdrew an approval of m/1 for production. It is not approved there.");
+    team_close();
+}
+END_TEST
+
+static enum tally_err time_out(struct tally_client *client,
+                               const struct tally_question *question,
+                               const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    (void)client;
+    (void)question;
+    (void)ret_answer;
+    (void)diag;
+    return TALLY_E_TIMEOUT;
+}
+
+START_TEST(a_stop_succeeds_although_its_state_is_unknown)
+{
+    static struct cluster_calls calls;
+
+    open_with_version(LEVEL_NEWEST);
+    calls = *cluster_calls;
+    calls.answer = time_out;
+    cluster_calls = &calls;
+    team_do("ria+rob", REVOKE);
+    first_line_is("Revoked m/1. Its current state could not be read; see 'tally show m/1'.");
+    team_close();
+}
+END_TEST
+
+START_TEST(only_a_confirmed_record_is_announced)
+{
+    open_with_version(LEVEL_NEWEST);
+    cli_as("ann", 0, REQUEST " --draft");
+    ck_assert_int_eq(cli_run_out[0], '{');
+    cli_as("ria", TALLY_E_SIGNERS, REVOKE " --with=rob.pub");
+    ck_assert_ptr_null(strstr(cli_run_out, "Revoked"));
+    ledger_cluster.lose_answer = true;
+    cli_as("ann", TALLY_E_TIMEOUT, REQUEST);
+    ck_assert_ptr_null(strstr(cli_run_out, "Requested"));
+    cli_as("ann", 0, REQUEST);
+    first_line_is("An earlier attempt already requested approval of m/1 for production. It is "
+                  "not approved there yet.");
+    cli_as("ann", TALLY_E_DENIED, "approve m/1");
+    ck_assert_ptr_null(strstr(cli_run_out, "Voted"));
+    team_close();
+}
+END_TEST
+
+START_TEST(a_list_counts_its_recorded_rows)
+{
+    open_with_version(LEVEL_NEWEST);
+    cli_run_write_text("list.csv", "version,environment\nm/1,production\nm/9,production\n");
+    cli_as("ann", TALLY_E_DENIED, "request --list=list.csv --dry-run");
+    first_line_is("No request has been added.");
+    cli_as("ann", TALLY_E_DENIED, "request --list=list.csv");
+    first_line_is("Recorded the request for 1 of 2 rows (unverified).");
+    team_close();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli summary");
+    TCase *all = tcase_create("all");
+
+    tcase_add_test(all, every_type_has_a_phrase_without_each_optional_field);
+    tcase_add_loop_test(all, the_life_of_a_version_at_each_level, 1, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(all, a_release_and_a_retry_name_the_stop_that_remains, 0,
+                        COUNT(other_stops));
+    tcase_add_test(all, a_new_version_with_failed_weights_is_not_sent_to_approval);
+    tcase_add_test(all, the_end_of_a_renewal_leaves_the_approval);
+    tcase_add_test(all, a_stop_succeeds_although_its_state_is_unknown);
+    tcase_add_test(all, only_a_confirmed_record_is_announced);
+    tcase_add_test(all, a_list_counts_its_recorded_rows);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}

@@ -1,0 +1,29 @@
+/* event_phrase - The table of phrases that say what an allowed event did, such as "registered
+ * scorer/1", with the step that follows it.
+ *
+ * A phrase states only what follows from the event at every feature level. It never says what
+ * may run, which depends on other records (summary.h). One thread for each region. */
+#ifndef SUBMIT_EVENT_PHRASE_H
+#define SUBMIT_EVENT_PHRASE_H
+
+#include "formats/event/event.h"
+#include "program/region.h"
+
+/* What an event names only by a hash. A member is NULL if it is unknown. */
+struct event_referents {
+    const struct event *answered; /* what a withdrawal or a rejection ends */
+    const char *live;             /* the version that an activation or a rollback made live */
+};
+
+struct event_phrase {
+    const char *past;    /* "withdrew a vote ...", without a full stop */
+    const char *perfect; /* "withdrawn a vote ...", to follow "have" */
+    const char *next;    /* NULL if no step follows, or if the command's row has it */
+};
+
+/* The texts are in the region. They can contain users' text, so print them with out_line(). */
+struct event_phrase event_phrase_of(const struct event *event,
+                                    const struct event_referents *referents,
+                                    struct region *region);
+
+#endif
