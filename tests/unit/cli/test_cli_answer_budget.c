@@ -25,6 +25,7 @@ static void register_merge(unsigned number)
         cli_run_write(name, bytes_of(name, strlen(name) + 1), 0644);
     }
     if (number > 1) (void)snprintf(source, sizeof source, "--merges=a/%u", number - 1);
+    ledger_cluster_free_results();
     cli_fleet_as("author", 0, "register a/%u --base=b --any-files %s v%u", number, source,
                  number);
 }

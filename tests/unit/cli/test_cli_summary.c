@@ -234,7 +234,7 @@ START_TEST(a_list_counts_its_recorded_rows)
     cli_run_write_text("list.csv", "version,environment\nm/1,production\nm/9,production\n");
     cli_as("ann", TALLY_E_DENIED, "request --list=list.csv --dry-run");
     first_line_is("No request has been added.");
-    cli_as("ann", TALLY_E_DENIED, "request --list=list.csv");
+    cli_as("ann", TALLY_E_DENIED, "request --list=list.csv --ack=committed");
     first_line_is("Recorded the request for 1 of 2 rows (unverified).");
     team_close();
 }
