@@ -178,6 +178,7 @@ START_TEST(a_second_registration_adds_forgotten_data)
     team_register("m/1-data", "a", "--trained-on=d");
     team_do("ann", "retire m/1-data --cause=replaced");
     team_answer("a", "yes");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --verbose a"), 0);
     cli_must_print("dataset/d");
     ck_assert_int_eq(cli_run("show m/1 --cluster=u"), 0);
     cli_must_print("dataset/d");

@@ -66,11 +66,25 @@ static void verify(int want, const char *options)
 START_TEST(a_yes_names_its_inputs)
 {
     cli_serving_ask(0, CHECK "adapter");
+    cli_must_print("base       base/b\n");
+    ck_assert_ptr_null(strstr(cli_run_out, "dataset/d"));
+    cli_serving_ask(0, CHECK "--verbose adapter");
     cli_must_print("base       base/b  ");
     cli_must_print("inputs     dataset/d\n");
     cli_serving_ask(0, CHECK "--json adapter");
     cli_must_print("\"base\": {\n    \"subject\": \"base/b\"");
     cli_must_print("\"valid_until\": null");
+}
+END_TEST
+
+START_TEST(a_saved_proof_always_gives_its_time)
+{
+    (void)prove(NULL);
+    verify(0, "");
+    cli_must_print("\nas of      ");
+    ck_assert_ptr_null(strstr(cli_run_out, "\nsince "));
+    verify(0, "--verbose");
+    cli_must_print("\nsince ");
 }
 END_TEST
 
@@ -265,6 +279,7 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(newest, setup, cli_people_close);
     tcase_add_test(newest, a_yes_names_its_inputs);
+    tcase_add_test(newest, a_saved_proof_always_gives_its_time);
     tcase_add_test(newest, another_base_is_a_no);
     tcase_add_test(newest, the_base_is_copied_on_a_yes);
     tcase_add_test(newest, a_base_with_leftovers);

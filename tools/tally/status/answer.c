@@ -1,4 +1,8 @@
-/* Prints eligibility answers, from an unverified response or from a status proof. */
+/* Prints eligibility answers, from an unverified response or from a status proof.
+ *
+ * Nothing that qualifies an answer depends on --verbose: its warnings, its expiry, what was not
+ * compared or verified, and the age of a stored proof. A no can carry an earlier approval,
+ * which the text never presents as valid. */
 #include "status/answer.h"
 
 #include <jansson.h>
@@ -130,7 +134,7 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
 
 /* ---- text ---- */
 
-static void print_proven(struct output *output, const struct tally_status *status)
+static void print_proven(struct output *output, const struct tally_status *status, bool verbose)
 {
     const uint32_t outsiders = status->receipt->outsiders_count;
     const size_t members = status->receipt->cosigners_count - outsiders;
@@ -141,7 +145,7 @@ static void print_proven(struct output *output, const struct tally_status *statu
                        (unsigned)outsiders, outsiders == 1 ? "" : "es");
     out_line(output, "as of", "%s, cosigned by %zu member%s%s", OUT_TIME_MS(status->time_ms),
              members, members == 1 ? "" : "s", outside);
-    if (status->policy_version > 0)
+    if (verbose && status->policy_version > 0)
         out_line(output, "policy", "version %llu is in force: %s",
                  (unsigned long long)status->policy_version, OUT_HEX(status->policy_digest));
 }
@@ -165,29 +169,24 @@ static void print_hosted(struct output *output, const char *identifier)
     if (hosted.movable != NULL) out_line(output, "", "%s", hosted.movable);
 }
 
-static void print_text(struct output *output, const struct tally_gate_result *found,
-                       const struct tally_same_weights *same)
+static void print_artifact(struct output *output, const struct tally_gate_result *found,
+                           bool verbose)
 {
     const struct tally_answer *answer = found->answer;
-    const struct tally_check_result *result = &answer->check;
-    const bool automatic = text_or_null(answer->recipe) != NULL;
+    const bool hosted = text_or_null(answer->hosted) != NULL;
+    /* An unregistered artifact has no other name, and no folder has a hosted one's root. */
+    const bool needs_root =
+        answer->check.answer == TALLY_E_ABSENT || hosted || asks_hosted(found->question);
 
-    out_line(output, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
-    for (size_t i = 0; i < answer->warnings_count; i++)
-        answer_print_warning(output, "but", "", answer->warnings[i].type,
-                             answer->warnings[i].text);
-    if (same->version[0] != '\0')
-        out_line(output, "weights", "same as those of %s", same->version);
-    if (same->differences[0] != '\0')
-        out_line(output, "files", "%s%s",
-                 strcmp(answer->reason, "other_base") == 0 ? "of the base: " : "",
-                 same->differences);
-    out_line(output, "where", "environment/%s", result->environment);
-    if (text_or_null(answer->hosted) != NULL) print_hosted(output, answer->hosted);
+    if (hosted) print_hosted(output, answer->hosted);
     if (asks_any_prompt(found->question))
         out_line(output, "prompts", "not compared; the answer is about the identifier alone");
-    else
-        out_line(output, "artifact", "%s", OUT_HEX(result->manifest_root));
+    else if (verbose || needs_root)
+        out_line(output, "artifact", "%s", OUT_HEX(answer->check.manifest_root));
+}
+
+static void print_inputs(struct output *output, const struct tally_answer *answer)
+{
     const char *label = "inputs";
 
     if (answer->base.subject[0] != '\0')
@@ -198,19 +197,62 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         out_line(output, label, "%s", answer->inputs[i].subject);
         label = "";
     }
-    if (answer->valid_until_ms != 0)
+}
+
+static void print_approval_record(struct output *output,
+                                  const struct tally_check_result *result)
+{
+    const unsigned long long index = result->index;
+    const char *when = OUT_TIME_MS(result->time_ms);
+
+    if (result->answer != TALLY_OK)
+        out_line(output, "history", "the approval of %s (record %llu) does not permit this use",
+                 when, index);
+    else if (result->policy_version == 0)
+        out_line(output, "since", "%s, record %llu", when, index);
+    else
+        out_line(output, "since", "%s, record %llu, under version %llu of the policy", when,
+                 index, (unsigned long long)result->policy_version);
+}
+
+static void print_approvers(struct output *output, const struct tally_answer *answer)
+{
+    const bool automatic = text_or_null(answer->recipe) != NULL;
+
+    if (automatic) out_line(output, "recipe", "%s, approved by", answer->recipe);
+    for (size_t i = 0; i < answer->check.approvers_count; i++)
+        out_line(output, i == 0 && !automatic ? "votes" : "", "%s", answer->check.approvers[i]);
+}
+
+static void print_text(struct output *output, const struct tally_gate_result *found,
+                       const struct answer_extras *extras)
+{
+    const struct tally_same_weights *same = &extras->same;
+    const struct tally_answer *answer = found->answer;
+    const struct tally_check_result *result = &answer->check;
+    const bool yes = result->answer == TALLY_OK;
+
+    out_line(output, yes ? "yes" : "no", "%s", result->why);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        answer_print_warning(output, "but", "", answer->warnings[i].type,
+                             answer->warnings[i].text);
+    if (same->version[0] != '\0')
+        out_line(output, "weights", "same as those of %s", same->version);
+    if (same->differences[0] != '\0')
+        out_line(output, "files", "%s%s",
+                 strcmp(answer->reason, "other_base") == 0 ? "of the base: " : "",
+                 same->differences);
+    out_line(output, "where", "environment/%s", result->environment);
+    print_artifact(output, found, extras->verbose);
+    if (extras->verbose)
+        print_inputs(output, answer);
+    else if (yes && answer->base.subject[0] != '\0')
+        out_line(output, "base", "%s", answer->base.subject);
+    if (yes && answer->valid_until_ms != 0)
         out_line(output, "until", "%s", OUT_TIME_MS(answer->valid_until_ms));
     if (result->index == 0) return;
-    if (result->policy_version == 0)
-        out_line(output, "since", "%s, record %llu", OUT_TIME_MS(result->time_ms),
-                 (unsigned long long)result->index);
-    else
-        out_line(output, "since", "%s, record %llu, under version %llu of the policy",
-                 OUT_TIME_MS(result->time_ms), (unsigned long long)result->index,
-                 (unsigned long long)result->policy_version);
-    if (automatic) out_line(output, "recipe", "%s, approved by", answer->recipe);
-    for (size_t i = 0; i < result->approvers_count; i++)
-        out_line(output, i == 0 && !automatic ? "votes" : "", "%s", result->approvers[i]);
+    if (extras->verbose) print_approval_record(output, result);
+    if (yes) print_approvers(output, answer);
 }
 
 static void advise(struct output *output, const struct tally_gate_result *found,
@@ -260,11 +302,14 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
 
         if (err != TALLY_OK) return err;
     } else {
-        print_text(output, result, &extras->same);
+        const bool current = result->verified && !result->cached && !extras->saved_proof;
+
+        print_text(output, result, extras);
         if (extras->base_by_name)
             out_line(output, "unchecked",
                      "--base is a name, so no files of the base were read");
-        if (result->status != NULL) print_proven(output, result->status);
+        if (result->status != NULL && (extras->verbose || !current))
+            print_proven(output, result->status, extras->verbose);
         if (result->verified)
             out_line(output, "verified", "by a status proof and the trust file");
         else
@@ -273,6 +318,7 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
             out_line(output, "cached", "%s old; no node answered, so later records are unknown",
                      age);
     }
+    (void)fflush(output->out); /* in a log of both streams, the advice follows the answer */
     advise(output, result, extras);
     return TALLY_OK;
 }

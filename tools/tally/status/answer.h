@@ -19,6 +19,8 @@ struct answer_extras {
     const char *compared; /* the version in the question, the approved base, or NULL */
     bool base_by_name;    /* the question identified the base by its name alone */
     bool has_cache;
+    bool saved_proof; /* the answer comes from a file, so the text always gives its time */
+    bool verbose; /* the text also has hashes, inputs, the approval's record and the policy */
     /* The artifact and its base, whose ignored files the JSON lists; or NULL. */
     const struct tally_manifest *files, *base_files;
 };

@@ -63,7 +63,7 @@ void check_close(struct check *check);
             "max-age", "DURATION",                                                             \
             "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
             "when its yes is unconfirmed for this long (default 10m)"),                        \
-        CLI_TRUST("trust file against which a yes is verified"),                               \
+        CLI_TRUST("trust file against which a yes is verified"), QUESTION_VERBOSE(""),         \
         OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CLIENT
 
 #define CHECK_EXITS                                                                            \

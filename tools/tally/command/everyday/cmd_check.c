@@ -86,7 +86,8 @@ static enum tally_err follow_open(struct cli *cli, struct follow *ret_follow)
 static void print_answer(const struct follow *follow, const struct tally_gate_result *result)
 {
     struct cli *cli = follow->check.cli;
-    const struct answer_extras extras = {.has_cache = follow->check.gate.cache != NULL};
+    const struct answer_extras extras = {.has_cache = follow->check.gate.cache != NULL,
+                                         .verbose = cli_flag(cli, "verbose")};
 
     if (answer_print(cli->output, result, &extras) != TALLY_OK)
         cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));

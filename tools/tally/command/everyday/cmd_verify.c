@@ -475,7 +475,9 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
             (void)cli_fail(cli, err, &proven.diag);
     }
     const struct tally_gate_result *result = proven.result;
-    const struct answer_extras extras = {.files = &proven.question.artifact.manifest,
+    const struct answer_extras extras = {.saved_proof = true,
+                                         .verbose = cli_flag(cli, "verbose"),
+                                         .files = &proven.question.artifact.manifest,
                                          .base_files = &proven.question.base.manifest};
 
     ASSERT(err != TALLY_OK || result != NULL);
@@ -628,6 +630,7 @@ static const struct cli_option options[] = {
         "the answer is no unless it is the approved base"),
     QUESTION_HOSTED("with a status proof: "),
     QUESTION_STRICT("with a status proof: "),
+    QUESTION_VERBOSE("with a status proof: "),
     OPTION_FLAG("quiet",
                 "with a status proof: do not print the answer; the exit status gives it"),
     CLI_JSON,

@@ -75,4 +75,9 @@ static inline bool question_is_hosted(const struct question *question)
 #define QUESTION_STRICT(prefix)                                                                \
     OPTION_FLAG("strict", prefix "answer no if there is any warning")
 
+#define QUESTION_VERBOSE(prefix)                                                               \
+    OPTION_FLAG(                                                                               \
+        "verbose", prefix                                                                      \
+        "also print hashes, inputs, the approval's record, and the proof's time and policy")
+
 #endif
