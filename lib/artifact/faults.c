@@ -376,6 +376,11 @@ static void look_at_config(struct search *search, const char *path, const struct
 
 /* ---- indexes --------------------------------------------------------------------------- */
 
+bool file_name_is_archive(const char *path)
+{
+    return faults_ends(path, ".tar .tar.gz .tgz .tar.bz2 .tar.xz .tar.zst .zip");
+}
+
 bool faults_is_index(const char *path)
 {
     return strstr(path + file_folder_size(path), ".index.") != NULL &&

@@ -20,5 +20,7 @@ size_t file_folder_size(const char *path);
 bool faults_are_weights(const char *path);
 /* Does the name indicate a shard index? */
 bool faults_is_index(const char *path);
+/* Does the name indicate a tar or zip archive? */
+bool file_name_is_archive(const char *path);
 
 #endif

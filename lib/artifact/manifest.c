@@ -20,6 +20,7 @@
 #include <tally/inputs.h>
 #include <unistd.h>
 
+#include "artifact/file_names.h"
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest_hash.h"
@@ -316,6 +317,11 @@ static enum tally_err hash_files(const struct walk *walk, struct tally_manifest 
 static enum tally_err read_folder(struct walk *walk, struct tally_manifest *manifest)
 {
     walk->how.root = open(walk->how.directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (walk->how.root < 0 && errno == ENOTDIR && file_name_is_archive(walk->how.directory))
+        return fail(walk->diag, TALLY_E_NOT_FOUND,
+                    "%.100s: this is an archive; unpack it and pass the unpacked folder, or, "
+                    "if the model is loaded packed, pass the folder that contains it",
+                    walk->how.directory);
     if (walk->how.root < 0) {
         tally_diag_set(walk->diag, "%.150s: %s", walk->how.directory,
                        errno == ENOTDIR

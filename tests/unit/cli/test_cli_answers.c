@@ -3,8 +3,10 @@
  * test sets; proofs are made and verified directly. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <tally/manifest.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "formats/event/level.h"
@@ -272,6 +274,29 @@ START_TEST(one_proof_for_any_base_and_strictness)
 }
 END_TEST
 
+/* ---- archives ---- */
+
+static const char *const archives[] = {"in/model.tar.gz", "in/m.tar", "in/m.tgz", "in/M.ZIP"};
+
+START_TEST(an_archive_must_be_unpacked)
+{
+    static const char *const commands[] = {
+        CHECK "--cluster=u ", CHECK "--cluster=u adapter --base=", VERIFY "proof "};
+
+    (void)prove(NULL);
+    ck_assert_int_eq(mkdir("in", 0755), 0);
+    cli_run_write_text(archives[_i], "packed");
+    for (size_t i = 0; i < COUNT(commands); i++) {
+        ck_assert_int_eq(cli_run("%s%s", commands[i], archives[_i]), TALLY_E_NOT_FOUND);
+        cli_must_say("this is an archive; unpack it");
+    }
+    cli_serving_ask(TALLY_E_ABSENT, CHECK "in");
+    cli_must_say("unpack it and check the unpacked folder");
+    ck_assert_int_eq(rename("adapter", "folder.zip"), 0);
+    cli_serving_ask(0, CHECK "folder.zip");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli answers");
@@ -285,6 +310,7 @@ static Suite *make_suite(void)
     tcase_add_test(newest, a_base_with_leftovers);
     tcase_add_test(newest, strict_refuses_a_warning);
     tcase_add_test(newest, known_weights_in_an_unknown_folder);
+    tcase_add_loop_test(newest, an_archive_must_be_unpacked, 0, COUNT(archives));
     suite_add_tcase(suite, newest);
     tcase_add_checked_fixture(levels, NULL, cli_people_close);
     tcase_add_loop_test(levels, an_endpoint_serves_one_model, LEVEL_STATUS_PROOFS,

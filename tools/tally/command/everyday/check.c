@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "artifact/file_names.h"
 #include "artifact/location.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
@@ -242,6 +243,24 @@ static void find_differences(const struct check *check, struct answer_extras *ex
         extras->compared = subject;
 }
 
+static void explain_missing_weights(struct cli *cli, const struct question_artifact *artifact)
+{
+    for (size_t i = 0; i < artifact->manifest.files_count; i++) {
+        const char *path = artifact->manifest.files[i].path;
+
+        if (!file_name_is_archive(path)) continue;
+        cli_note(cli,
+                 "%s contains the archive %s; if the model is in it, unpack it and check the "
+                 "unpacked folder",
+                 artifact->directory, path);
+        return;
+    }
+    cli_note(cli,
+             "%s has no weights; if it holds prompts, --base must give the weights that they "
+             "were registered for",
+             artifact->directory);
+}
+
 /* Print the answer, and return it as the exit status. */
 static enum tally_err print_answer(const struct check *check)
 {
@@ -262,10 +281,7 @@ static enum tally_err print_answer(const struct check *check)
 
     if (err != TALLY_OK) return err;
     if (explain && prompts_weights_file(&artifact->manifest) == NULL)
-        cli_note(cli,
-                 "%s has no weights; if it holds prompts, --base must give the weights "
-                 "that they were registered for",
-                 artifact->directory);
+        explain_missing_weights(cli, artifact);
     if (explain)
         (void)folder_check(&cli->context, artifact->directory, &artifact->manifest, true);
     return answer->check.answer;
