@@ -194,6 +194,7 @@ def test_only_notes_that_need_attention_are_warnings(ledger, tmp_path, caplog):
     good(Path(SOURCE, "cluster/sample-adapter"), folder := tmp_path / "adapter")
     (folder / "prompt.txt").write_text("Be brief.")
     (folder / ".DS_Store").write_text("x")
+    (folder / "tokenizer.json").write_text("{}")
     ledger.register(folder, dry_run=True, **NEXT_VERSION)
     assert {record.levelname for record in caplog.records} == {"INFO"}
     (folder / "the report is x.pkl").write_bytes(pickle.dumps([1]))

@@ -372,6 +372,12 @@ START_TEST(base_told)
     close_folder();
     open_folder();
     cli_run_write_text("d/adapter_config.json", "{\"peft_type\":\"LORA\","
+                                                "\"base_model_name_or_path\":\"b\"}");
+    ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
+    ck_assert_ptr_null(strstr(cli_run_err, "calls it"));
+    close_folder();
+    open_folder();
+    cli_run_write_text("d/adapter_config.json", "{\"peft_type\":\"LORA\","
                                                 "\"base_model_name_or_path\":\"x/Other\"}");
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
     ck_assert_ptr_nonnull(strstr(cli_run_err, "warning: adapter_config.json calls the base "

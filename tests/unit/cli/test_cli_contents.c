@@ -147,11 +147,13 @@ START_TEST(each_file_has_its_text_or_a_reason)
     write_long("v/long_prompt.txt", TEXTS_FILE_MAX + 1, 'a');
     write_long("v/tokenizer_config.json", (size_t)4 * TEXTS_FILE_MAX, ' ');
     team_register("m/1", "v", "--withhold=./rule*");
-    cli_must_say("text for the document store: README.md, Modelfile, prompt.txt");
+    cli_must_say("text for reviewers, which goes to the document store: README.md, Modelfile, "
+                 "prompt.txt");
     cli_must_say("withheld, so a review cannot show their text: copy.txt, rules.txt");
     cli_must_say("too large for a review to show their text: long_prompt.txt");
     cli_must_say("not UTF-8, so a review reads them as Windows-1252: latin.txt");
-    cli_must_say("traces of training: files in logs/, merges.txt, train.csv");
+    cli_must_say("covered by every check, but a review does not show their text: files in "
+                 "logs/, merges.txt, train.csv");
     open_subject("model/m/version/1");
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
         expect(files[i][0], files[i][1]);

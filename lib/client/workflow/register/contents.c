@@ -911,8 +911,8 @@ static enum tally_err take_all(struct taking *taking, struct tensors *tensors)
         workflow_may_commit(run, CONTENTS_TENSORS))
         err = take_tensors(taking, tensors);
     if (err != TALLY_OK) return err;
-    note_names(taking, &taking->stored, "text for the document store",
-               "; --withhold keeps a file out");
+    note_names(taking, &taking->stored, "text for reviewers, which goes to the document store",
+               "; --withhold keeps a file's text out of the store");
     note_names(taking, &taking->kept_out, "withheld, so a review cannot show their text", "");
     note_names(taking, &taking->too_large, "warning: too large for a review to show their text",
                "");
@@ -920,7 +920,9 @@ static enum tally_err take_all(struct taking *taking, struct tensors *tensors)
     note_names(taking, &taking->guessed, "not UTF-8, so a review reads them as Windows-1252",
                "; if that is wrong, save them as UTF-8");
     note_names(taking, &taking->left_out,
-               "left out as vocabularies, data, hidden files or traces of training", "");
+               "part of the artifact and covered by every check, but a review does not show "
+               "their text",
+               "; they look like vocabularies, data, hidden files or traces of training");
     note_names(taking, &taking->absent, "not uploaded, so a review cannot show their text", "");
     return TALLY_OK;
 }

@@ -659,6 +659,8 @@ static void note_findings_in_files(const struct command_context *context, const 
                                    const struct adapter *adapter, const struct kind_view *kind)
 {
     const struct adapter_view *config = &adapter->config;
+    const bool same_name =
+        text_begins(base, "base/") && text_same(base + strlen("base/"), config->base_name);
 
     if (context->remote == NULL) adapter_warn(context, adapter);
     adapter_warn_calls(context, kind->config, kind->calls, kind->calls_count);
@@ -668,7 +670,7 @@ static void note_findings_in_files(const struct command_context *context, const 
             context,
             "warning: %s calls the base '%s', but --base=%s looks like a different model",
             config->file, config->base_name, base);
-    else if (config->base_name[0] != '\0')
+    else if (config->base_name[0] != '\0' && !same_name)
         context_note(context, "the base is %s; %s calls it '%s'", base, config->file,
                      config->base_name);
     if (strchr(config->file, '/') != NULL)
