@@ -426,20 +426,19 @@ static void print_description(const struct sandbox *sandbox, const char *console
     out_line(&to_stderr, "node", "%s, process %d", sandbox->url,
              (int)sandbox->children[SANDBOX_TALLYD]);
     out_line(&to_stderr, "console", "%s",
-             console[0] != '\0' ? console : "off; --serve starts it");
+             console[0] != '\0'
+                 ? console
+                 : "off; 'tally sandbox start --serve' includes the web console");
     out_line(&to_stderr, "people", "%s", line);
     out_line(&to_stderr, "keys", "Commands sign as alice; --key=bob signs as bob.");
     out_line(&to_stderr, "policy",
-             "policy.yaml: someone other than the author must approve a version "
-             "for " SANDBOX_ENVIRONMENT ".");
-    out_line(&to_stderr, "registered",
-             "environment/" SANDBOX_ENVIRONMENT ", base/" SANDBOX_BASE
-             " (folder 'base'), model/" SANDBOX_MODEL " (low risk)");
-    out_line(&to_stderr, "live",
-             "Version 1 of model/" SANDBOX_LIVE_MODEL " is live at endpoint/" SANDBOX_ENDPOINT
-             ". The policy sets thresholds for this model.");
-    out_line(&to_stderr, "sample",
-             "The folder 'adapter' holds a LoRA adapter that is not registered yet.");
+             "Someone other than the author must approve a version for " SANDBOX_ENVIRONMENT
+             " (policy.yaml).");
+    out_line(&to_stderr, "trust file",
+             SANDBOX_TRUST " has the public keys with which commands verify answers.");
+    out_line(&to_stderr, "folders", "'base' is the base model " SANDBOX_BASE ".");
+    out_line(&to_stderr, "", "'live-adapter' is " LIVE ", which is approved and deployed.");
+    out_line(&to_stderr, "", "'adapter' is a LoRA adapter that is not registered yet.");
     out_line(&to_stderr, "next", NEXT);
     if (isatty(fileno(sandbox->cli->output->out)) == 1)
         out_line(&to_stderr, NULL,
