@@ -61,7 +61,7 @@ def test_interruptions(box: Sandbox) -> None:
 
 def test_other_content(box: Sandbox) -> None:
     for command in ("dataset register", "run complete", "register"):
-        check("would be denied" in box.run(retrain(9), "n=1", step(command), status=16), command)
+        check("was not recorded" in box.run(retrain(9), "n=1", step(command), status=16), command)
     box.run("n=1", step("model create").replace("=low", "=high"), status=16)
     box.run("n=1", step("run start") + " --seed=1", status=16)
     box.run("n=1", step("run start").replace("--code=lora-trainer-1.2", ""), status=16)

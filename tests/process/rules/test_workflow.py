@@ -84,10 +84,10 @@ def versions(story):
 def too_early(story):
     """Only said, until somebody wants it on record."""
     early = "promote --version=scorer/1 --environment=production"
-    story.by("deployer", early, DENIED, "two_others_approve (1101): the policy requires")
+    story.by("deployer", early, DENIED, "two_others_approve (1101)")
     log = good("tally", "log", "--fresh", "--type=stage.transitioned").out
     check("denied" not in log, "a slip is on record:\n" + log)
-    story.by("deployer", early + " --record-denial", DENIED, "two_others_approve (1101): the policy requires")
+    story.by("deployer", early + " --record-denial", DENIED, "two_others_approve (1101)")
     log = good("tally", "log", "--fresh", "--type=stage.transitioned").out
     check("denied (two_others_approve)" in log, "the log does not name the policy's rule:\n" + log)
 

@@ -104,6 +104,7 @@ COMMANDS = [
     Read("adapter root", "--describe=version --level=6 --kind=merge --merges=a/1 --quantises=a/2 whole", "tensors"),
     Read("adapter root", "--describe=base --any-files --withhold=* --store-anyway=* whole", "file_list"),
     Read("key show", "keys/bob.pub", "bob"),
+    Read("key show", "--key=keys/bob.pub", "principal/bob"),
     Read("reader list", "", "gate"),
     Read("policy check", "policy.yaml", "pipeline"),
     Read("policy test", f"{POLICIES}/pipeline.yaml {POLICIES}/pipeline.cases.yaml"),

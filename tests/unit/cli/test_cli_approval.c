@@ -73,14 +73,14 @@ START_TEST(to_production)
     cli_as("everyone", TALLY_E_DENIED, PROMOTE " --record-denial");
     cli_must_print("denied (two_approve)\n");
     cli_must_say("'tally policy explain --index=");
-    cli_must_say("two_approve (1300): the policy requires 2 approvals (signature meaning: "
-                 "approve) by people with role approver, excluding any requester or author");
+    cli_must_say("denied: the policy requires 2 votes by people with role approver, excluding "
+                 "any requester or author");
     cli_as("everyone", 0, APPROVE);
     cli_must_print("next       tally promote m/1 --environment=production");
     cli_as("everyone", 0, PROMOTE);
     cli_must_print("next       tally deploy start m/1 --endpoint=ENDPOINT");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);
-    cli_must_say("no request is open for this version");
+    cli_must_say("is already approved for production");
 }
 END_TEST
 
@@ -103,7 +103,7 @@ START_TEST(a_policy_of_thieves)
     cli_as("author", 0, REQUEST);
     cli_must_print("2 approvals are missing");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);
-    cli_must_say("it would be denied (two_approve)\n");
+    cli_must_say("failed rules: two_approve (1300)\n");
 }
 END_TEST
 

@@ -66,9 +66,8 @@ START_TEST(a_slip)
 {
     denied("author", 0, CREATE);
     ck_assert_str_eq(cli_run_out, "");
-    cli_must_say("not recorded, because it would be denied (subject_exists: model/m is "
-                 "already registered)");
-    cli_must_say("subject_exists: choose another name; 'tally log --subject=SUBJECT'");
+    cli_must_say("denied: model/m is already registered");
+    cli_must_say("next: choose another name; 'tally log --subject=model/m'");
     ck_assert(!cli_run_exists("model-m.model.created.tlog-proof.pending"));
     denied("author", 0, CREATE " --json");
     cli_must_print("\"sent\": false");
@@ -81,7 +80,7 @@ END_TEST
 START_TEST(a_missing_signature)
 {
     denied("approver", 0, "revoke --version=m/1 --cause=safety");
-    cli_must_say("two_persons: add the signature of a second person with --with=FILE.pub");
+    cli_must_say("next: add the signature of a second person");
     cli_as("approver", 0, "revoke --version=m/1 --cause=safety --with=everyone");
 }
 END_TEST
@@ -89,7 +88,7 @@ END_TEST
 START_TEST(no_authority)
 {
     denied("author", 1, "organisation register --organisation=acme");
-    cli_must_say("the event was denied, and the denial was recorded: record ");
+    cli_must_say("the denial is record ");
     /* A slip beside it makes it no better. */
     denied("evaluator", 1, CREATE);
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
@@ -105,8 +104,8 @@ START_TEST(by_a_policy)
     publish();
     cli_as("author", 0, "request --version=m/1 --environment=production");
     denied("everyone", 0, PROMOTE);
-    cli_must_say("approved (1300): the policy requires 1 approval");
-    cli_must_say("safe (1301): the policy requires ");
+    cli_must_say("the policy requires 1 vote");
+    cli_must_say("failed rules: approved (1300), safe (1301)");
     ck_assert_ptr_null(strstr(cli_run_err, "tally policy explain"));
     cli_as("approver", 0, "approve --version=m/1");
     cli_as("evaluator", 0,

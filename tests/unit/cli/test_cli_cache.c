@@ -69,7 +69,19 @@ static void free_result(const void *result)
     (void)result;
 }
 
+static enum tally_err no_log(struct tally_client *client, const struct tally_log_query *query,
+                             const struct tally_log_result **ret_result,
+                             struct tally_diag *diag)
+{
+    (void)client;
+    (void)query;
+    (void)ret_result;
+    (void)diag;
+    return TALLY_E_TIMEOUT;
+}
+
 static const struct cluster_calls calls = {.open = open_node,
+                                           .log = no_log,
                                            .close = close_node,
                                            .answer = answer,
                                            .answer_proven = answer_proven,

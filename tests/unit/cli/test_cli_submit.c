@@ -190,7 +190,7 @@ START_TEST(refused)
 {
     fake.refuse = TALLY_E_UNKNOWN_KEY;
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_UNKNOWN_KEY);
-    ck_assert(said("the key must be enrolled first"));
+    ck_assert(said("ask an admin for 'tally key enrol'"));
     ck_assert(said("the signed event is kept in r.pending"));
     ck_assert(!cli_run_exists("r"));
 }

@@ -291,7 +291,7 @@ START_TEST(denied)
 {
     cli_as("author", TALLY_E_DENIED, "organisation register --organisation=acme");
     ck_assert_msg(printed("denied (role_missing: ") && !printed("next"), "%s", cli_run_out);
-    cli_must_say("role_missing: run 'tally events' to see the roles");
+    cli_must_say("next: ask an admin for 'tally role grant'");
     cli_as("author", TALLY_E_DENIED, "organisation register --organisation=acme --json");
     ck_assert_msg(printed("\"remedy\": \"run 'tally events' to") &&
                       printed("\"event\": \"organisation.registered\""),

@@ -129,6 +129,8 @@ static int words_match(const struct cli_command *command, int argc, const char *
     const char *rest = command->name + strcspn(command->name, " ");
     const struct bytes first = bytes_of(command->name, (size_t)(rest - command->name));
 
+    if (argc >= 1 && text_same(argv[0], "whoami"))
+        return text_same(command->name, "key show") ? 1 : 0;
     if (argc < 1 || !bytes_equal(first, text_bytes(argv[0]))) return 0;
     if (*rest == '\0') return 1;
     return argc >= 2 && strcmp(argv[1], rest + 1) == 0 ? 2 : 0;
@@ -353,6 +355,15 @@ static bool take_version(struct cli *cli, const char *word, bool alone, struct t
     return true;
 }
 
+static int refuse_option(struct cli *cli, poptContext context, int error)
+{
+    const char *word = poptBadOption(context, POPT_BADOPTION_NOALIAS);
+    char why[OUTPUT_MESSAGE_SIZE];
+
+    if (error != POPT_ERROR_BADOPT) return usage(cli, "%s: %s", word, poptStrerror(error));
+    return usage(cli, "%s", cli_unknown_option(cli->command, word, why));
+}
+
 /* Returns 0, CLI_USAGE, TALLY_E_NO_MEMORY, or -1 after --help. */
 static int parse(struct cli *cli, poptContext context, struct texts *texts)
 {
@@ -374,9 +385,7 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         spellings[position] = spelling;
         status = take_option(cli, position, spelling, text);
     }
-    if (status == 0 && value < -1)
-        status = usage(cli, "%s: %s", poptBadOption(context, POPT_BADOPTION_NOALIAS),
-                       value == POPT_ERROR_BADOPT ? "no such option" : poptStrerror(value));
+    if (status == 0 && value < -1) status = refuse_option(cli, context, value);
     if (status == 0 && cli->command->takes_program && cli->program_count == 0)
         return usage(cli, "no command was given; end the line with -- COMMAND...");
     const char *argument = NULL;
@@ -454,6 +463,7 @@ static enum tally_err run_parsed(struct cli *cli)
     cli->context.documents = &client;
     cli->kept = json_array();
     const enum tally_err err = cli->command->run(cli);
+    cli_hint(cli, err);
     if (err == TALLY_OK && !client.warned &&
         documents_client_failure(&client, &diag) != TALLY_OK)
         cli_note(cli, "warning: documents and names are left out: %s", diag.text);

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/text/text.h"
+#include "output/likeness.h"
 
 /* ---- sections -------------------------------------------------------------------------- */
 
@@ -244,6 +245,22 @@ bool cli_help_group(const char *word, FILE *out)
 
 enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
 
+/* The words that other programs use for a command. */
+static const struct {
+    const char *command, *words;
+} synonyms[] = {
+    {"list", "ls dir"},
+    {"show", "info inspect view cat"},
+    {"log", "history"},
+    {"register", "push commit"},
+    {"retire", "rm delete"},
+    {"retract", "rm delete undo"},
+    {"approve", "vote"},
+    {"evaluate", "eval"},
+    {"key show", "who me id login"},
+    {"environment register", "env"},
+};
+
 /* Count the edits from `typed` to a command's name or its first word. The second word must
  * match exactly, and a word of the summary is a last resort. */
 static size_t edits(const struct cli_command *command, const char *typed)
@@ -252,6 +269,10 @@ static size_t edits(const struct cli_command *command, const char *typed)
     const size_t size = strcspn(command->name, " ");
     size_t least = text_distance(typed, command->name, UNLIKE);
 
+    for (size_t i = 0; i < COUNT(synonyms); i++)
+        if (text_same(synonyms[i].command, command->name) &&
+            text_word_in(synonyms[i].words, typed, strlen(typed)))
+            return 0;
     (void)snprintf(first, sizeof first, "%.*s", (int)size, command->name);
     least = text_distance(typed, first, least);
     if (command->name[size] == ' ' && text_same(typed, command->name + size + 1)) return 0;
@@ -279,6 +300,25 @@ const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_ME
                     text_put(&text, "%s 'tally %s'", found == 1 ? "; did you mean" : " or",
                              command->name);
     text_put(&text, "%s", found > 0 ? "?" : "");
+    return to;
+}
+
+const char *cli_unknown_option(const struct cli_command *command, const char *word,
+                               char to[OUTPUT_MESSAGE_SIZE])
+{
+    const char *name = word + strspn(word, "-");
+    char typed[CLI_SYNTAX_SIZE];
+    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
+
+    (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(name, "="), name);
+    struct likeness likeness = {.typed = typed};
+
+    for (size_t i = 0; i < command->options_count; i++)
+        likeness_offer(&likeness, command->options[i].name);
+    likeness_offer(&likeness, "help");
+    text_put(&text, "%s: no such option", word);
+    if (likeness.exists || likeness.nearest[0] != '\0') /* one that exists lacks a dash */
+        text_put(&text, "; did you mean --%s?", likeness.exists ? typed : likeness.nearest);
     return to;
 }
 

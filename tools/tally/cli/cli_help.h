@@ -18,6 +18,12 @@ void cli_help_all(bool all, FILE *out);
 bool cli_help_group(const char *word, FILE *out);
 /* Say that the words name no command, and suggest some. `second` may be NULL. Returns `to`. */
 const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE]);
+/* Say that the command has no such option as `word`, and suggest one. Returns `to`. */
+const char *cli_unknown_option(const struct cli_command *command, const char *word,
+                               char to[OUTPUT_MESSAGE_SIZE]);
+/* Suggest another value for an option after the command has returned `err`. The program defines
+ * this function, as it does cli_command_at(). */
+void cli_hint(struct cli *cli, enum tally_err err);
 /* Describe one command: usage, examples, description, options and exit statuses. */
 void cli_help_command(const struct cli_command *command, FILE *out);
 /* Describe the common options. */

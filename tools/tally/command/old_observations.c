@@ -82,16 +82,13 @@ static enum tally_err tell_denial(const struct cleanup *cleanup, const struct ta
     struct cli *cli = cleanup->cli;
     struct tally_diag diag = {""};
     struct batch batch;
-    char decision[OUTPUT_MESSAGE_SIZE];
     enum tally_err err = batch_decode(bytes_of(sent->data, sent->size), &cleanup->ledger_id,
                                       cli->arena, &batch, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = cli_failf(cli, TALLY_E_DENIED, "record %llu: %s", (unsigned long long)outcome->index,
-                    denial_decision(cli->cluster.client, cli->arena, batch.events, outcome,
-                                    decision, sizeof decision));
-    denial_tell(cli->output, cli->cluster.client, cli->arena, batch.events, outcome);
-    return err;
+    denial_tell(cli->output, cli->cluster.client,
+                &(struct denial){.event = batch.events, .outcome = outcome});
+    return TALLY_E_DENIED;
 }
 
 static enum tally_err take_outcomes(struct cleanup *cleanup, const struct tally_batch *sent,

@@ -56,6 +56,7 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     memset(ret_made, 0, sizeof *ret_made);
     run->context = &cli->context;
     run->row = row;
+    run->explains_denial = true;
     if (event_type_info(row->type)->artifact != NULL && cli->arguments_count == 0 &&
         !register_is_hosted(run->context))
         return cli_usage(cli, "the argument %s is missing; only --hosted makes it optional",

@@ -14,6 +14,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "formats/event/event_inputs.h"
@@ -241,10 +242,9 @@ static enum tally_err learn_key(void *context, const char *owner, struct bytes k
 }
 
 const enum event_type report_learn_types[] = {
-    EVENT_LEDGER_GENESIS,        EVENT_ROOT_ROTATED,
-    EVENT_KEY_ENROLLED,          EVENT_KEY_ROTATED,
-    EVENT_POLICY_PUBLISHED,      EVENT_LEDGER_RECOVERED,
-    EVENT_RECOVERY_ACKNOWLEDGED, 0};
+    EVENT_LEDGER_GENESIS,        EVENT_ROOT_ROTATED,           EVENT_KEY_ENROLLED,
+    EVENT_KEY_ROTATED,           EVENT_POLICY_PUBLISHED,       EVENT_LEDGER_RECOVERED,
+    EVENT_RECOVERY_ACKNOWLEDGED, EVENT_ENVIRONMENT_REGISTERED, 0};
 
 enum tally_err report_learn(struct report *report, const struct replay_item *item)
 {
@@ -257,6 +257,9 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
     if (event->type == EVENT_POLICY_PUBLISHED)
         err = learn_policy(report, item->record.index, event->policy_published.version,
                            event->policy_published.policy);
+    if (event->type == EVENT_ENVIRONMENT_REGISTERED)
+        *REGION_MAP_PUT(report->region, &report->environments,
+                        text_last_segment(event->subject)) = true;
     if (err == TALLY_OK) err = event_each_key(event, learn_key, report);
     if (err == TALLY_OK) recoveries_learn(&report->recoveries, event);
     return err;

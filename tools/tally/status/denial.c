@@ -13,6 +13,7 @@
 #include "governance/rules/subjects.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "status/denial_account.h"
 
 /* The failed rules are in ascending order, and those of a policy have the highest ids. */
 static bool policy_denies(const struct tally_outcome *outcome)
@@ -57,10 +58,7 @@ static const char *rule_text(const struct policy *policy, const struct policy_ru
     return to;
 }
 
-/* Returns a built-in rule's text. If the text begins with a noun that stands for one subject,
- * that subject replaces the noun. `event` may be NULL. */
-static const char *builtin_text(const struct event *event, uint16_t id,
-                                char to[POLICY_TEXT_SIZE])
+const char *denial_rule_text(const struct event *event, uint16_t id, char to[POLICY_TEXT_SIZE])
 {
     static const char *const nouns[] = {
         "the subject ",     "the principal that the event is about ",
@@ -91,8 +89,7 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
     return NULL;
 }
 
-/* Does the rule fail for a promotion that merely comes after another one? */
-static bool fails_latecomer(const struct policy_rule *rule, uint16_t id)
+bool denial_fails_latecomer(const struct policy_rule *rule, uint16_t id)
 {
     if (rule != NULL) return policy_asks_approvals(rule);
     return id == RULE_REQUEST_OVER || id == RULE_STAGE_OTHER || id == RULE_HEAD_MISMATCH;
@@ -137,7 +134,7 @@ static const char *put_decision(const struct history_policy *policy, const struc
 
         text_put(&text, "%s%s", i == 0 ? " (" : "; ",
                  rule == NULL ? rule_name(id) : rule->name);
-        if (rule == NULL) text_put(&text, ": %s", builtin_text(event, id, builtin));
+        if (rule == NULL) text_put(&text, ": %s", denial_rule_text(event, id, builtin));
     }
     if (outcome->failed_rules_count > 0) text_put(&text, ")");
     return to;
@@ -206,36 +203,6 @@ static json_t *details_of(struct tally_client *client, const struct event *event
     return delegations_why_not(cluster_of(client), event, outcome->time_ms);
 }
 
-void denial_tell(struct output *output, struct tally_client *client, struct arena *arena,
-                 const struct event *event, const struct tally_outcome *outcome)
-{
-    const struct history_policy policy = policy_of(client, arena, outcome);
-    const char *overtaken = denial_overtaken(client, arena, event, outcome);
-    char text[POLICY_TEXT_SIZE];
-
-    for (size_t i = 0; i < outcome->failed_rules_count; i++) {
-        const uint16_t id = outcome->failed_rules[i];
-        const struct policy_rule *rule = rule_of(&policy, id);
-        const char *remedy = remedy_of(rule, id);
-
-        if (overtaken != NULL && fails_latecomer(rule, id)) continue;
-        if (rule != NULL)
-            output_note(output, "%s (%u): %s", rule->name, id,
-                        rule_text(&policy.policy, rule, text));
-        if (remedy != NULL)
-            output_note(output, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
-        json_t *details = details_of(client, event, outcome, rule, id);
-
-        JSON_EACH (details, item) output_note(output, "%s", json_string_value(item));
-        json_decref(details);
-    }
-    if (overtaken != NULL) output_note(output, "%s", overtaken);
-    if (policy.is_any && outcome->index > 0)
-        output_note(output,
-                    "'tally policy explain --index=%llu' shows the facts behind the decision",
-                    (unsigned long long)outcome->index);
-}
-
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                            const struct event *event, const struct tally_outcome *outcome)
 {
@@ -247,12 +214,13 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
     for (size_t i = 0; i < outcome->failed_rules_count; i++) {
         const uint16_t id = outcome->failed_rules[i];
         const struct policy_rule *rule = rule_of(&policy, id);
-        const char *remedy =
-            overtaken != NULL && fails_latecomer(rule, id) ? overtaken : remedy_of(rule, id);
+        const char *remedy = overtaken != NULL && denial_fails_latecomer(rule, id)
+                                 ? overtaken
+                                 : remedy_of(rule, id);
 
         out_push_pack(list, "{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
                       rule == NULL ? rule_name(id) : rule->name, "text",
-                      rule == NULL ? builtin_text(event, id, text)
+                      rule == NULL ? denial_rule_text(event, id, text)
                                    : rule_text(&policy.policy, rule, text),
                       "remedy", remedy, "details",
                       details_of(client, event, outcome, rule, id));

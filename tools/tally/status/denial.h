@@ -31,10 +31,17 @@ struct denial_names {
 };
 const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
                             size_t size);
-/* Print the requirements and remedy of each failed rule. The policy is fetched from the node;
- * if that fails, its rules are not described. An outcome with index 0 is a dry run. */
-void denial_tell(struct output *output, struct tally_client *client, struct arena *arena,
-                 const struct event *event, const struct tally_outcome *outcome);
+/* All members are borrowed. */
+struct denial {
+    const struct event *event;
+    const struct tally_outcome *outcome; /* with the index 0, that of a dry run */
+    const char *why;                     /* the dry run's text for this outcome, or NULL */
+    const char *remedy;                  /* replaces the remedies of the rules; or NULL */
+};
+/* Print as notes why the event is denied, what to do, and which rules failed. The policy is
+ * fetched from the node; if that fails, its rules are not described. */
+void denial_tell(struct output *output, struct tally_client *client,
+                 const struct denial *denial);
 /* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of
  * memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,

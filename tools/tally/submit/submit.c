@@ -27,6 +27,7 @@
 #include "review/concerns.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "status/identity.h"
 #include "submit/confirm.h"
 #include "submit/leftover.h"
 #include "submit/submit_receipt.h"
@@ -50,9 +51,14 @@ static json_t *notes_of(const struct tally_ask_result *result)
     return out_json_texts(result->remarks, result->remarks_count);
 }
 
-struct json_t *submit_warn(struct output *output, struct tally_client *client,
-                           const struct event *event, const char *documents,
-                           struct documents_client *remote, const char *failure)
+static void print_warnings(struct output *output, json_t *warnings)
+{
+    JSON_EACH (warnings, each) output_note(output, "warning: %s", json_string_value(each));
+}
+
+static json_t *read_warnings(struct tally_client *client, const struct event *event,
+                             const char *documents, struct documents_client *remote,
+                             const char *failure)
 {
     if (event->type != EVENT_APPROVAL_GRANTED && event->type != EVENT_APPROVAL_REJECTED &&
         event->type != EVENT_STAGE_TRANSITIONED)
@@ -64,12 +70,20 @@ struct json_t *submit_warn(struct output *output, struct tally_client *client,
         warnings = concerns_unknown(failure, region);
     else
         warnings = concerns_now(client, event, documents, remote, region);
-    for (size_t i = 0; i < warnings.count; i++)
-        output_note(output, "warning: %s", warnings.items[i]);
     json_t *list = out_json_texts(warnings.items, warnings.count);
 
     region_close(region);
     return list;
+}
+
+struct json_t *submit_warn(struct output *output, struct tally_client *client,
+                           const struct event *event, const char *documents,
+                           struct documents_client *remote, const char *failure)
+{
+    json_t *warnings = read_warnings(client, event, documents, remote, failure);
+
+    print_warnings(output, warnings);
+    return warnings;
 }
 
 json_t *preview_json(const struct preview *preview)
@@ -84,6 +98,15 @@ json_t *preview_json(const struct preview *preview)
                      "effects", preview_effects(result), "notes", notes_of(result));
 }
 
+static void explain_preview(struct output *output, const struct preview *preview)
+{
+    const struct denial denial = {.event = preview->event,
+                                  .outcome = &preview->result->outcome,
+                                  .why = preview->result->why};
+
+    denial_tell(output, preview->client, &denial);
+}
+
 enum tally_err preview_print(struct output *output, const struct preview *preview)
 {
     const struct tally_outcome *outcome = &preview->result->outcome;
@@ -96,7 +119,7 @@ enum tally_err preview_print(struct output *output, const struct preview *previe
                  (unsigned long long)outcome->index, decision);
     else
         out_line(output, "dry run", "the event would be %s", decision);
-    if (text_or_null(preview->result->why) != NULL)
+    if (outcome->allowed && text_or_null(preview->result->why) != NULL)
         out_line(output, "", "%s", preview->result->why);
     for (size_t i = 0; i < preview->result->remarks_count; i++)
         output_note(output, "%s", preview->result->remarks[i]);
@@ -114,8 +137,8 @@ enum tally_err preview_status(struct output *output, const struct preview *previ
     const struct tally_outcome *outcome = &preview->result->outcome;
 
     if (outcome->allowed) return (enum tally_err)OUTPUT_DONE;
-    output_note(output, "the event would be denied; nothing was recorded");
-    denial_tell(output, preview->client, preview->arena, preview->event, outcome);
+    (void)fflush(output->out);
+    output_note(output, "this was a dry run, so nothing was recorded");
     return TALLY_E_DENIED;
 }
 
@@ -134,7 +157,8 @@ static enum tally_err refuse_precondition(struct submit *submit,
                                           const struct tally_outcome *outcome)
 {
     struct output *output = submit->output;
-    char decision[TEXT_SIZE];
+    struct denial denial = {
+        .event = &submit->pending.event, .outcome = outcome, .why = submit->causes};
     enum tally_err err = TALLY_OK;
 
     if (output->json)
@@ -144,25 +168,18 @@ static enum tally_err refuse_precondition(struct submit *submit,
                                          denial_json(submit->client, submit->arena,
                                                      &submit->pending.event, outcome)));
     if (err != TALLY_OK) return err;
-    output_note(output, "the event was not recorded, because it would be %s",
-                denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
-                                decision, sizeof decision));
-    const bool is_out_of_date = resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
-                                resumed_fails(submit, outcome, RULE_HEAD_MISMATCH);
-
-    if (is_out_of_date && denial_overtaken(submit->client, submit->arena,
-                                           &submit->pending.event, outcome) == NULL) {
-        output_note(output,
-                    "the event in %s is out of date; delete that file, review what has "
-                    "changed, and create the event again",
-                    submit->pending_path);
-        return TALLY_E_DENIED;
-    }
-    denial_tell(output, submit->client, submit->arena, &submit->pending.event, outcome);
+    if (resumed_fails(submit, outcome, RULE_REQUEST_OVER) ||
+        resumed_fails(submit, outcome, RULE_HEAD_MISMATCH))
+        denial.remedy = arena_printf(submit->arena,
+                                     "the event in %s is out of date; delete that file, review "
+                                     "what has changed, and create the event again",
+                                     submit->pending_path);
+    denial_tell(output, submit->client, &denial);
     if (submit->has_pending)
         output_note(output, "the event is kept in %s; delete that file to abandon the event",
                     submit->pending_path);
-    output_note(output, "to record the denied attempt anyway, pass --record-denial");
+    output_note(output, "the event was not recorded%s",
+                denial.remedy == NULL ? "; --record-denial records the denied attempt" : "");
     return TALLY_E_DENIED;
 }
 
@@ -184,6 +201,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     const char *type = event_type_name(event->type);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
+    if (!result->outcome.allowed) explain_preview(output, &preview);
     if (output->json) {
         json_t *object =
             json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
@@ -202,13 +220,23 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }
 
+/* Will the event be left for others to sign, so that this command reports no decision? */
+static bool awaits_signers(const struct submit *submit)
+{
+    const struct pending *pending = &submit->pending;
+    uint32_t count = submit->has_key ? 1 : 0;
+
+    for (uint32_t i = 0; i < submit->signers_count; i++)
+        if (submit->signers[i].signs_now) count++;
+    return pending->signers_count + count < pending->event.signers_count;
+}
+
 static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask_result *result)
 {
     if (submit_lost_race(submit, &result->outcome)) return TALLY_E_CONFLICT;
     submit->expects_repeat = result->outcome.repeated;
-    submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (text_or_null(result->why) != NULL) {
-        output_note(submit->output, "%s", result->why);
+        if (result->outcome.allowed) output_note(submit->output, "%s", result->why);
         submit->causes = arena_strdup(submit->arena, result->why);
     }
     for (size_t i = 0; i < result->remarks_count; i++)
@@ -217,6 +245,9 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     submit->notes = notes_of(result);
     if (result->slip && !submit->options.record_denial)
         return refuse_precondition(submit, &result->outcome);
+    if (submit->expects_denial && awaits_signers(submit))
+        explain_preview(submit->output, &(struct preview){submit->client, submit->arena,
+                                                          &submit->pending.event, result});
     if (!submit->has_key || submit->resumed) return TALLY_OK;
     return confirm_changes(submit->output, result);
 }
@@ -228,6 +259,13 @@ static enum tally_err yield(struct submit *submit)
     if (submit->has_pending) (void)!disk_remove(submit->pending_path, NULL);
     submit->yielded = true;
     return TALLY_E_CONFLICT;
+}
+
+/* The reason of a denial precedes the warnings. An event with several signers may be allowed
+ * later, so its warnings must precede the signature. */
+static bool warns_last(const struct submit *submit)
+{
+    return submit->expects_denial && submit->pending.event.signers_count == 1;
 }
 
 /* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
@@ -262,9 +300,11 @@ static enum tally_err run_dry(struct submit *submit)
     submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
     json_decref(submit->warnings);
-    submit->warnings = submit_warn(
-        submit->output, submit->client, &submit->pending.event, submit->options.documents,
+    submit->warnings = read_warnings(
+        submit->client, &submit->pending.event, submit->options.documents,
         submit->options.workflow->documents, asked == TALLY_E_TIMEOUT ? diag.text : NULL);
+    submit->expects_denial = asked == TALLY_OK && result->outcome.failed_rules_count > 0;
+    if (!warns_last(submit)) print_warnings(submit->output, submit->warnings);
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);
     if (submit->effects == NULL)
@@ -275,6 +315,7 @@ static enum tally_err run_dry(struct submit *submit)
     else if (asked == TALLY_OK)
         err = take_dry_run(submit, result);
     if (asked == TALLY_OK) cluster_calls->free_result(result);
+    if (err != TALLY_OK && warns_last(submit)) print_warnings(submit->output, submit->warnings);
     submit->unasked = asked != TALLY_OK;
     return err;
 }
@@ -657,13 +698,33 @@ struct json_t *submit_json_missing(const struct pending *pending)
 
 /* ---- sending ---- */
 
+/* A node names an unknown key by its id, whereas the user knows it by its option. */
+static void tell_unknown_key(const struct submit *submit, const struct tally_diag *diag)
+{
+    struct tally_hash own = {{0}};
+
+    if (submit->has_key) pubkey_id(pubkey_unwrap(submit->actor.public_key), &own);
+    if (submit->has_key && strstr(diag->text, OUT_HEX(own.bytes)) != NULL)
+        output_note(submit->output,
+                    "the key in '%s' is not enrolled in this ledger, so nothing was recorded",
+                    submit->options.key_file);
+    else
+        output_note(submit->output, "nothing was recorded, because a signer is unknown: %s",
+                    diag->text);
+    output_note(submit->output, "next: sign with another key, or ask an admin for 'tally key "
+                                "enrol'; 'tally whoami --key=FILE' shows whom a key signs as");
+}
+
 /* Prints the error and the remedy after a failed append. */
 static enum tally_err send_failed(struct submit *submit, enum tally_err err,
                                   const struct tally_diag *diag)
 {
     struct output *output = submit->output;
 
-    (void)cluster_fail(output, err, diag);
+    if (err == TALLY_E_UNKNOWN_KEY)
+        tell_unknown_key(submit, diag);
+    else
+        (void)cluster_fail(output, err, diag);
     if (err == TALLY_E_FAULT && event_is_stop(&submit->pending.event))
         output_note(output, "%s", stop_fault_remedy(submit->pending.event.type));
     /* The limit on denials has the same code, and its message already gives the remedy. */
@@ -690,11 +751,43 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     return err;
 }
 
+/* Formats " from carol, dan", or "" unless a node knows every missing signer. Returns `to`. */
+static const char *missing_people(const struct submit *submit, char to[TEXT_SIZE])
+{
+    struct event_signer missing[LIMIT_EVENT_SIGNERS];
+    const uint32_t count = submit->unasked ? 0 : pending_missing(&submit->pending, missing);
+    struct text text = text_begin(to, TEXT_SIZE);
+    struct region *region = region_open();
+
+    for (uint32_t i = 0; i < count; i++) {
+        const char *owner = NULL;
+
+        if (identity_owner(cluster_of(submit->client), &missing[i].key_id, region, &owner,
+                           NULL) != TALLY_OK ||
+            owner == NULL) {
+            to[0] = '\0';
+            break;
+        }
+        text_put(&text, "%s%s", i == 0 ? " from " : ", ", text_last_segment(owner));
+    }
+    region_close(region);
+    return to;
+}
+
 static enum tally_err refuse_unsigned(struct submit *submit)
 {
     struct output *output = submit->output;
+    char people[TEXT_SIZE];
     enum tally_err err = TALLY_OK;
 
+    output_note(output, "the event was not sent because signatures are missing%s",
+                missing_people(submit, people));
+    if (submit->out != NULL)
+        output_note(output,
+                    "next: tally sign --key=FILE %s (for a passkey: open that file on the "
+                    "console's co-signing page)",
+                    submit->pending_path);
+    submit_print_details(submit);
     if (!output->json)
         submit_print_missing(output, &submit->pending);
     else
@@ -704,15 +797,7 @@ static enum tally_err refuse_unsigned(struct submit *submit)
                               out_json_hash(submit->pending.event.hash.bytes), "missing",
                               submit_json_missing(&submit->pending), "effects", submit->effects,
                               "notes", submit->notes, "warnings", submit->warnings));
-    if (err != TALLY_OK) return err;
-    if (submit->out == NULL)
-        return output_failf(output, TALLY_E_SIGNERS,
-                            "the event was not sent because signatures are missing");
-    return output_failf(output, TALLY_E_SIGNERS,
-                        "the event was not sent because signatures are missing; next: tally "
-                        "sign --key=FILE %s (for a passkey: open that file on the console's "
-                        "co-signing page)",
-                        submit->pending_path);
+    return err == TALLY_OK ? TALLY_E_SIGNERS : err;
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */
@@ -741,7 +826,6 @@ static enum tally_err send_pending(struct submit *submit)
             if (err != TALLY_OK) return err;
             return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
         }
-        submit_print_details(submit);
         return refuse_unsigned(submit);
     }
     if (submit->unheard) return send_failed(submit, TALLY_E_TIMEOUT, &submit->why);
@@ -763,6 +847,7 @@ enum tally_err submit_send(struct submit *submit)
 {
     const enum tally_err err = send_pending(submit);
 
+    if (warns_last(submit)) print_warnings(submit->output, submit->warnings);
     /* An event may have been recorded, with its effects, although the command failed. */
     if (!submit->passed_over) submit_print_details(submit);
     return err;

@@ -161,7 +161,7 @@ struct json_t *preview_json(const struct preview *preview);
 TALLY_NODISCARD enum tally_err preview_print(struct output *output,
                                              const struct preview *preview);
 /* Returns the result of a command with --dry-run, which is OUTPUT_DONE or else TALLY_E_DENIED.
- * It reports a denial with its remedies. */
+ * The caller has explained a denial with denial_tell(). */
 TALLY_NODISCARD enum tally_err preview_status(struct output *output,
                                               const struct preview *preview);
 

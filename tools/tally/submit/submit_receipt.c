@@ -416,6 +416,11 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                           decision, sizeof decision);
     submit->index = outcome->index;
+    if (!outcome->allowed)
+        denial_tell(output, submit->client,
+                    &(struct denial){.event = &submit->pending.event,
+                                     .outcome = outcome,
+                                     .why = submit->expects_denial ? submit->causes : NULL});
     if (submit->quiet && outcome->allowed && output->json) return TALLY_OK;
     if (output->json)
         err = print_json(submit, outcome);
@@ -423,11 +428,7 @@ static enum tally_err print_outcome(struct submit *submit, const struct tally_ou
         print_allowed(submit, outcome);
     else
         print_record(submit, outcome, decision);
-    if (err != TALLY_OK || outcome->allowed) return err;
-    err =
-        output_failf(output, TALLY_E_DENIED, "record %llu", (unsigned long long)outcome->index);
-    denial_tell(output, submit->client, submit->arena, &submit->pending.event, outcome);
-    return err;
+    return err != TALLY_OK || outcome->allowed ? err : TALLY_E_DENIED;
 }
 
 /* Writes OUT.files. A failure is only a warning, because the receipt is valid without it. */

@@ -568,7 +568,7 @@ static enum tally_err promote_unasked(struct workflow_run *run)
 {
     const struct tally_approval *row = without_request(run);
 
-    if (row->votes_needed > 0 && !workflow_has(run, "recipe"))
+    if (row->votes_needed > 0 && !workflow_has(run, "recipe") && !run->explains_denial)
         context_note(
             run->context,
             "no request is open for this version, but the policy requires %u approval%s%s",

@@ -6,6 +6,7 @@
 #include "command/options.h"
 #include "governance/policy/policy_text.h"
 #include "report/rows/event_details.h"
+#include "status/denial.h"
 #include "status/effects.h"
 #include "submit/confirm.h"
 #include "submit/pending.h"
@@ -36,8 +37,12 @@ static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally
 /* Prints the result, or with --json adds it to `object`. */
 static enum tally_err show(struct cli *cli, const struct preview *preview, json_t *object)
 {
+    const struct denial denial = {.event = preview->event,
+                                  .outcome = &preview->result->outcome,
+                                  .why = preview->result->why};
     enum tally_err err = TALLY_OK;
 
+    if (!denial.outcome->allowed) denial_tell(cli->output, preview->client, &denial);
     if (!cli->output->json)
         err = preview_print(cli->output, preview);
     else if (json_object_update_new(object, preview_json(preview)) != 0)

@@ -445,6 +445,24 @@ static bool retry_base(void *context)
     return true;
 }
 
+/* Names the environment of a proof that does not cover the one of --environment. */
+static void suggest_environment(struct cli *cli, struct bytes file)
+{
+    const char *typed = cli_text(cli, "environment");
+    struct tlogproof proof;
+    struct proof_extra extra;
+
+    if (typed == NULL || tlogproof_parse(file.data, file.size, &proof, NULL) != TALLY_OK ||
+        receipt_read_extra(&proof, cli->arena, &extra, NULL) != TALLY_OK)
+        return;
+    json_t *question = general_question(&extra);
+    const char *name = json_string_value(json_object_get(question, "environment"));
+
+    if (name != NULL && !text_same(name, text_last_segment(typed)))
+        cli_note(cli, "did you mean the environment '%s', for which the proof was made?", name);
+    json_decref(question);
+}
+
 /* Answers from a status proof whether the artifact may run in the environment, or at the
  * endpoint. */
 static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
@@ -473,6 +491,7 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
                      proven.diag.text);
         else if (err != TALLY_OK)
             (void)cli_fail(cli, err, &proven.diag);
+        if (err == TALLY_E_MISMATCH) suggest_environment(cli, proof);
     }
     const struct tally_gate_result *result = proven.result;
     const struct answer_extras extras = {.saved_proof = true,

@@ -1,4 +1,4 @@
-/* `tally key invite` and `tally key show`: the steps before a passkey is enrolled. */
+/* `tally key invite`: the first step before a passkey is enrolled. */
 #include <jansson.h>
 #include <string.h>
 
@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "client/workflow/workflow.h"
 #include "crypto/keys/keyfile.h"
-#include "crypto/keys/public_file.h"
+#include "crypto/webauthn.h"
 #include "wire/http/url.h"
 
 /* ---- key invite ---------------------------------------------------------------------- */
@@ -97,59 +97,4 @@ const struct cli_command command_key_invite = {
     .examples = "tally key invite --principal=p7f3 https://console.acme.example:7700/",
     CLI_EXITS(invite_exits),
     .run = run_invite,
-};
-
-/* ---- key show ------------------------------------------------------------------------ */
-
-static enum tally_err run_show(struct cli *cli)
-{
-    char code[PUBLIC_FILE_CODE_SIZE];
-    struct tally_diag diag = {""};
-    struct public_file file;
-    struct tally_hash id;
-
-    enum tally_err err = public_file_load(cli->arguments[0], &file, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    const struct bytes key = pubkey_bytes(&file.key), origin = pubkey_origin(key);
-    const bool is_passkey = file.credential_size > 0;
-
-    pubkey_id(key, &id);
-    if (cli_flag(cli, "json"))
-        return cli_json(
-            cli, "{s:s, s:s, s:o, s:s, s:o*, s:o*, s:o*}", "name", file.name, "type",
-            pubkey_type_name(pubkey_type(key)), "key_id", out_json_hash(id.bytes), "code",
-            public_file_code(&file, code), "origin",
-            origin.size > 0 ? json_stringn((const char *)origin.data, origin.size) : NULL,
-            "ledger_id", is_passkey ? out_json_hash(file.ledger_id.bytes) : NULL,
-            "backup_eligible", is_passkey ? json_boolean(file.synced) : NULL);
-    cli_line(cli, "name", "%s", file.name);
-    cli_line(cli, "type", "%s", pubkey_type_name(pubkey_type(key)));
-    cli_line(cli, "key id", "%s", OUT_HEX(id.bytes));
-    cli_line(cli, "code", "%s", public_file_code(&file, code));
-    if (origin.size > 0)
-        cli_line(cli, "origin", "%.*s", (int)origin.size, (const char *)origin.data);
-    if (!is_passkey) return TALLY_OK;
-    cli_line(cli, "ledger", "%s", OUT_HEX(file.ledger_id.bytes));
-    cli_line(cli, "trial", "valid; the device verified its user, and the passkey %s",
-             file.synced ? "may be synced to other devices" : "is bound to that device");
-    return TALLY_OK;
-}
-
-static const struct cli_option show_options[] = {CLI_JSON};
-static const struct cli_exit show_exits[] = {
-    {TALLY_E_MALFORMED, "the file is not a public key file, or is damaged"},
-    {TALLY_E_NOT_FOUND, "the file does not exist"},
-};
-const struct cli_command command_key_show = {
-    .name = "key show",
-    .arguments = "FILE",
-    CLI_OPTIONS(show_options),
-    .summary = "print the type and id of the key in a public key file",
-    .description =
-        "The code is the start of the key id, in groups that are easy to read aloud. Before "
-        "you enrol a key, ask its owner for the code by a channel other than the one that "
-        "brought the file. For a passkey, also check that the origin is your console's.",
-    .examples = "tally key show p7f3.pub",
-    CLI_EXITS(show_exits),
-    .run = run_show,
 };

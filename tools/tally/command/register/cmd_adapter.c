@@ -151,10 +151,10 @@ static const struct cli_exit exits[] = {
                       "directory, or two paths that are too similar; or, with --describe, the "
                       "model is incomplete or contradicts an option"},
     {TALLY_E_MALFORMED, "with --describe, a configuration or a weights file is damaged"},
-    {TALLY_E_TOO_LARGE, "with --describe, adapter_config.json is too large"},
     {TALLY_E_NOT_FOUND, "DIR does not exist or contains no files"},
     {TALLY_E_IO, "a file cannot be read"},
     {TALLY_E_MISMATCH, "a file changed while it was being read"},
+    {TALLY_E_TOO_LARGE, "with --describe, adapter_config.json is too large"},
 };
 const struct cli_command command_adapter_root = {
     .name = "adapter root",

@@ -12,11 +12,13 @@
 
 #include "base/assert.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "log/audit/audit.h"
 #include "log/mirror/mirror.h"
+#include "output/likeness.h"
 #include "report/moment.h"
 #include "report/monitoring.h"
 #include "report/report.h"
@@ -202,6 +204,16 @@ static enum tally_err read_mirror(struct cli *cli, struct report *report,
     return err == TALLY_OK ? report_pass_mirror(report) : err;
 }
 
+static void suggest_environment(const struct report *report)
+{
+    const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
+    struct likeness likeness = {.typed = text_last_segment(scope->subject)};
+
+    if (scope->subject[0] == '\0' || report->environments.map.count == 0) return;
+    MAP_EACH (&report->environments, each) likeness_offer(&likeness, map_key(each));
+    likeness_note_environment(report->output, &likeness);
+}
+
 static enum tally_err run_pass(struct cli *cli, struct report *report, struct source *source)
 {
     struct audit_result result = {.err = TALLY_OK};
@@ -270,6 +282,7 @@ static enum tally_err produce(struct cli *cli)
         err = open_witnessed(cli, &source, url);
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
     if (err == TALLY_OK) err = run_pass(cli, &report, &source);
+    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND) suggest_environment(&report);
     source_close(&source);
     report_close(&report);
     return err;
