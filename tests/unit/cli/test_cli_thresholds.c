@@ -208,7 +208,7 @@ START_TEST(a_later_miss_is_a_failure)
 
     publish(_i == 0 ? gate(AUC) : permit);
     evaluate("m/1", "passed", "auc=0.51");
-    must_be_denied("m/1", "gate: in suite holdout, auc is 0.51, but must be at least 0.8");
+    must_be_denied("m/1", "in suite holdout, auc is 0.51, but must be at least 0.8");
     evaluate("m/1", "measured", "auc=0.9");
     team_approve("m/1");
     publish("  - {id: 1100, permit: all}\n");

@@ -93,8 +93,7 @@ static const struct {
 } denials[] = {
     {"ann", "model create --model=m --owner=ann --risk-tier=low",
      "model/m is already registered"},
-    {"ann", "register --model=m --version=1 --base=b a",
-     "model/m/version/1 is already registered"},
+    {"ann", "register --model=m --version=1 --base=b a", "m/1 is already registered"},
     {"ann", "model update --model=m --owner=ghost",
      "principal/ghost is not a registered principal"},
     {"ann", "register --model=n --version=1 --base=b a", "model/n does not exist"},
