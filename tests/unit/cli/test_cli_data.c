@@ -304,13 +304,13 @@ START_TEST(the_policy_sees_the_corrected_kind)
 
     team_do("admin+everyone", "environment register --environment=lab --kind=production");
     team_register("m/1", "a", "");
-    team_denied("ops", "approval", promote);
+    team_denied("ops", "vote", promote);
     team_do("ria+rob", CORRECT "environment/lab --kind=staging");
     team_do("ann", "%s", promote);
     compromise_rob();
     team_adapter("b", 2, "");
     team_register("m/2", "b", "");
-    team_denied("ops", "approval", "promote --environment=lab --version=m/2");
+    team_denied("ops", "vote", "promote --environment=lab --version=m/2");
 }
 END_TEST
 
