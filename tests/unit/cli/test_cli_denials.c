@@ -125,6 +125,21 @@ START_TEST(one_reason_then_one_remedy_then_the_rules)
 }
 END_TEST
 
+START_TEST(a_denied_row_of_a_list_has_the_same_reason)
+{
+    govern();
+    cli_run_write_text("list.csv", "version,environment\nm/1,production\n");
+    cli_as("author", TALLY_E_DENIED, "promote --list=list.csv");
+    cli_must_print("\n  reason   the policy requires 1 vote by people with role approver");
+    cli_must_print("\n  next     ask the missing voters");
+    cli_as("author", TALLY_E_DENIED, "promote --list=list.csv --record-denial --ack=committed");
+    cli_must_print("\n  reason   the policy requires 1 vote by people with role approver");
+    cli_as("author", TALLY_E_DENIED, "promote --list=list.csv --json");
+    cli_must_print("\"why\": \"denied (gate)\"");
+    ck_assert_ptr_null(strstr(cli_run_out, "the policy requires"));
+}
+END_TEST
+
 START_TEST(a_missing_signer_is_named)
 {
     ck_assert_int_eq(
@@ -186,6 +201,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_loop_test(all, one_reason_then_one_remedy_then_the_rules, 0, COUNT(denials));
+    tcase_add_test(all, a_denied_row_of_a_list_has_the_same_reason);
     tcase_add_test(all, a_missing_signer_is_named);
     tcase_add_test(all, a_mistyped_environment);
     tcase_add_test(all, whoami_follows_keys_and_roles);

@@ -51,6 +51,8 @@ static const char *const state_words[STATES] = {"ready",    "recorded", "unchang
 struct row_facts {
     const char *why;            /* the reason for its state, or NULL */
     struct dossier_texts notes; /* from comparing its cells and from building its event */
+    const char *causes;         /* the text of a dry run that denied it, or NULL */
+    struct dossier_texts reasons, remedies; /* of its denial; only the table has them */
 
     bool has_needs;             /* the next two are known */
     struct dossier_texts needs; /* the unmet requirements that votes do not meet */
@@ -419,11 +421,24 @@ static void take_digest(struct row *row)
 
 static void deny(struct list *list, struct row *row, const struct tally_outcome *outcome)
 {
-    const char *overtaken =
-        denial_overtaken(list->submit.client, list->scratch, &row->event, outcome);
     char decision[OUTPUT_MESSAGE_SIZE];
 
-    if (overtaken != NULL) hear(row, TALLY_OK, overtaken);
+    if (list->cli->output->json) {
+        const char *overtaken =
+            denial_overtaken(list->submit.client, list->scratch, &row->event, outcome);
+
+        if (overtaken != NULL) hear(row, TALLY_OK, overtaken);
+    } else {
+        const struct denial denial = {
+            .event = &row->event, .outcome = outcome, .why = row->facts.causes};
+        const struct denial_words words =
+            denial_words(list->submit.client, &denial, row->region);
+
+        row->facts.reasons =
+            (struct dossier_texts){.items = words.reasons.items, .count = words.reasons.count};
+        row->facts.remedies = (struct dossier_texts){.items = words.remedies.items,
+                                                     .count = words.remedies.count};
+    }
     settle(row, DENIED,
            denial_decision(list->submit.client, list->scratch, &row->event, outcome, decision,
                            sizeof decision));
@@ -467,7 +482,11 @@ static enum tally_err try_event(struct list *list, struct row *row, struct workf
             concerns_now(list->submit.client, &row->event, list->submit.options.documents,
                          list->cli->context.documents, list->cli->region);
     }
-    if (text_or_null(result->why) != NULL) hear(row, TALLY_OK, result->why);
+    if (text_or_null(result->why) != NULL) {
+        hear(row, TALLY_OK, result->why);
+        if (!result->outcome.allowed)
+            row->facts.causes = region_strdup(row->region, result->why);
+    }
     for (size_t i = 0; i < result->remarks_count; i++) hear(row, TALLY_OK, result->remarks[i]);
     if (result->outcome.allowed && list->signs) err = workflow_store_staged(run, false);
     if (!result->outcome.allowed &&
@@ -601,6 +620,18 @@ static bool add_details(json_t *table, const char *label, const struct dossier_t
     return true;
 }
 
+/* Returns the notes that the reasons of a denial do not replace. */
+static struct dossier_texts notes_to_print(const struct row *row)
+{
+    const struct row_facts *facts = &row->facts;
+    struct dossier_texts notes = {.count = 0};
+
+    for (size_t i = 0; i < facts->notes.count; i++)
+        if (facts->reasons.count == 0 || !text_same(facts->causes, facts->notes.items[i]))
+            REGION_APPEND(row->region, notes.items, notes.count, facts->notes.items[i]);
+    return notes;
+}
+
 /* An approver must not get a table that lacks a line. */
 static enum tally_err print_table(const struct list *list)
 {
@@ -610,11 +641,15 @@ static enum tally_err print_table(const struct list *list)
     bool complete = true;
 
     MAP_EACH (&list->rows, row) {
+        const struct dossier_texts notes = notes_to_print(row);
+
         complete &= json_array_append_new(table, cells_of(row, votes)) == 0;
+        complete &= add_details(table, "reason", &row->facts.reasons);
+        complete &= add_details(table, "next", &row->facts.remedies);
         complete &= add_details(table, "warning", &row->facts.warnings);
         complete &= add_details(table, "needs", &row->facts.needs);
         complete &= add_details(table, "note", &row->facts.remarks);
-        complete &= add_details(table, "note", &row->facts.notes);
+        complete &= add_details(table, "note", &notes);
     }
     out_table(list->cli->output, NULL, table);
     return complete ? TALLY_OK : cli_fail(list->cli, TALLY_E_NO_MEMORY, NULL);

@@ -10,6 +10,7 @@
 #include "output/output.h"
 
 struct json_t;
+struct region;
 
 /* Format a decision as "allowed", or with the names of the rules that failed: "denied
  * (role_missing: ...; production_approved)". A rule about one subject names it. Returns
@@ -42,6 +43,16 @@ struct denial {
  * fetched from the node; if that fails, its rules are not described. */
 void denial_tell(struct output *output, struct tally_client *client,
                  const struct denial *denial);
+struct sentences {
+    const char **items;
+    size_t count;
+};
+struct denial_words {
+    struct sentences reasons, remedies;
+};
+/* Return the sentences of denial_tell() in the region, and print nothing. */
+struct denial_words denial_words(struct tally_client *client, const struct denial *denial,
+                                 struct region *region);
 /* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of
  * memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,

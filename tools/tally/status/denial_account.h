@@ -8,11 +8,7 @@
 #include "client/read/history.h"
 #include "governance/policy/policy_text.h"
 #include "program/region.h"
-
-struct sentences {
-    const char **items;
-    size_t count;
-};
+#include "status/denial.h"
 
 struct denial_account {
     struct cluster cluster;

@@ -225,6 +225,8 @@ static void explain_builtin(struct denial_account *account, uint16_t id, const c
         event_is_stop(account->event))
         remedy = "run 'tally status' to see whether the earlier finding stops everything that "
                  "you meant to stop";
+    /* A revocation also applies to a new version with the same artifact. */
+    if (id == RULE_VERSION_ENDED && denial_fails(account, RULE_BYTES_REVOKED)) remedy = NULL;
     denial_add(account, facts != NULL ? facts : fill(account, reason),
                with_suggestion(account, id, fill(account, remedy)));
     if (id != RULE_RESPONSIBILITY) return;
@@ -333,11 +335,10 @@ static void print_rules(struct output *output, const struct denial_account *acco
     output_note(output, "failed rules: %s", line);
 }
 
-void denial_tell(struct output *output, struct tally_client *client,
-                 const struct denial *denial)
+static struct denial_account account_of(struct tally_client *client,
+                                        const struct denial *denial, struct region *region)
 {
     const struct event *event = denial->event;
-    struct region *region = region_open();
     const char *overtaken =
         denial_overtaken(client, region_arena(region), event, denial->outcome);
     struct denial_account account = {
@@ -364,12 +365,38 @@ void denial_tell(struct output *output, struct tally_client *client,
         denial_add(&account, NULL,
                    fill(&account, "check your input against the history, which 'tally log "
                                   "--subject=SUBJECT' shows"));
+    if (account.approvals != NULL) account.cluster.calls->free_result(account.approvals);
+    account.approvals = NULL;
+    account.request = NULL;
+    return account;
+}
+
+struct denial_words denial_words(struct tally_client *client, const struct denial *denial,
+                                 struct region *region)
+{
+    struct region *scratch = region_open(); /* a caller can keep the words of many denials */
+    const struct denial_account account = account_of(client, denial, scratch);
+    struct denial_words words = {.reasons.count = 0};
+
+    for (size_t i = 0; i < account.reasons.count; i++)
+        add_sentence(region, &words.reasons, account.reasons.items[i]);
+    for (size_t i = 0; i < account.remedies.count; i++)
+        add_sentence(region, &words.remedies, account.remedies.items[i]);
+    region_close(scratch);
+    return words;
+}
+
+void denial_tell(struct output *output, struct tally_client *client,
+                 const struct denial *denial)
+{
+    struct region *region = region_open();
+    const struct denial_account account = account_of(client, denial, region);
+
     (void)fflush(output->out);
     for (size_t i = 0; i < account.reasons.count; i++)
         output_note(output, "%s: %s", i == 0 ? "denied" : "also", account.reasons.items[i]);
     for (size_t i = 0; i < account.remedies.count; i++)
         output_note(output, "next: %s", account.remedies.items[i]);
     print_rules(output, &account);
-    if (account.approvals != NULL) account.cluster.calls->free_result(account.approvals);
     region_close(region);
 }
