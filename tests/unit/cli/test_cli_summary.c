@@ -228,6 +228,47 @@ START_TEST(only_a_confirmed_record_is_announced)
 }
 END_TEST
 
+START_TEST(the_effects_of_an_unconfirmed_stop_are_only_expected)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    team_do("ops", "deploy start m/1 --endpoint=e");
+    team_do("ops", "deploy activate --endpoint=e --root=a");
+    cli_as("ria", TALLY_E_SIGNERS, REVOKE " --with=rob.pub");
+    cli_must_print("only if the event is recorded and allowed\nchanges ");
+    ledger_cluster.lose_answer = true;
+    cli_as("ria", TALLY_E_TIMEOUT, QUARANTINE);
+    cli_must_print("only if the event is recorded and allowed\nchanges ");
+    team_do("ria+rob", REVOKE);
+    cli_must_print("by principal/ria\nchanges ");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_second_vote_counts_once)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("ann", REQUEST);
+    team_do("val", "approve m/1");
+    ck_assert_ptr_null(strstr(cli_run_err, "already voted"));
+    team_do("val", "approve m/1");
+    cli_must_say("you have already voted for this request, and each person counts once");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_revoked_artifact_is_not_sent_to_a_new_registration)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    team_do("ria+rob", REVOKE);
+    cli_as("ops", TALLY_E_DENIED, "deploy start m/1 --endpoint=e");
+    cli_must_say("next: replace the weights");
+    ck_assert_ptr_null(strstr(cli_run_err, "register the artifact"));
+    team_close();
+}
+END_TEST
+
 START_TEST(a_list_counts_its_recorded_rows)
 {
     open_with_version(LEVEL_NEWEST);
@@ -253,6 +294,9 @@ int main(void)
     tcase_add_test(all, the_end_of_a_renewal_leaves_the_approval);
     tcase_add_test(all, a_stop_succeeds_although_its_state_is_unknown);
     tcase_add_test(all, only_a_confirmed_record_is_announced);
+    tcase_add_test(all, the_effects_of_an_unconfirmed_stop_are_only_expected);
+    tcase_add_test(all, a_second_vote_counts_once);
+    tcase_add_test(all, a_revoked_artifact_is_not_sent_to_a_new_registration);
     tcase_add_test(all, a_list_counts_its_recorded_rows);
     suite_add_tcase(suite, all);
     return check_main(suite);

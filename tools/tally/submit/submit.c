@@ -326,8 +326,12 @@ static void print_effects(struct submit *submit)
     if (submit->output->json || submit->effects_told || submit->unasked ||
         submit->expects_denial || submit->expects_repeat)
         return;
-    if (!effects_none(submit->effects)) effects_print(submit->output, submit->effects);
     submit->effects_told = true;
+    if (effects_none(submit->effects)) return;
+    if (submit->index == 0) /* they follow an error, and must not look like a result */
+        out_line(submit->output, "expected",
+                 "these effects occur only if the event is recorded and allowed");
+    effects_print(submit->output, submit->effects);
 }
 
 void submit_print_details(struct submit *submit)
@@ -849,7 +853,7 @@ enum tally_err submit_send(struct submit *submit)
 
     if (warns_last(submit)) print_warnings(submit->output, submit->warnings);
     /* An event may have been recorded, with its effects, although the command failed. */
-    if (!submit->passed_over) submit_print_details(submit);
+    if (!submit->passed_over && !submit->yielded) submit_print_details(submit);
     return err;
 }
 

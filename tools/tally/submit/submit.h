@@ -8,8 +8,8 @@
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
  * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other
  * denial is recorded. The effects that the dry run reports are printed after the summary
- * (summary.h). A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending
- * fail, and it uses OUT.pending only as leftover.h allows.
+ * (summary.h). A stop (event_is_stop()) is sent even if its dry run, its documents or
+ * OUT.pending fail, and it uses OUT.pending only as leftover.h allows.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H

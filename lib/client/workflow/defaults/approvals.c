@@ -453,8 +453,14 @@ enum tally_err find_approved(struct workflow_run *run)
     enum tally_err err = find_open(run, false, &row);
 
     if (err == TALLY_OK) err = copy_from_request(run, row);
-    if (err == TALLY_OK) suggest_next_step(run, row->environment, row->votes_missing_then);
-    return err;
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < row->votes_count; i++)
+        if (row->votes[i].lost[0] == '\0' && find_is_signer(run, row->votes[i].by))
+            context_note(
+                run->context,
+                "you have already voted for this request, and each person counts once");
+    suggest_next_step(run, row->environment, row->votes_missing_then);
+    return TALLY_OK;
 }
 
 enum tally_err find_rejected(struct workflow_run *run)
