@@ -101,6 +101,19 @@ enum tally_err output_failf(struct output *output, enum tally_err err, const cha
     return err;
 }
 
+/* One write holds the line, so that no other process's output can divide it. Since glibc 2.37,
+ * fprintf() writes to an unbuffered stream in pieces of 128 bytes. */
+static void write_line(const struct output *output, const char *text)
+{
+    enum { COMMAND_LENGTH_MAX = 64 };
+    const char *command = output->command == NULL ? "" : output->command;
+    char line[sizeof "tally : \n" + COMMAND_LENGTH_MAX + OUTPUT_MESSAGE_SIZE];
+
+    (void)snprintf(line, sizeof line, "tally%s%.*s: %s\n", output->command == NULL ? "" : " ",
+                   COMMAND_LENGTH_MAX, command, text);
+    (void)fputs(line, output->err);
+}
+
 void output_note(struct output *output, const char *format, ...)
 {
     char text[OUTPUT_MESSAGE_SIZE];
@@ -113,9 +126,7 @@ void output_note(struct output *output, const char *format, ...)
     if (output->shorten != NULL) output->shorten(output->shorten_context, text);
     /* Replace control characters: the text may come from an untrusted file. */
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
-    /* One call writes the line, so that no other thread's note can divide it. */
-    (void)fprintf(output->err, "tally%s%s: %s\n", output->command == NULL ? "" : " ",
-                  output->command == NULL ? "" : output->command, text);
+    write_line(output, text);
 }
 
 /* ---- callbacks for lib/client/workflow, which prints nothing itself ---- */
