@@ -312,8 +312,8 @@ def certificate(name, *options):
 
 
 def certificates_and_proxies():
-    certificate("issuer")
-    issued = ("-CA", "issuer.pem", "-CAkey", "issuer.pem.key")
+    certificate("issuer", "-addext", "keyUsage=critical,keyCertSign")
+    issued = ("-CA", "issuer.pem", "-CAkey", "issuer.pem.key", "-addext", "basicConstraints=CA:FALSE")
     for name in ("server", "reader", "serving", "read"):
         certificate(name, "-addext", f"subjectAltName=DNS:{name}", *issued)
     tls = "--certificate=server.pem --certificate-key=server.pem.key --client-ca=issuer.pem"
