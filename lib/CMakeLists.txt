@@ -87,7 +87,7 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/tally)
 configure_package_config_file(tally-config.cmake.in ${CMAKE_BINARY_DIR}/tally-config.cmake
   INSTALL_DESTINATION ${package_dir} PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR
   NO_CHECK_REQUIRED_COMPONENTS_MACRO)
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/tally-config-version.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/tally-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_BINARY_DIR}/tally-config.cmake ${CMAKE_BINARY_DIR}/tally-config-version.cmake DESTINATION ${package_dir})
 # Both package files find the rest from where they lie, so an installed tree may be moved.
 file(RELATIVE_PATH TALLY_PC_TO_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)

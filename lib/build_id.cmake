@@ -1,4 +1,4 @@
-# cmake -DVERSION=0.1.0 -DOUT=FILE -P lib/build_id.cmake
+# cmake -DVERSION=X.Y.Z -DOUT=FILE -P lib/build_id.cmake
 #
 # Writes FILE, the C source that defines build_id() (base/build_id.h) for this source tree. Every build runs the script. FILE is
 # left untouched while the identifier stays the same, so that nothing is compiled or linked again.

@@ -58,7 +58,7 @@ run "C, libtally.a" "$work/static"
 cat >"$work/CMakeLists.txt" <<'C'
 cmake_minimum_required(VERSION 3.25)
 project(user C)
-find_package(tally REQUIRED)
+find_package(tally 0.1 REQUIRED) # a project written for the first release
 foreach(kind tally static)
   add_executable(user_${kind} user.c)
   target_link_libraries(user_${kind} PRIVATE tally::${kind})

@@ -329,6 +329,8 @@ int main(int argc, char **argv)
 {
     const bool signing = argc == 4 && strcmp(argv[1], "sign") == 0;
 
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return puts("tally-signer-pkcs11 " TALLY_VERSION) == EOF ? EXIT_FAILURE : EXIT_SUCCESS;
     if (!signing && (argc != 3 || strcmp(argv[1], "public") != 0)) {
         (void)fail("usage: tally-signer-pkcs11 public URI | sign URI TYPE\n"
                    "tally runs this program; see 'tally help keygen'");

@@ -101,6 +101,6 @@ target_link_options(tally-verify.wasm PRIVATE -Wl,--strip-all,--stack-first,-z,s
 
 # ---- the page ----
 file(GLOB page CONFIGURE_DEPENDS page/*)
-add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm ${page} VERBATIM
+add_custom_command(OUTPUT tally-verify.html DEPENDS assemble.py tally-verify.wasm ${page} ${top}/CMakeLists.txt VERBATIM
   COMMAND python3 ${PROJECT_SOURCE_DIR}/assemble.py ${CMAKE_BINARY_DIR})
 add_custom_target(page ALL DEPENDS tally-verify.html)

@@ -46,6 +46,11 @@ def permission(text: str) -> str:
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
+def version() -> str:
+    project = (PAGE.parents[2] / "CMakeLists.txt").read_text(encoding="utf-8")
+    return project.partition("project(tally VERSION ")[2].split()[0]
+
+
 def main(build: Path) -> None:
     page, relay = script("page.js"), script("relay.js")
     licences = (build / "sources" / name for name in LIBRARIES)
@@ -55,6 +60,7 @@ def main(build: Path) -> None:
     text = Template((PAGE / "index.html").read_text(encoding="utf-8")).substitute(
         hashes=f"{permission(page)} {permission(relay)}",
         style=(PAGE / "style.css").read_text(encoding="utf-8"),
+        version=version(),
         licences=html.escape(all_notices),
         module=base64.b64encode((build / "tally-verify.wasm").read_bytes()).decode(),
         worker=script("worker.js"),

@@ -120,12 +120,27 @@ def programs():
         check(re.search(f"started .* version={re.escape(build)}\n", log), f"the log of n1:\n{log}")
 
 
+def one_version():
+    """Every program and chart shows the version that CMakeLists.txt defines."""
+    source = pathlib.Path(SOURCE)
+    version = re.search(r"project\(tally VERSION (\S+)", (source / "CMakeLists.txt").read_text())[1]
+    scripts = [*source.glob("tools/signers/tally-signer-*"), source / "cluster/bootstrap", source / "cluster/observer"]
+    for program in "tally", "tallyd", "tally-signer-pkcs11", *scripts:
+        line = good(program, "--version").out
+        check(line.split()[1].partition("+")[0] == version, f"{program} --version: {line}")
+    for chart in "tally", "tally-gate":
+        path = source / "cluster/charts" / chart / "Chart.yaml"
+        found = re.findall(r"^(?:version|appVersion): (.*)", path.read_text(), re.MULTILINE)
+        check(found == [version, version], f"set version and appVersion in {path} to {version}")
+
+
 def main():
     for name in [name for name in os.environ if name.startswith("GIT_")]:
         del os.environ[name]
     with tempfile.TemporaryDirectory(prefix="tally-build-id-") as folder:
         source_trees(pathlib.Path(folder))
     programs()
+    one_version()
 
 
 main()

@@ -111,7 +111,7 @@ COMMANDS = [
     Read("events", "", "version.revoked"),
     Read("events describe", "version.registered", "hosted files_root"),
     Read("schema", "deployment.observed", "replica"),
-    Read("version", "", "0.1.0"),
+    Read("version", "", "+"),
 ]
 CHAT_VERSION = subject("chat")
 ROUTES = [

@@ -24,6 +24,7 @@ from ._service import Event, Posted, Waiting
 from ._signers import EncryptedKey, Key, Signer
 from ._status import Member, Status
 from ._thresholds import Metric
+from ._version import __version__ as __version__
 from ._watch import Watch
 from .errors import DeniedError, RefusedError, TallyError
 

@@ -26,6 +26,7 @@ from ._import.record import Recorder
 from ._import.review import TIERS, Review
 from ._ledger import connect
 from ._notes import routine_log
+from ._version import __version__
 from .errors import InvalidError, NotFoundError, SystemRefusedError, TallyError
 
 if TYPE_CHECKING:
@@ -71,6 +72,7 @@ def _parser() -> argparse.ArgumentParser:
     for name in ("base", "key", *_ACCESS):
         add("--" + name.replace("_", "-"), type=os.path.expanduser)
     add("--json", action="store_true")
+    add("--version", action="version", version=f"tally-import {__version__}")
     return parser
 
 
