@@ -132,6 +132,19 @@ def check_second_run(network: Network, alice: Shell, bootstrap: str) -> None:
     check(authority.read_bytes() == before, "a node has another authority")
 
 
+def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
+    """The script names what keeps a node or the server from listening. The page's command then continues."""
+    (network.disk("n1") / "etc/hosts").write_text("127.0.1.1 n1\n")
+    check("n1 is 127.0.1.1" in alice.type(bootstrap.replace(NODES["n1"], "n1"), 1), "a node may listen on loopback")
+    check("cannot log in" in alice.type(bootstrap.replace(NODES["n1"], "n9"), 1), "no cause")
+    holder = Path("/mnt/hosts", SERVER).read_text()
+    listen = "import socket, sys; port = socket.create_server(('', 443)); print(flush=True); sys.stdin.read()"
+    words = ["nsenter", "--target", holder, "--net", sys.executable, "-c", listen]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
+        other.stdout.readline()
+        check("Address already in use" in alice.type(bootstrap, 1), "the server's error is not shown")
+
+
 def check_review(bob: Shell, review: str) -> None:
     check(CARD in review, "Bob does not see the model card")
     fetches = re.findall(r"tally documents get \w+", review)
@@ -168,6 +181,8 @@ def on_machines(network: Network, setup: list[Step], guides: list[Step]) -> None
     prepare(network)
     shells = {name: Shell("/mnt/bin/ssh", f"{name}.acme.example", "exec bash") for name in PEOPLE}
     for step in setup:
+        if step.program == "tally-bootstrap":
+            check_failed_runs(network, shells["alice"], step.command)
         shells[step.prompt].follow(step)
     check_installation(network, shells["alice"], shells["bob"])
     [bootstrap] = [step.command for step in setup if step.program == "tally-bootstrap"]

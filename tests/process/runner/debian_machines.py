@@ -1,8 +1,9 @@
 """Empty machines on one network, each in its own network and mount namespace.
 
 A machine has its own /etc, /var/lib, /home, /tmp and /usr/local/bin, and sees no other's. Short scripts stand in
-for ssh, scp, sudo, runuser, apt and systemctl. A package is a tar file with the programs of this build, and with the
-unit and the folders that cluster/debian gives it. The caller must be root in namespaces of its own: see ISOLATION.
+for ssh, scp, sudo, runuser, apt, systemctl and journalctl; tests/release/bootstrap uses the real programs. A package is
+a tar file with the programs of this build, and with the unit and the folders that cluster/debian gives it. The caller
+must be root in namespaces of its own: see ISOLATION.
 """
 
 import shutil
@@ -17,7 +18,8 @@ PRIVATE = ("etc", "var/lib", "home", "usr/local/bin", "tmp")
 PACKAGES = {"tally": ("tally", "tally-bootstrap"), "tallyd": ("tallyd",), "tally-server": ()}
 INSTALL = 'for word; do case $word in *.deb) tar -xf "$word" -C / --no-overwrite-dir || exit;; esac; done'
 STAND_INS = {
-    "ssh": """[ -e "/mnt/hosts/$1" ] || { echo "ssh: no route to $1" >&2; exit 255; }
+    "ssh": """while [ "${1#-o}" != "$1" ]; do shift; done
+        [ -e "/mnt/hosts/$1" ] || { echo "ssh: no route to $1" >&2; exit 255; }
         exec nsenter --target "$(cat "/mnt/hosts/$1")" --net --mount env -i HOME=/home \\
             PATH=/usr/local/bin:/mnt/bin:/usr/bin:/bin bash -c "cd; $2" """,
     "scp": """for target; do :; done
@@ -30,10 +32,14 @@ STAND_INS = {
     "apt": INSTALL,
     "apt-get": INSTALL,
     "systemctl": """for unit; do :; done
-        case $unit in *.timer | *.service | daemon-reload) : >>"/tmp/$unit.log" ;; esac
-        [ ! -e "/tmp/$unit.log" ] || exit 0
+        case $1 in reset-failed) exit ;; show) exec cat "/tmp/$unit.pid" ;; esac
+        case $unit in *.timer | *.service | daemon-reload) exec touch "/tmp/$unit.log" ;; esac
+        ! grep -qs tally "/proc/$(cat "/tmp/$unit.pid" 2>/dev/null || echo 0)/cmdline" || exit 0
         start=$(sed -n "s/%i/${unit#*@}/; s|^ExecStart=/usr/s*bin/||p" "/etc/$(echo "$unit" | sed 's/@.*/@/').service")
-        cd / && setsid --fork $start </dev/null >"/tmp/$unit.log" 2>&1""",
+        # The shell reports the service's process, and collects it when it exits.
+        cd / && setsid --fork sh -c '$0 >"$1" 2>&1 & echo $!; wait' "$start" "/tmp/$unit.log" </dev/null 2>&1 |
+            head -n 1 >"/tmp/$unit.pid" """,
+    "journalctl": 'case $1 in --unit=*) cat "/tmp/${1#*=}.log" ;; esac',
 }
 
 
