@@ -231,6 +231,8 @@ kind: Service
 metadata: {name: server, namespace: tally}
 spec:
   selector: {app: tally-server}
+  # There is no other replica, and a server that is not ready may still be able to record a revocation.
+  publishNotReadyAddresses: true
   ports:
     - {name: https, port: 443}
 ---
@@ -258,10 +260,11 @@ spec:
       containers:
         - name: server
           image: tally
-          command: [tally, serve, --config=/etc/tally-server/server.yaml]
+          command: [tally, serve, --config=/etc/tally-server/server.yaml, "--monitoring=0.0.0.0:7790"]
           ports:
             - {name: https, containerPort: 443}
-          readinessProbe: {httpGet: {path: /v1/health, port: https, scheme: HTTPS}, periodSeconds: 5, timeoutSeconds: 5}
+            - {name: monitoring, containerPort: 7790}
+          readinessProbe: {httpGet: {path: /readyz, port: monitoring}, periodSeconds: 5, timeoutSeconds: 5}
           resources:
             requests: {cpu: 250m, memory: 512Mi}
             limits: {memory: 1Gi}

@@ -237,6 +237,19 @@ def the_server_answers(token):
     eventually(lambda: b"scorer" in answer(), "the server lists the model")
 
 
+def the_server_is_unready_but_reachable_without_nodes():
+    here("scale", "statefulset/node", "--replicas=0")
+
+    def conditions():
+        slices = get(f"/apis/discovery.k8s.io/v1/namespaces/{NAMESPACE}/endpointslices")["items"]
+        ours = [item for item in slices if item["metadata"]["labels"]["kubernetes.io/service-name"] == "server"]
+        return [endpoint["conditions"] for item in ours for endpoint in item["endpoints"]]
+
+    # `serving` is the Pod's readiness, and `ready` decides whether the Service sends it requests.
+    expected = [{"serving": False, "ready": True, "terminating": False}]
+    eventually(lambda: conditions() == expected, "the server's Pod is not ready, and stays in its Service")
+
+
 def the_job_saves_a_snapshot():
     Path("minutes.txt").write_text("We keep the threshold.\n", encoding="utf-8")
     good("tally", "annotate", "--key=alice", "--subject=model/scorer", "--kind=minutes", "--file=minutes.txt")
@@ -326,6 +339,7 @@ def main():
     step(the_job_saves_a_snapshot)
     step(events_are_accepted_during_an_upgrade)
     step(a_further_pod_waits_until_it_is_added)
+    step(the_server_is_unready_but_reachable_without_nodes)
     step(the_volumes_outlast_the_release)
 
 

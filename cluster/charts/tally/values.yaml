@@ -43,8 +43,7 @@ backup:
     requests: {cpu: 100m, memory: 256Mi}
 
 monitoring:
-  # Whether to create the alert rules and scrape jobs for the Prometheus Operator. The file server.yaml then needs the line
-  # `monitoring: 0.0.0.0:7790`.
+  # Whether to create the alert rules and scrape jobs for the Prometheus Operator.
   enabled: false
   # The labels by which your Prometheus selects them.
   labels: {}

@@ -291,6 +291,16 @@ def readiness_follows_the_authority():
         wait_for_readiness(200, "ready")
 
 
+def an_option_sets_the_monitoring_address() -> None:
+    for line in ("", f"monitoring: {HOST}:7791\n"):
+        Path("server.yaml").write_text(f"{LEDGER}listen: {HOST}:7700\n{line}access: {{tokens: tokens}}\n")
+        with running("serve", "--config=server.yaml", f"--monitoring={HOST}:7790"):
+            wait_for_readiness(200, "ready")
+    for options, says in ((["--monitoring=nowhere"], "nowhere"), ([f"--monitoring={HOST}:7790", "--check"], "--check")):
+        result = run("tally", "serve", "--config=server.yaml", *options)
+        check(result.status == INVALID and says in result.err, result.text)
+
+
 def readiness_needs_a_node(node):
     with running("gateway", f"--listen={HOST}:7700", f"--monitoring={HOST}:7790", "--tokens=tokens"):
         wait_for_readiness(200, "ready")
@@ -311,6 +321,7 @@ def main():
         try:
             all_parts_share_one_port()
             each_part_can_be_switched_off()
+            an_option_sets_the_monitoring_address()
             os.environ.update(TALLY_CLUSTER=NODES, TALLY_TRUST="ledger.trust", TALLY_CERT="bob.pem")
             secrets_can_overlap()
             the_parts_share_one_copy()

@@ -14,6 +14,8 @@ metadata: {name: server}
 spec:
   type: {{ $server.serviceType }}
   selector: {app: tally-server}
+  # There is no other replica, and a server that is not ready may still be able to record a revocation.
+  publishNotReadyAddresses: true
   ports:
     - {name: https, port: {{ $server.port }}}
 ---
@@ -35,13 +37,11 @@ spec:
       containers:
         - name: server
           image: {{ include "tally.image" . }}
-          command: [tally, serve, --config=/etc/tally-server/server.yaml]
+          command: [tally, serve, --config=/etc/tally-server/server.yaml, "--monitoring=0.0.0.0:7790"]
           ports:
             - {name: https, containerPort: {{ $server.port }}}
-            {{- if .Values.monitoring.enabled }}
             - {name: monitoring, containerPort: 7790}
-            {{- end }}
-          readinessProbe: {httpGet: {path: /v1/health, port: https, scheme: HTTPS}, periodSeconds: 5, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /readyz, port: monitoring}, periodSeconds: 5, timeoutSeconds: 5}
           resources: {{ toJson $server.resources }}
           securityContext: {{ include "tally.rights" . }}
           volumeMounts:

@@ -35,13 +35,17 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
 static enum tally_err run(struct cli *cli)
 {
     const bool probes = cli_flag(cli, "probe");
+    const char *monitoring = cli_text(cli, "monitoring");
 
     if (probes && (!cli_flag(cli, "check") || cli_flag(cli, "test")))
         return cli_invalid(cli, "--probe needs --check, and cannot be used with --test");
+    if (monitoring != NULL && (cli_flag(cli, "check") || cli_flag(cli, "test")))
+        return cli_invalid(cli, "--monitoring cannot be used with --check or --test");
     struct server_config *config = NULL;
     enum tally_err err = server_config_load(cli->output, cli_text(cli, "config"), &config);
     struct server_settings *settings = server_config_settings(config);
 
+    if (err == TALLY_OK && monitoring != NULL) settings->runtime.monitoring = monitoring;
     if (cli_flag(cli, "test")) {
         if (err == TALLY_OK && settings->notifier == NULL)
             err = cli_failf(cli, TALLY_E_NOT_FOUND,
@@ -69,6 +73,9 @@ static const struct cli_option options[] = {
     OPTION_TEXT("config", "FILE",
                 "YAML file of the server, such as the one that 'tally setup --server' writes",
                 .required = true),
+    OPTION_TEXT("monitoring", "ADDRESS:PORT",
+                "serve /livez, /readyz and /metrics at this address, in place of the file's "
+                "'monitoring'"),
     OPTION_FLAG("check",
                 "validate the file and the files that it names, list the parts, and exit"),
     OPTION_FLAG("probe",
