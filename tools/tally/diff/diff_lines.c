@@ -5,6 +5,7 @@
 #include <git2/global.h>
 #include <git2/version.h>
 #include <pthread.h>
+#include <string.h>
 #include <sys/auxv.h>
 
 #include "diff/diff.h"
@@ -15,12 +16,14 @@ enum { LIBRARY_LINES_MAX = 32 * 1024 };
 
 static __typeof__(git_diff_buffers) *diff_buffers; /* written once, by load_library() */
 
-/* A static program has no dynamic linker. The structures are those of one soname. */
+/* A static program has no dynamic linker. The structures are those of one soname, except that
+ * Debian 13's libgit2 1.9 only adds an option in the padding of Debian 12's 1.5. */
 static void load_library(void)
 {
-    void *library = getauxval(AT_BASE) == 0
-                        ? NULL
-                        : dlopen("libgit2.so." LIBGIT2_SOVERSION, RTLD_NOW | RTLD_LOCAL);
+    if (getauxval(AT_BASE) == 0) return;
+    void *library = dlopen("libgit2.so." LIBGIT2_SOVERSION, RTLD_NOW | RTLD_LOCAL);
+    if (library == NULL && strcmp(LIBGIT2_SOVERSION, "1.5") == 0)
+        library = dlopen("libgit2.so.1.9", RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) return;
     __typeof__(git_libgit2_init) *init = (__typeof__(init))dlsym(library, "git_libgit2_init");
 
@@ -48,8 +51,10 @@ static bool ask_library(struct line_script *script)
     const struct line_edit all = script->whole;
     const struct bytes from = compare_span(&script->from, all.from, all.from_end);
     const struct bytes to = compare_span(&script->to, all.to, all.to_end);
-    const git_diff_options options = {.version = GIT_DIFF_OPTIONS_VERSION,
-                                      .flags = GIT_DIFF_FORCE_TEXT | GIT_DIFF_INDENT_HEURISTIC};
+    /* The options are static, so that their padding is zero. */
+    static const git_diff_options options = {.version = GIT_DIFF_OPTIONS_VERSION,
+                                             .flags = GIT_DIFF_FORCE_TEXT |
+                                                      GIT_DIFF_INDENT_HEURISTIC};
 
     if (all.from_end - all.from + all.to_end - all.to > LIBRARY_LINES_MAX) return false;
     return pthread_once(&once, load_library) == 0 && diff_buffers != NULL &&
