@@ -1,6 +1,6 @@
 # Bundles the modules of console/packaged with the JavaScript libraries of Debian's packages, which are not modules that a
 # browser could import. The results are in ${console_build}/packaged and replace their sources in the program.
-# ${console_build}/libraries.txt names a file of each package, for cluster/static and cluster/debian/rules.
+# ${console_build}/libraries.txt names a file of each package, for tools/dev/libraries.py.
 set(TALLY_SHARE /usr/share CACHE PATH "the folder in which packages install nodejs/ and javascript/")
 set(console_build ${CMAKE_BINARY_DIR}/console)
 file(MAKE_DIRECTORY ${console_build}/packaged)

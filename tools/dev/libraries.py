@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""libraries.py BUILD_DIR FILE: print the source packages of the libraries in FILE, for Debian's Static-Built-Using.
+
+This module finds the third-party code in a file that Ninja has linked, such as bin/tally. It repeats the link with the
+linker's trace, so it also sees the archives that the compiler adds. It changes nothing in BUILD_DIR. Code of unknown
+origin ends the program with an error, because the notices and the SBOM must be complete.
+"""
+
+import json
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from platform import freedesktop_os_release
+from urllib.parse import quote
+
+# The trace of GNU ld has (ARCHIVE)MEMBER, and that of lld has ARCHIVE(MEMBER).
+MEMBER = re.compile(r"^\((.+\.a)\).+$|^(.+\.a)\(.+\)$", re.MULTILINE)
+SHARE = Path("/usr/share")
+LLHTTP_FROM_PYPI = Path("/usr/local/share/llhttp")  # see tools/dev/install
+
+
+@dataclass(frozen=True, order=True)
+class Library:
+    name: str
+    version: str
+    purl: str
+    source: str = ""  # Debian's source package, as "NAME (= VERSION)"
+    notice: str = ""  # the path of the licence, unless another library's notice or the built file includes it
+
+
+def output(*command: str | Path, cwd: Path | None = None) -> str:
+    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        sys.exit(f"{sys.argv[0]}: {command[0]} failed: {done.stderr.strip()}")
+    return done.stdout
+
+
+def debian_purl(name: str, version: str, machine: str) -> str:
+    system = freedesktop_os_release()
+    distro = f"{system['ID']}-{system.get('VERSION_ID', 'sid')}"
+    return f"pkg:deb/{system['ID']}/{quote(name)}@{quote(version, safe=':')}?arch={machine}&distro={distro}"
+
+
+@cache
+def installed(package: str) -> Library:
+    fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}"
+    name, version, machine, source, source_version = output("dpkg-query", "-W", "-f", fields, package).split()
+    purl = f"{debian_purl(name, version, machine)}&upstream={quote(source)}"
+    return Library(name, version, purl, f"{source} (= {source_version})", f"{SHARE}/doc/{name}/copyright")
+
+
+def rebuilt(folder: Path) -> Library:
+    """A library that cluster/wheel has compiled from Debian's source package."""
+    name, version = (folder / "origin").read_text().split()
+    return Library(name, version, debian_purl(name, version, "source"), f"{name} (= {version})", f"{folder}/copyright")
+
+
+def owners(files: set[Path]) -> set[Library]:
+    """The installed packages that own the files. dpkg-query fails if a file has no owner."""
+    lines = output("dpkg-query", "--search", *files).splitlines() if files else []
+    return {installed(line.split(": ")[0]) for line in lines}
+
+
+def linked_archives(build: Path, file: str) -> set[Path]:
+    """The archives from which the linker takes at least one member."""
+    steps = output("ninja", "-t", "commands", "-s", file, cwd=build).split(" && ")
+    [link] = [words for words in map(shlex.split, steps) if "-o" in words]
+    with tempfile.TemporaryDirectory() as folder:
+        link[link.index("-o") + 1] = f"{folder}/linked"
+        link = [re.sub("(--dependency-file=).*", rf"\1{folder}/inputs", word) for word in link]
+        trace = output(*link, "-Wl,--strip-all,--trace,--trace", cwd=build)
+    return {(build / (gnu or lld)).resolve() for gnu, lld in set(MEMBER.findall(trace))}
+
+
+def compiled_libraries(build: Path, file: str) -> set[Library]:
+    """The libraries that the build compiles from source."""
+    commands = output("ninja", "-t", "commands", file, cwd=build)
+    sources = {Path(name).resolve() for name in re.findall(r' -c "?(.+\.c)"?$', commands, re.MULTILINE)}
+    found = owners({source for source in sources if source.is_relative_to(SHARE)})
+    if any(source.is_relative_to(LLHTTP_FROM_PYPI) for source in sources):
+        package, version = (LLHTTP_FROM_PYPI / "origin").read_text().split()[0].split("==")
+        purl = f"pkg:pypi/{package}@{version}#vendor/llhttp"
+        found.add(Library(f"{package}-llhttp", version, purl, notice=f"{LLHTTP_FROM_PYPI}/LICENSE"))
+
+    fetched = build / "sources"  # see tools/verifier/fetch
+    for name in {source.relative_to(fetched).parts[0] for source in sources if source.is_relative_to(fetched)}:
+        [(digest, version)] = re.findall(rf"(\w+)  {name}_(.+)\.orig\.", (fetched / "unpacked").read_text())
+        found.add(Library(name, version, f"pkg:generic/{name}@{version}?checksum=sha256:{digest}"))
+    return found
+
+
+def console_libraries(build: Path) -> set[Library]:
+    """The JavaScript libraries of tools/console.cmake. esbuild names each file of a bundle in a comment."""
+    bundles = "".join(path.read_text(encoding="utf-8") for path in build.glob("console/packaged/*.js"))
+    modules = {SHARE / name for name in re.findall(r"^// (nodejs/\S+)$", bundles, re.MULTILINE)}
+    declared = set(map(Path, (build / "console/libraries.txt").read_text().splitlines()))
+    found = owners({path.resolve() for path in modules | declared})
+
+    # One Debian package can contain several npm packages.
+    for manifest in {folder / "package.json" for module in modules for folder in module.parents}:
+        match json.loads(manifest.read_bytes()) if manifest.exists() else None:
+            case {"name": name, "version": version}:
+                found.add(Library(name, version, f"pkg:npm/{quote(name)}@{quote(version)}"))
+    return found
+
+
+@cache
+def embedded(build: Path, file: str) -> frozenset[Library]:
+    """The libraries that have code in `file`, which is relative to `build`, apart from the C start-up code."""
+    build = build.resolve()
+    archives = linked_archives(build, file)
+    foreign = {path for path in archives if not path.name.startswith(("libtally", "libc_nonshared"))}
+    local = {path for path in foreign if path.with_name("origin").exists()}
+    found = owners(foreign - local) | {rebuilt(path.parent) for path in local} | compiled_libraries(build, file)
+    if any(path.name == "libtally_cli.a" for path in archives):
+        found |= console_libraries(build)
+    return frozenset(found)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    print(", ".join(sorted({library.source for library in embedded(Path(sys.argv[1]), sys.argv[2])} - {""})))
