@@ -68,7 +68,7 @@ static void verify(int want, const char *options)
 START_TEST(a_yes_names_its_inputs)
 {
     cli_serving_ask(0, CHECK "adapter");
-    cli_must_print("base       base/b\n");
+    cli_must_print("base       base/b, as declared; only --base compares it\n");
     ck_assert_ptr_null(strstr(cli_run_out, "dataset/d"));
     cli_serving_ask(0, CHECK "--verbose adapter");
     cli_must_print("base       base/b  ");

@@ -185,6 +185,14 @@ static void print_artifact(struct output *output, const struct tally_gate_result
         out_line(output, "artifact", "%s", OUT_HEX(answer->check.manifest_root));
 }
 
+static void print_base(struct output *output, const struct tally_gate_result *found)
+{
+    const bool compared = found->question != NULL && found->question->base_root != NULL;
+
+    out_line(output, "base", "%s%s", found->answer->base.subject,
+             compared ? "" : ", as declared; only --base compares it");
+}
+
 static void print_inputs(struct output *output, const struct tally_answer *answer)
 {
     const char *label = "inputs";
@@ -247,7 +255,7 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
     if (extras->verbose)
         print_inputs(output, answer);
     else if (yes && answer->base.subject[0] != '\0')
-        out_line(output, "base", "%s", answer->base.subject);
+        print_base(output, found);
     if (yes && answer->valid_until_ms != 0)
         out_line(output, "until", "%s", OUT_TIME_MS(answer->valid_until_ms));
     if (result->index == 0) return;
