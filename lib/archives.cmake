@@ -11,3 +11,13 @@ list(APPEND TALLY_ARCHIVES ${CRYPTO_STATIC_LIBRARIES} z zstd)
 list(REMOVE_ITEM TALLY_ARCHIVES dl pthread m rt) # parts of libc, which stays shared
 list(TRANSFORM TALLY_ARCHIVES REPLACE "^:lib(.*)\\.a$" "\\1") # from -l:libNAME.a
 list(REMOVE_DUPLICATES TALLY_ARCHIVES)
+
+# tally_link_for_wheel(target folder library...) links the libraries, but takes those that need a glibc after 2.34 from
+# the folder that tools/dev/wheel-libraries writes. GNU ld drops the imports of unused sections, which lld 14 keeps.
+function(tally_link_for_wheel target folder)
+  list(TRANSFORM ARGN REPLACE "^.*/(libevent_[a-z]+\\.a)$" "${folder}/libevent/\\1")
+  list(TRANSFORM ARGN REPLACE "^.*/(libexpat\\.a)$" "${folder}/expat/\\1")
+  list(TRANSFORM ARGN REPLACE "^.*/(libstdc\\+\\+\\.a|libgcc_eh\\.a)$" "${folder}/gcc/\\1")
+  target_link_libraries(${target} PRIVATE ${ARGN})
+  target_link_options(${target} PRIVATE -fuse-ld=bfd LINKER:--gc-sections)
+endfunction()

@@ -104,6 +104,13 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/build/verifier/tally-verify.html ${CMAKE_BINARY_DIR}/share/tally/tally-verify.html
     SYMBOLIC RESULT ignored)
 
+  # tally-wheel is the program in the wheel; see cluster/wheel. The target tally_cli would pull in the system's expat.
+  add_executable(tally-wheel EXCLUDE_FROM_ALL tally/main.c)
+  add_dependencies(tally-wheel tally_cli tally_ledger tally_http_server)
+  target_include_directories(tally-wheel PRIVATE $<TARGET_PROPERTY:tally_cli,INTERFACE_INCLUDE_DIRECTORIES>)
+  tally_link_for_wheel(tally-wheel ${CMAKE_BINARY_DIR}/wheel-libraries tally_flags tally_build_id $<TARGET_FILE:tally_cli>
+    ${archives} tally_static_lib ${STATIC_expat} ${static} Threads::Threads m)
+
   # tally-static contains glibc too; see cluster/static. The linker warns about glibc's loadable modules, which static.c
   # switches off. tally-relinkable is an object file with everything but glibc, whose licence requires one.
   if(NOT TALLY_SANITIZE AND NOT TALLY_FUZZ)

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Goal: the wheel of cluster/wheel installs without a compiler, and gives `tally` and the package with their licences.
+"""Goal: the wheel of cluster/wheel installs without a compiler, and gives the programs, the package and their licences.
 
 Method: the script packages the finished build. The wheel is installed in a new virtual environment, whose folder is
-then the whole PATH, and both parts ask a real node. readelf checks the tag, independently of auditwheel.
+then the whole PATH, and a sandbox runs from it. readelf checks the tag, independently of auditwheel.
 """
 
 import os
+import platform
 import re
 import sys
 import tempfile
@@ -19,6 +20,7 @@ from support import BIN, SOURCE, check, good, run
 SKIPPED = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
 LIBRARIES = "event expat jansson llhttp markdown-it mbedtls nng popt protobuf-c sodium sqlite3 ssl yaml zlib zstd"
+NODE_LIBRARIES = "bz2 lz4 rocksdb snappy stdc++"
 ASK = "import tally_ledger; print(tally_ledger.connect().check('kept', environment='live').approved)"
 
 
@@ -29,12 +31,14 @@ def check_tag(wheel: Path, files: list[Path]) -> None:
     check(needed <= GLIBC, f"the wheel needs {needed - GLIBC}")
     newest = max(map(int, re.findall(r"GLIBC_2\.(\d+)", text)))
     check(f"-cp310-abi3-manylinux_2_{newest}_" in wheel.name, f"{wheel.name} needs glibc 2.{newest}")
+    if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm":
+        check(newest <= 34, f"the wheel needs glibc 2.{newest}, which RHEL 9 lacks")
 
 
 def check_licences(folder: Path) -> None:
     """Each library has a notice, and the texts to which the notices refer are there."""
     names = [path.name for path in folder.glob("*.copyright")]
-    for library in LIBRARIES.split():
+    for library in LIBRARIES.split() + NODE_LIBRARIES.split():
         check(any(library in name for name in names), f"{library} has no notice among {names}")
     check((folder / "common-licenses/Apache-2.0").is_file(), "OpenSSL's licence is missing")
 
@@ -53,6 +57,15 @@ def check_use(programs: Path) -> None:
         check("scorer/1" in Path("plan.csv").read_text(), "the plan lacks the version")
 
 
+def check_sandbox(programs: Path, folder: str) -> None:
+    """`tally` finds the wheel's node without PATH, and that node records a version."""
+    script = """set -e
+        eval "$("$0" sandbox start)"
+        trap '"$0" sandbox stop' EXIT
+        "$0" register scorer/1 --base=tiny-llama adapter"""
+    good("env", "-i", "PATH=/absent", f"TMPDIR={folder}", "/bin/sh", "-c", script, programs / "tally")
+
+
 def main() -> None:
     """Skip the test where pip reaches no package registry."""
     with tempfile.TemporaryDirectory() as folder:
@@ -63,13 +76,15 @@ def main() -> None:
         if run(*install, "cffi").status != 0:
             print("skipped: pip cannot install cffi; it may reach no package registry")
             sys.exit(SKIPPED)
+        os.environ["TALLY_KEEP_BUILD_ID"] = "1"  # other tests are running the programs of this build
         built = good(f"{SOURCE}/cluster/wheel", Path(folder, "the wheel"), os.path.dirname(BIN), timeout=900)
         wheel = Path(built.out.removesuffix("\n"))
         good(*install, "--no-index", wheel)
         [packages] = environment.glob("lib/*/site-packages")
-        check_tag(wheel, [programs / "tally", packages / "tally_ledger/_tally.abi3.so"])
+        check_tag(wheel, [programs / "tally", programs / "tallyd", packages / "tally_ledger/_tally.abi3.so"])
         [licences] = packages.glob("tally_ledger-*.dist-info/licenses")
         check_licences(licences)
+        check_sandbox(programs, folder)
         check_use(programs)
 
 
