@@ -7,8 +7,8 @@
  * and `*.tlog-proof` are always ignored.
  *
  * When `tally` registers a model, it also ignores files that other programs leave behind, such
- * as `.DS_Store` and `.cache/huggingface` (docs/reference/model-folders.md). Roots that the
- * first release recorded include these files. To check a directory against a recorded root, try
+ * as `.DS_Store` and `.cache/huggingface` (docs/reference/model-folders.md). Roots that
+ * release 0.1.0 recorded include these files. To check a directory against a recorded root, try
  * tally_manifest_read_model() first and then tally_manifest_read().
  *
  * Wherever a function takes the directory of a model, it also takes the path of one `.gguf`

@@ -272,7 +272,7 @@ START_TEST(an_upgrade_lists_approvals_that_do_not_serve)
     cli_must_print(line);
     ck_assert(_i == 0 ||
               strstr(cli_run_out, "m/version/1  environment/production  approved") == NULL);
-    cli_must_print("release 03c9530 and older");
+    cli_must_print("release 0.2.0 (03c9530) and older");
 }
 END_TEST
 
@@ -285,7 +285,7 @@ START_TEST(the_upgrade_to_level_6_names_what_needs_a_new_registration)
     cli_as("author", 0,
            "register --model=m --version=3 --base=p --hosted=openai/ft:gpt-4o:acme::1");
     cli_serving_ask(0, "cluster upgrade --dry-run");
-    cli_must_print("release d97317c and older");
+    cli_must_print("release 0.4.0 (d97317c) and older");
     cli_must_print("they reject every status proof of that level");
     cli_must_print("versions   1 registered so far");
     cli_serving_ask(0, "cluster upgrade --dry-run --json");

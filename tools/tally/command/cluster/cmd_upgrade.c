@@ -68,14 +68,19 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
 
 /* ---- answers that the upgrade changes ---- */
 
+struct release {
+    const char *number;
+    const char *commit; /* the name in the JSON output */
+};
+
 struct changes {
     json_t *items;
-    json_t *listed;               /* the set of "VERSION ENVIRONMENT" of `items` */
-    json_t *applications;         /* versions that need a new registration; NULL: not known */
-    json_t *rules;                /* policy rules that begin to apply; NULL: not known */
-    const char *outdated_release; /* the newest one without the next level, or NULL */
-    bool unknown;                 /* the node cannot answer by the rules of a later level */
-    bool only_serving;            /* the node cannot list approvals */
+    json_t *listed;          /* the set of "VERSION ENVIRONMENT" of `items` */
+    json_t *applications;    /* versions that need a new registration; NULL: not known */
+    json_t *rules;           /* policy rules that begin to apply; NULL: not known */
+    struct release outdated; /* the newest one without the next level, or zero */
+    bool unknown;            /* the node cannot answer by the rules of a later level */
+    bool only_serving;       /* the node cannot list approvals */
 };
 
 /* An approval is left out if its version is listed as serving in that environment. */
@@ -200,12 +205,12 @@ static void print_rules(struct output *output, const json_t *rules)
 static void print_consequences(struct output *output, uint32_t level,
                                const struct changes *changes)
 {
-    if (changes->outdated_release != NULL)
+    if (changes->outdated.number != NULL)
         out_line(output, "clients",
-                 "release %s and older ones do not support level %u: their nodes, audits and "
-                 "reports stop, and they reject every status proof of that level, so a gate "
-                 "that verifies answers refuses every model; upgrade each gate first",
-                 changes->outdated_release, (unsigned)level + 1);
+                 "release %s (%s) and older ones do not support level %u: their nodes, audits "
+                 "and reports stop, and they reject every status proof of that level, so a "
+                 "gate that verifies answers refuses every model; upgrade each gate first",
+                 changes->outdated.number, changes->outdated.commit, (unsigned)level + 1);
     if (level + 1 != LEVEL_APPLICATIONS) return;
     if (changes->applications == NULL)
         out_line(output, "versions", "unknown, because the log could not be read");
@@ -249,13 +254,15 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
                                    struct changes *changes)
 {
     /* The releases by the highest level that each supports. */
-    static const char *const releases[LEVEL_NEWEST] = {
-        [2] = "c1f8f20", [3] = "03c9530", [4] = "8c4dfcb", [5] = "d97317c", [6] = "fb83f7a"};
+    static const struct release releases[LEVEL_NEWEST] = {
+        [2] = {"0.1.0", "c1f8f20"}, [3] = {"0.2.0", "03c9530"}, [4] = {"0.3.0", "8c4dfcb"},
+        [5] = {"0.4.0", "d97317c"}, [6] = {"0.5.0", "fb83f7a"},
+    };
     struct tally_serving_query query = {.next_level = true};
     enum tally_err err = TALLY_OK;
 
     if (status->feature_level >= LEVEL_NEWEST) return TALLY_OK;
-    changes->outdated_release = releases[status->feature_level];
+    changes->outdated = releases[status->feature_level];
     /* A node that supports no later level would answer by the current rules again. */
     changes->unknown = status->level_support.size == 0 || refuses(client, NULL, TALLY_E_LEVEL);
     changes->only_serving =
@@ -282,7 +289,7 @@ static json_t *level_json(struct cli *cli, uint32_t level, bool already,
     return json_pack("{s:i, s:b, s:b, s:O?, s:b, s:s?, s:O?, s:O?, s:O*}", "feature_level",
                      (int)level, "already", already, "dry_run", cli_flag(cli, "dry-run"),
                      "changes", changes->unknown ? NULL : changes->items, "only_serving",
-                     changes->only_serving, "outdated_release", changes->outdated_release,
+                     changes->only_serving, "outdated_release", changes->outdated.commit,
                      "to_register_again", changes->applications, "rules_to_apply",
                      changes->rules, "effects", effects);
 }

@@ -133,7 +133,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG(
         "with-leftovers",
         "include the files that are normally ignored; this gives the manifest root that "
-        "Tally's first release recorded"),
+        "release 0.1.0 recorded"),
     OPTION_TEXT("describe", "version|base|prompts",
                 "print, as JSON, all that such a registration records about DIR"),
     OPTION_TEXT("kind", "KIND", "adapter, full, merge, quantised or distilled"),

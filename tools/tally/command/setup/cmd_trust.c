@@ -466,7 +466,7 @@ const struct cli_command command_trust_require = {
         "trust files already have the line. Only editing the file by hand removes it.\n\n"
         "The command contacts no node. The ledger must be at feature level 3, at level 4 for "
         "checks with --base or --strict, and at level 5 for checks with --endpoint. Programs "
-        "of release 8c4dfcb and earlier ignore the line.",
+        "of release 0.3.0 and earlier ignore the line.",
     .examples = "tally trust require --trust=acme.trust",
     CLI_EXITS(require_exits),
     .run = run_require,
@@ -524,7 +524,7 @@ const struct cli_command command_trust_documents = {
     .description =
         "Commands that use the file then store and read documents on the server at URL, unless "
         "--documents or $TALLY_DOCUMENTS names another store. They authenticate with the "
-        "user's enrolled key.\n\nThe command contacts no server. Programs of release 8c4dfcb "
+        "user's enrolled key.\n\nThe command contacts no server. Programs of release 0.3.0 "
         "and earlier ignore the line that it adds.",
     .examples = "tally trust documents --trust=acme.trust https://tally.example/",
     CLI_EXITS(documents_exits),
