@@ -401,7 +401,7 @@ def py_exported() -> list[Entry]:
     names = list(SIGNATURE_ALIASES)
     for node in ast.parse((PACKAGE / "__init__.py").read_text(encoding="utf-8")).body:
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("_"):
-            names += [alias.name for alias in node.names]
+            names += [alias.name for alias in node.names if alias.name != "__version__"]
     if missing := [name for name in names if name not in private]:
         raise SourceError(f"these public names have no docstring: {', '.join(missing)}")
 

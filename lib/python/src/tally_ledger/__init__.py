@@ -1,7 +1,7 @@
 """Record changes to AI models in a Tally ledger, and load only approved artifacts.
 
 Start with `connect()`, which returns a `Ledger`. `verify()`, `check_proof()` and `manifest_root()`
-work offline.
+work offline. `__version__` is the number of the release.
 
 Example:
     ledger = tally_ledger.connect(key="author")

@@ -55,7 +55,7 @@ def _pairs(text: str) -> dict[str, str]:
 
 
 def _parser() -> argparse.ArgumentParser:
-    """`tally import` passes on its options, so cmd_import.c must list the same ones."""
+    """`tally import` passes on its options, so cmd_import.c must list all but --version."""
     parser = _Parser(
         prog="tally import",
         description="Import existing models. `tally help import` describes the options.",
