@@ -97,8 +97,8 @@ class Watch:
         """Wait until the artifact must stop, and raise the reason. Ctrl-C interrupts the wait.
 
         If the artifact may still run after `timeout` seconds, the method returns the current yes.
-        `wait(0)` does not block, so a model server can call it for each request. **Stop the artifact
-        after any `TallyError`.** Every later call raises the same error.
+        `wait(0)` does not block, so a model server can call it for each request. **Stop the
+        artifact after any `TallyError`.** Every later call raises the same error.
 
         Raises:
             RefusedError: The answer has turned to no.
