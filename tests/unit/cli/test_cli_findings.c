@@ -418,6 +418,7 @@ START_TEST(a_long_lineage_is_followed)
         (void)snprintf(folder, sizeof folder, "q%d", inputs);
         team_whole(folder, 1000 + (unsigned)inputs);
         team_register(version, folder, options);
+        ledger_cluster_free_results();
     }
     team_approve(version);
     ck_assert_int_eq(cli_run("check --cluster=u --environment=production %s", folder), 0);
