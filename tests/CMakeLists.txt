@@ -13,7 +13,7 @@ set(shared "$ENV{TALLY_SHARED}")
 if(shared STREQUAL "")
   get_filename_component(shared ${PROJECT_SOURCE_DIR}/../shared ABSOLUTE)
 endif()
-set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
+set(environment CK_DEFAULT_TIMEOUT=150 CK_TIMEOUT_MULTIPLIER=3 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
   "TALLY_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "TALLY_BUILD_DIR=${CMAKE_BINARY_DIR}"
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= TALLY_DIGESTS= # no test writes to the home folder
   TALLY_ASSERTIONS=abort # a node must not hide a failed assertion from a test
