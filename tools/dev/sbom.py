@@ -22,6 +22,7 @@ from libraries import Library, embedded, output
 
 Component = dict[str, Any]
 ELF, WASM = b"\x7fELF", b"\0asm"
+WASM_IN_BASE64 = b"AGFzbQEA"
 VERIFIER = "tally-verify.html"
 SITE_LIBRARIES = "libraries.json"  # see cluster/site
 
@@ -110,7 +111,7 @@ class Inventory:
         if magic(path) == ELF and path.suffix != ".debug":
             if link := self.links.get(build_id(path)):
                 return [*map(embedded_component, embedded(*link)), *system_libraries(path)]
-        elif path.name == VERIFIER:
+        elif path.suffix == ".html" and WASM_IN_BASE64 in path.read_bytes():
             for build in self.builds:
                 if (build / VERIFIER).exists() and (build / VERIFIER).read_bytes() == path.read_bytes():
                     return [*map(embedded_component, embedded(build, "tally-verify.wasm"))]

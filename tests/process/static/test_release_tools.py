@@ -23,6 +23,7 @@ def check_libraries() -> None:
     Path("release").mkdir()
     good("strip", "-o", "release/client", f"{BIN}/tally")
     good("strip", "-o", "node", f"{BIN}/tallyd")
+    Path("release/tally-verify.html").write_text("A page of the manual has the name of the verifier.")
     good("tar", "-czf", "release/node.tgz", "node")
     sbom = json.loads(good(*SBOM, "release", timeout=600).out)
     libraries = [item for item in sbom["components"] if item["type"] == "library"]
@@ -37,7 +38,8 @@ def check_libraries() -> None:
 
 
 def check_unknown_code() -> None:
-    for name, code in {"program": Path("/bin/true").read_bytes(), "module": b"\0asm", "script.js": b"f()"}.items():
+    files = {"program": Path("/bin/true").read_bytes(), "module": b"\0asm", "a.js": b"f()", "a.html": b"AGFzbQEA"}
+    for name, code in files.items():
         Path(name).mkdir()
         Path(name, name).write_bytes(code)
         result = run(*SBOM, name, timeout=600)
