@@ -20,8 +20,10 @@ static __typeof__(git_diff_buffers) *diff_buffers; /* written once, by load_libr
  * Debian 13's libgit2 1.9 only adds an option in the padding of Debian 12's 1.5. */
 static void load_library(void)
 {
+    static void *library; /* it stays loaded */
+
     if (getauxval(AT_BASE) == 0) return;
-    void *library = dlopen("libgit2.so." LIBGIT2_SOVERSION, RTLD_NOW | RTLD_LOCAL);
+    library = dlopen("libgit2.so." LIBGIT2_SOVERSION, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL && strcmp(LIBGIT2_SOVERSION, "1.5") == 0)
         library = dlopen("libgit2.so.1.9", RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) return;

@@ -21,7 +21,7 @@
 
 static void add_sentence(struct region *region, struct sentences *list, const char *text)
 {
-    if (text_or_null(text) == NULL) return;
+    if (text == NULL || text[0] == '\0') return;
     for (size_t i = 0; i < list->count; i++)
         if (strstr(list->items[i], text) != NULL) return;
     REGION_APPEND(region, list->items, list->count, region_strdup(region, text));
@@ -65,7 +65,7 @@ static struct sentences split_why(const struct denial_account *account)
     struct sentences parts = {.count = 0};
 
     REGION_APPEND(account->region, parts.items, parts.count, text);
-    for (char *at = text; at != NULL; at = strstr(at + 2, "; ")) {
+    for (char *at = strstr(text, "; "); at != NULL; at = strstr(at + 2, "; ")) {
         if (rule_at(&account->policy, at + 2) == 0 && !text_begins(at + 2, "if it is allowed"))
             continue;
         *at = '\0';
