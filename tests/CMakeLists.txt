@@ -148,13 +148,13 @@ tally_test(conformance/verifiers_wording 60 ONCE COMMAND node ${here}/unit/verif
 
 # Every failure names the seed that repeats it. 500 seeds are twice as many as the hardest mutant needs.
 tally_test(sim/sample 300 COMMAND sim --first-seed=100001 --seeds=30 --seconds=60)
-tally_test(eligibility/sample 300 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
+tally_test(eligibility/sample 1800 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
 tally_test(eligibility/many_versions 300 ONCE COMMAND ${here}/eligibility/many_versions)
 tally_test(eligibility/histories 3600 THOROUGH FIRST COMMAND ${here}/eligibility/run)
 tally_test(explorer/sample 600 COMMAND explorer --depth=$<IF:$<BOOL:${TALLY_SANITIZE}>,1,2> --jobs=2)
 tally_test(explorer/itself 600 ONCE COMMAND ${here}/explorer/test_explorer.py)
 tally_test(ageing/ten_years 1800 ONCE FIRST COMMAND ageing --train-every=30 --test-every=13)
-tally_test(ageing/upgrade 900 ONCE FIRST COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
+tally_test(ageing/upgrade 1800 ONCE FIRST COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
 foreach(mode costs planted random)
   tally_test(limits/${mode} 600 COMMAND limits ${mode})
 endforeach()
