@@ -23,7 +23,7 @@ def build_sdist(sdist_directory, config_settings=None):
         shutil.unpack_archive(Path(folder, name), folder)
         top = name.removesuffix(".tar.gz")
         tree = Path(folder, "tree", top)
-        shutil.copytree(ROOT / "lib", tree / "lib", ignore=shutil.ignore_patterns("python"))
+        shutil.copytree(ROOT / "lib", tree / "lib", ignore=shutil.ignore_patterns("python", "go"))
         shutil.copytree(ROOT / "proto", tree / "proto")
         shutil.copy2(ROOT / "CMakeLists.txt", tree)
         shutil.move(Path(folder, top), tree / "lib/python")
