@@ -132,7 +132,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG("files", "list each file with its size and SHA-256"),
     OPTION_FLAG(
         "with-leftovers",
-        "include the files that are normally ignored; this gives the manifest root that "
+        "include the files that are otherwise ignored; this gives the manifest root that "
         "release 0.1.0 recorded"),
     OPTION_TEXT("describe", "version|base|prompts",
                 "print, as JSON, all that such a registration records about DIR"),
