@@ -138,6 +138,15 @@ def differences_are_conflicts(sidecar: Sidecar) -> None:
     check(events() == before, "a conflict was recorded")
 
 
+def another_file_is_kept() -> None:
+    line = "register m/1 --base=b --once adapter --out="
+    Path("notes").write_text("my notes")
+    refused = run("tally", *(line + "notes").split(), "--key=keys/author")
+    check(refused.status == 1 and Path("notes").read_text() == "my notes", "--once replaced another file")
+    for _ in range(2):
+        tally(line + "receipt")
+
+
 def a_draft_names_the_record(sidecar: Sidecar) -> None:
     key = base64.b64decode(Path("keys/author.pub").read_text().strip().split("+", 2)[2])[1:].hex()
     signer = {"actor": "author", "signers": [{"public_key": key}]}
@@ -193,6 +202,7 @@ def main(cluster: Cluster) -> None:
     sidecar = Sidecar(cluster)
     try:
         replicas_share_one_record(sidecar)
+        another_file_is_kept()
         differences_are_conflicts(sidecar)
         a_draft_names_the_record(sidecar)
         an_undone_stop_is_a_conflict(sidecar)

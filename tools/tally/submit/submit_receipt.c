@@ -633,6 +633,12 @@ enum tally_err submit_receipt_found(struct submit *submit, const struct history_
     if (submit->has_pending && strcmp(pending->actor, found->event.actor) == 0 &&
         memcmp(pending->id, found->event.id, sizeof pending->id) == 0)
         (void)!disk_remove(submit->pending_path, NULL); /* it has lost the race for its id */
+    if (submit->options.names_out && disk_exists(submit->out) &&
+        !receipt_file_holds(submit->out, proof))
+        return output_failf(submit->output, TALLY_E_INVALID,
+                            "'%s' already exists and is not the receipt of record %llu, which "
+                            "has this event; choose another --out",
+                            submit->out, (unsigned long long)found->index);
     err = submit->options.names_out ? receipt_file_create(submit->out, proof, &diag)
                                     : save_under_default_name(submit, proof, &diag);
     if (err != TALLY_OK && submit->options.names_out)
