@@ -130,10 +130,10 @@ def faults(released, today):
 
 
 def main():
-    today = {make.__name__ + ".txt": sorted(set(make())) for make in LISTS}
+    today = {make.__name__ + ".txt": set(make()) for make in LISTS}
     for folder in sys.argv[1:]:
         for name, lines in today.items():
-            pathlib.Path(folder, name).write_text("\n".join(lines) + "\n")
+            pathlib.Path(folder, name).write_text("\n".join(sorted(lines)) + "\n")
         return 0
     gone = lines = 0
     for path in sorted(path for name in today for path in HERE.glob("*/" + name)):
