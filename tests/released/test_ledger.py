@@ -22,6 +22,7 @@ sys.path.append(str(HERE.parent / "process"))
 import history
 import level_5
 import level_6
+import level_7
 from runner.soft_passkey import SoftPasskey
 from support import check, good, run, until
 
@@ -228,6 +229,8 @@ def go_on(archive):
                 level_5.check_answers()
             if level_6.exists():
                 level_6.check_answers()
+            if level_7.exists():
+                level_7.check_answers()
             names = {"version": "unapproved/1", "endpoint": "east"} if has_history else {"version": "scorer/1", "endpoint": "north"}
             for command, status in TYPED.items():
                 result = run(*command.format(**names).split())
@@ -244,6 +247,8 @@ def go_on(archive):
             if level_6.exists():
                 good("tally", "policy", "publish", *ADMINS, "--policy=default")
                 level_6.go_on(RECORDER)
+            if level_7.exists():
+                level_7.go_on(RECORDER)
             editions()
             good("tally", "export", "upgraded-log")
             good("tally", "audit", "--from-log=upgraded-log")
@@ -271,6 +276,7 @@ def record_history():
     record_level_4()
     level_5.record(RECORDER)
     level_6.record(RECORDER)
+    level_7.record(RECORDER)
     history.check_proofs("tally", "tally", history.answers_at(feature_level()))
 
 
@@ -283,7 +289,8 @@ def main():
         with node():
             record_history()
             receipts += ["tally verify %s --json" % os.path.dirname(page) for page in sorted(glob.glob("*/evidence.html"))]
-            answers = {question: answer(question) for question in QUESTIONS + receipts + level_5.questions() + level_6.questions()}
+            of_levels = level_5.questions() + level_6.questions() + level_7.questions()
+            answers = {question: answer(question) for question in QUESTIONS + receipts + of_levels}
         pathlib.Path("answers.json").write_text(json.dumps(answers, indent=1))
         return
     archives = sorted(HERE.glob("*/ledger.tar.xz"))
