@@ -1,0 +1,27 @@
+"""The list of all pinned histories, each with its first feature level and its policy."""
+
+from pinned import PINNED
+from pinned_adverse import PINNED_ADVERSE
+from pinned_claims import PINNED_CLAIMS
+from pinned_classes import PINNED_CLASSES
+from pinned_combinations import PINNED_COMBINATIONS
+from pinned_findings import PINNED_FINDINGS
+from pinned_forgeries import PINNED_FORGERIES
+from pinned_lineage import PINNED_LINEAGE
+from pinned_lists import PINNED_LISTS
+from pinned_results import PINNED_RESULTS
+from pinned_retractions import PINNED_RETRACTIONS
+
+ALL_PINNED = [
+    *PINNED,
+    *PINNED_ADVERSE,
+    *PINNED_COMBINATIONS,
+    *PINNED_RESULTS,
+    *PINNED_FINDINGS,
+    *PINNED_LISTS,
+    *PINNED_LINEAGE,
+    *PINNED_RETRACTIONS,
+    *PINNED_FORGERIES,
+    *PINNED_CLAIMS,
+    *PINNED_CLASSES,
+]
