@@ -4,6 +4,7 @@
 
 #include "ageing/organisation.h"
 #include "base/assert.h"
+#include "support/ledger/transcript.h"
 
 /* The members that a request, a vote and a promotion have in common. */
 static const char *stage_of(const struct version *version)
@@ -26,7 +27,10 @@ static const char *evidence_of(const struct version *version)
     ASSERT(result.results_count > 0 && result.results_count <= LIMIT_REPEATED);
     for (size_t i = 0; i < result.results_count; i++)
         hashes[i] = hex(result.results[i].data, TALLY_HASH_BYTES);
-    return sorted_hashes(hashes, result.results_count);
+    const char *evidence = sorted_hashes(hashes, result.results_count);
+
+    transcript_line("evidence %s", evidence);
+    return evidence;
 }
 
 void approval_begin(const struct model *model, struct version *version,

@@ -14,6 +14,7 @@
 #include "ledger/storage/answer_reads.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
+#include "support/ledger/transcript.h"
 
 /* The ways in which a gate asks. The last two are for hosted models. */
 enum form { IN_ENVIRONMENT, AT_ENDPOINT, ANY_PROMPT_AT_ENDPOINT, ANY_PROMPT_OF_MODEL, FORMS };
@@ -122,6 +123,8 @@ static struct tally_status *prove(const struct model *model, const struct versio
     struct tally_answer unverified;
     struct question question;
 
+    transcript_line("request proof on day %u: %s (%s)", today(), version->input.subject,
+                    form_names[form]);
     make_question(model, version, form, &question);
     recorder_checkpoint();
     enum tally_err err =
@@ -132,10 +135,14 @@ static struct tally_status *prove(const struct model *model, const struct versio
         const struct bytes proof = status_run_file(run, &extra);
         const struct bytes trust = paper_trust_of(&run->fixture, 0);
 
+        transcript_answer(&unverified);
+        transcript_proof(proof);
         *ret_size = size_of(&extra);
         err = tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
                                      &question.asked, now_ms(), &status, &last_diag);
     }
+    transcript_line("reply %s", tally_err_name(err));
+    if (status != NULL) transcript_answer(status->details);
     if (err != TALLY_OK)
         fault_or_limit(text("%s fails with %s", check_name(model, form), tally_err_name(err)),
                        text("%s: %s", version->input.subject, last_diag.text));

@@ -17,10 +17,11 @@
 #include "governance/state/subject.h"
 #include "support/event_text.h"
 #include "support/ledger/policy_run.h"
+#include "support/ledger/transcript.h"
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
 
-enum { EVENT_MS = 1000, TEXT_SIZE = 64 * 1024 };
+enum { EVENT_MS = 1000, TEXT_SIZE = 64 * 1024, ENTRIES_EVERY_DAYS = 30 };
 
 struct tally_diag last_diag;
 
@@ -164,6 +165,7 @@ void recorder_open(const struct recorder_start *start)
 {
     start_ms = start->time_ms;
     is_on_disk = start->database != NULL;
+    transcript_line("request open %u %s", start->level, digest(start->policy));
     fixture_open(&run.fixture, 1);
     seal_genesis(start);
     fixture_chain_begin(&run.fixture, &run.chain);
@@ -176,10 +178,12 @@ void recorder_open(const struct recorder_start *start)
     }
     must(ledger_create(run.store, run.fixture.genesis_file, &last_diag));
     must(ledger_open(run.store, &run.ledger, &last_diag));
+    transcript_records(&run, 0);
 }
 
 void recorder_close(void)
 {
+    transcript_entries(&run);
     ledger_run_close(&run);
     arena_close(strings);
     strings = NULL;
@@ -208,12 +212,18 @@ static void apply(struct bytes block)
     ASSERT(run.result.voids_count == 0);
 }
 
+static void flush(void)
+{
+    must(ledger_flush(run.ledger, &last_diag));
+    transcript_records(&run, run.result.first_record);
+}
+
 void recorder_checkpoint(void)
 {
     arena_reset(run.fixture.arena);
     if (run.result.boundary && run.result.time_ms == now_ms()) return;
     apply(fixture_block_events(&run.fixture, &run.chain, true, NULL, 0));
-    must(ledger_flush(run.ledger, &last_diag));
+    flush();
 }
 
 uint64_t recorder_complete_change(void)
@@ -225,7 +235,7 @@ uint64_t recorder_complete_change(void)
     must(ledger_read_pending(run.store, fixture->arena, &config, &authorised, &last_diag));
     must(ledger_config_decode(config, fixture->arena, &fixture->config, &last_diag));
     apply(fixture_block(fixture, &run.chain, BLOCK_CONFIG, false, config));
-    must(ledger_flush(run.ledger, &last_diag));
+    flush();
     return run.result.first_record;
 }
 
@@ -243,7 +253,9 @@ uint64_t now_ms(void)
 
 void recorder_end_day(void)
 {
+    transcript_line("request end of day %u", day);
     recorder_checkpoint();
+    if (day % ENTRIES_EVERY_DAYS == 0) transcript_entries(&run);
     arena_reset(strings);
     day++;
     ASSERT(now_ms() < start_ms + day * DAY_MS);
@@ -355,6 +367,8 @@ static struct recorded record_draft(const struct draft *draft)
     ASSERT(draft->type != NULL);
     arena_reset(run.fixture.arena);
     run.chain.time_ms += EVENT_MS;
+    transcript_line("request event on day %u: %s %s by %s %s", day, draft->type->name,
+                    draft->subject, draft->signers->name, draft->body);
     const struct bytes batch = batch_of(draft);
 
     if (day % TRIAL_EVERY_DAYS == 0) ledger_run_try(&run, batch);
@@ -365,8 +379,9 @@ static struct recorded record_draft(const struct draft *draft)
     ASSERT(result->outcome == LEDGER_RECORDED);
     const uint16_t rule = result->allowed ? 0 : result->failed_rules[0];
 
+    transcript_line("reply %s rule=%u", result->allowed ? "allowed" : "denied", (unsigned)rule);
     bytes_hex(result->event_hash.bytes, TALLY_HASH_BYTES, recorded.hash);
-    must(ledger_flush(run.ledger, &last_diag));
+    flush();
     if (!recorded.allowed) report_denial(draft, rule);
     return recorded;
 }

@@ -22,6 +22,7 @@
 #include "governance/state/subject.h"
 #include "ledger/storage/entries.h"
 #include "support/ledger/policy_run.h"
+#include "support/ledger/transcript.h"
 #include "support/pair_signer.h"
 #include "support/store_mem.h"
 
@@ -165,6 +166,7 @@ static void open_ledger(struct driver *driver, char *request)
     driver_must(driver, store_mem_open(&run->store));
     driver_must(driver, ledger_create(run->store, run->fixture.genesis_file, &driver->diag));
     driver_must(driver, ledger_open(run->store, &run->ledger, &driver->diag));
+    transcript_records(run, 0);
 }
 
 /* ---- events ---- */
@@ -233,6 +235,11 @@ static struct bytes encode_event(struct driver *driver, char *names, const char 
     struct event decoded;
     json_t *draft;
 
+    if (strcmp(names, "ROOT") == 0) {
+        signers[fill.signers_count++] =
+            (struct tally_signer){.public_key = driver->run.fixture.root.public_key};
+        names = NULL;
+    }
     while (names != NULL && fill.signers_count < LIMIT_EVENT_SIGNERS) {
         char *name = strsep(&names, ",");
         const struct person *person = person_named(name);
@@ -294,6 +301,7 @@ void driver_checkpoint(struct driver *driver)
 {
     apply_block(driver, NULL, &driver->run.result);
     driver_must(driver, ledger_flush(driver->run.ledger, &driver->diag));
+    transcript_records(&driver->run, driver->run.result.first_record);
 }
 
 static void put_decision(const struct ledger_event_result *result)
@@ -313,7 +321,7 @@ static void put_decision(const struct ledger_event_result *result)
 static void put_dry_run(struct driver *driver, struct bytes event, bool may_be_refused)
 {
     struct ledger_event_result result = {0};
-    bool slip;
+    bool slip = false;
     enum tally_err err = TALLY_E_MALFORMED;
 
     if (event.data != NULL)
@@ -326,6 +334,8 @@ static void put_dry_run(struct driver *driver, struct bytes event, bool may_be_r
     }
     driver_must(driver, err);
     put_decision(&result);
+    transcript_line("precondition_failure %d", slip);
+    if (result.why != NULL) transcript_line("explanation %s", result.why);
 }
 
 static void decide_event(struct driver *driver, const char *verb, char *request)
@@ -358,6 +368,7 @@ static void decide_event(struct driver *driver, const char *verb, char *request)
     bytes_hex(block.events->event_hash.bytes, TALLY_HASH_BYTES, steps[step].hash);
     steps[step].index = block.events->index;
     driver_must(driver, ledger_flush(run->ledger, &driver->diag));
+    transcript_records(run, block.first_record);
 }
 
 /* ---- requests ---- */
@@ -476,6 +487,9 @@ static void reply(struct driver *driver, char *request)
         disclosure_put_requests(driver);
     } else if (strcmp(verb, "notices") == 0) {
         disclosure_put_notices(driver);
+    } else if (strcmp(verb, "checkpoint") == 0) {
+        driver_checkpoint(driver);
+        transcript_entries(&driver->run);
     } else if (strcmp(verb, "sign") == 0) {
         driver->signs = true;
     } else if (strcmp(verb, "clock") == 0) {

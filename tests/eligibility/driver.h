@@ -25,12 +25,14 @@
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade
  *   notices                        what the notifier has detected since the last such request
+ *   checkpoint                     end a checkpoint, and add the state to the transcript
  *   sign                           sign the events of this ledger, so that it passes an audit
  *   export                         write the folder `log` and the file `trust`, once per ledger
  *   tally ARGUMENTS                after `export`, run a command: "EXIT_STATUS OUTPUT"
  *   http METHOD PATH [JSON]        after `export`, call the HTTP API: "STATUS BODY"
  *
  * A principal whose name begins with "job" is a service. NAME.1 stands for another key of NAME.
+ * In a dry run, the single signer ROOT stands for the root key.
  * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.
  * Events are applied as verified. Any error ends the process with a message on the standard
  * error. One thread. */

@@ -36,6 +36,8 @@ def random_policy(random: Random, level: int) -> Policy:
         guarded=random.choice(("", "", "model/a")),
         current_bases=random.random() < 0.5,
     )
+    if level < 3:
+        return policy._replace(keep_withdrawn=0)
     if level < 4:
         return policy
     valid_for = random.choice(((0, 0, 0), (0, 0, 50 * DAY), (90 * DAY, 50 * DAY, 25 * DAY)))

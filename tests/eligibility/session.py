@@ -61,8 +61,8 @@ class Played(NamedTuple):
 class Driver:
     """The process of driver.c. Requests are queued, and sent when a reply is needed."""
 
-    def __init__(self, path: str) -> None:
-        self.path = path
+    def __init__(self, path: str, environment: dict[str, str] | None = None) -> None:
+        self.path, self.environment = path, environment
         self.queue: list[tuple[str, Handler | None]] = []
         self.constants: dict[object, str] = {}
         self.start()
@@ -71,7 +71,7 @@ class Driver:
 
     def start(self) -> None:
         pipe = subprocess.PIPE
-        self.process = subprocess.Popen([self.path], stdin=pipe, stdout=pipe, text=True)
+        self.process = subprocess.Popen([self.path], stdin=pipe, stdout=pipe, text=True, env=self.environment)
 
     def close(self) -> int:
         self.process.communicate()
@@ -80,24 +80,29 @@ class Driver:
     def send(self, request: str, handler: Handler | None = None) -> None:
         self.queue.append((request, handler))
 
-    def flush(self) -> str:
-        """Send the queued requests, run their handlers, and return the last reply."""
-        queue, self.queue = self.queue, []
+    def exchange(self, requests: list[str]) -> list[str]:
+        """Send these requests, and return their replies."""
         assert self.process.stdin and self.process.stdout
         try:
-            self.process.stdin.write("".join(request + "\n" for request, _ in queue) + "flush\n")
+            self.process.stdin.write("".join(request + "\n" for request in requests) + "flush\n")
             self.process.stdin.flush()
-            replies = [self.process.stdout.readline() for _ in queue]
+            replies = [self.process.stdout.readline() for _ in requests]
         except BrokenPipeError:
             replies = [""]
         if "" in replies:
             status = self.process.wait()
             self.start()
             raise Failure("crash", f"the driver ended with status {status}")
+        return [reply[:-1] for reply in replies]
+
+    def flush(self) -> str:
+        """Send the queued requests, run their handlers, and return the last reply."""
+        queue, self.queue = self.queue, []
+        replies = self.exchange([request for request, _ in queue])
         for (_, handler), reply in zip(queue, replies):
             if handler:
-                handler(reply[:-1])
-        return replies[-1][:-1] if replies else ""
+                handler(reply)
+        return replies[-1] if replies else ""
 
     def call(self, request: str) -> str:
         self.send(request)

@@ -19,6 +19,7 @@
 #include "report/impact/impact_json.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
+#include "support/ledger/transcript.h"
 
 /* One question in the form of the function and in the form of clients. */
 struct asked {
@@ -75,6 +76,7 @@ static void read_question(const struct driver *driver, char *request, struct ask
 
 static void put_answer(const struct tally_answer *answer)
 {
+    transcript_answer(answer);
     printf("%s %s %d %" PRIu64 " ", answer->reason, answer->check.version,
            (int)answer->check.answer, answer->valid_until_ms);
     for (size_t i = 0; i < answer->warnings_count; i++)
@@ -169,6 +171,7 @@ static void ask_verifier(struct driver *driver, const struct asked *asked)
                                                &asked->public, asked->internal.time_ms, &status,
                                                &driver->diag));
     put_answer(status->details);
+    transcript_proof(proof);
     if (status->answer.answer == TALLY_OK && status->details->valid_until_ms != 0) {
         ASSERT(tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
                                       &asked->public, status->details->valid_until_ms, &later,
