@@ -279,7 +279,7 @@ def main():
         proxy.shutdown()
     print(f"tested in {time.monotonic() - began:.0f} s: {', '.join(languages) or 'nothing'}")
     if absent:
-        print("skipped, because their toolchains are not installed:", ", ".join(absent))
+        print("skipped: the toolchains of these languages are not installed:", ", ".join(absent))
         sys.exit(77)
 
 

@@ -27,6 +27,13 @@ rules:
 """
 
 
+def pytest_terminal_summary(terminalreporter):
+    """Name each skipped test in the form that tests/run reports."""
+    for report in terminalreporter.stats.get("skipped", []):
+        reason = report.longrepr[2].removeprefix("Skipped: ")
+        terminalreporter.write_line(f"skipped: {report.nodeid}: {reason}")
+
+
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
     policy = tmp_path_factory.mktemp("policy") / "policy.yaml"

@@ -17,7 +17,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from review_diff import safetensors
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from runner.http_api import Client
 from support import SOURCE, Cluster, check, good, run
@@ -279,7 +279,7 @@ def main() -> None:
         policy.flush()
         with new_ledger(f"--policy={policy.name}") as ledger:
             promotion = decisions(ledger)
-            if CHROMIUM:
+            if has_chromium():
                 later_events_in_browser(ledger, promotion)
             else:
                 later_events(ledger)

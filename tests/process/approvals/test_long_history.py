@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from runner.http_api import Client, serve, token
 from runner.tile_server import free_address
@@ -104,7 +104,7 @@ def main() -> None:
         os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"))
         set_up()
         test_commands()
-        if CHROMIUM:
+        if has_chromium():
             cluster.wait()
             test_pages()
 

@@ -14,7 +14,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from review_diff import safetensors
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from support import SOURCE, Cluster, check, good, run
 
@@ -117,7 +117,7 @@ def main() -> None:
         url = f"http://{address}/"
         with console(address, url, "--documents=documents"):
             lists(url)
-            if CHROMIUM:
+            if has_chromium():
                 pages(url)
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from review_diff import safetensors
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from support import SOURCE, Cluster, check, good, run
 
@@ -295,7 +295,7 @@ def main():
             os.environ.update(cluster.env, TALLY_DOCUMENTS=cluster.path("documents"))
             for test in (set_up, since, change_comes_first, renewals, packages, hosted_renewal, stock_files, bases):
                 test()
-            if CHROMIUM:
+            if has_chromium():
                 page(cluster)
 
 

@@ -95,7 +95,7 @@ def main() -> int:
         try:
             world = World(folder, len(SITE_OF), 1, "wan", POLICY, sites=SITE_OF.values())
         except NotAble as error:
-            print(f"SKIP: {error}")
+            print(f"skipped: {error}")
             return NOT_ABLE
         try:
             run(world)

@@ -159,6 +159,7 @@ def browser_follows(cluster, url, early, index):
     """Goal: the console's verifier follows the members as `tally` does. Only n3 and n4 cosigned record `index`, so the
     first trust file accepts its receipt only by the chain. `early` is a receipt by the first members."""
     if shutil.which("node") is None:
+        print("skipped: the console's modules, because there is no Node.js")
         return
     folder = pathlib.Path(cluster.dir)
     late, forged, trust = folder / "late.tlog-proof", folder / "forged.tlog-proof", folder / "browser.trust"

@@ -240,7 +240,7 @@ def own_passkey(browser, ledger, url, demo):
 
 def pages(ledger, url, demo):
     if CHROMIUM is None:
-        print("skipped the pages: there is no Chromium")
+        print("skipped: the pages, because there is no Chromium")
         return
     with Browser() as browser:
         search_page(browser, ledger, url)

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from support import Cluster, check, good, run, until
 
@@ -238,7 +238,7 @@ def main() -> None:
             slow_answers(site)
         with console(*where, *options, "--links-by=%s.pub" % cluster.key("admin")):
             links(site, cluster)
-            if CHROMIUM:
+            if has_chromium():
                 page(site, cluster)
         behind_proxy(site, cluster)
         site.renew(names="DNS:*.acme.example")

@@ -117,7 +117,7 @@ def checked(cluster, acknowledged):
 def main():
     faulty = os.path.join(support.BIN, "tallyd_faults")
     if not os.path.exists(faulty):
-        print("SKIP: this build has no tallyd_faults")
+        print("skipped: this build has no tallyd_faults")
         return
     with tempfile.TemporaryDirectory() as folder:
         os.symlink(faulty, os.path.join(folder, "tallyd"))

@@ -64,7 +64,7 @@ def main() -> None:
         with Disks(NAMES) as disks, Cluster() as cluster:
             story(cluster, disks, int(sys.argv[1]) if sys.argv[1:] else 3)
     except NotAble as error:
-        print(f"SKIP: no file system can be mounted here: {error}")
+        print(f"skipped: no file system can be mounted here: {error}")
         sys.exit(SKIPPED)
 
 

@@ -194,7 +194,7 @@ def second_address() -> None:
     inside = ("unshare", "--map-root-user", "--mount", "sh", "-c", mounts, "sh")
     order = run(*inside, "getent", "ahostsv4", "two.test")
     if order.status != 0:
-        print("a second address is not tested, because that needs user namespaces")
+        print("skipped: a second address, because that needs user namespaces")
         return
     first, second = (line.split()[0] for line in order.out.splitlines() if "STREAM" in line)
     with (

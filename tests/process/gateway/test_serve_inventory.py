@@ -15,7 +15,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from support import SOURCE, check, until
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -143,7 +143,7 @@ def main():
                 a_record_ends_a_selection(url, ledger)
                 classes_have_their_own_selections(url)
                 overdue_monitoring_is_notified_once(url, ledger)
-                if CHROMIUM:
+                if has_chromium():
                     the_console_shows_both(url)
         finally:
             ledger.stop()

@@ -320,7 +320,7 @@ def main() -> None:
 
 if __name__ == "__main__":
     if shutil.which("promtool") is None:
-        print("SKIP: promtool is missing; install it with 'tools/dev/install promtool'")
+        print("skipped: promtool is missing; install it with 'tools/dev/install promtool'")
         sys.exit(SKIPPED)
     with tempfile.TemporaryDirectory(prefix="tally-alerts-") as home, contextlib.chdir(home):
         main()

@@ -140,7 +140,7 @@ def main():
         if shutil.which("node"):
             console(cluster)
         else:
-            print("there is no Node.js: the console's modules are left out")
+            print("skipped: the console's modules, because there is no Node.js")
 
 
 main()

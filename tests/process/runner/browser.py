@@ -21,6 +21,13 @@ OPTIONS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm
            "--hide-scrollbars", "--remote-debugging-pipe"]
 
 
+def has_chromium() -> bool:
+    """Return whether a test can run its part in the browser. If not, report that part as skipped."""
+    if CHROMIUM is None:
+        print("skipped: the part in the browser, because there is no Chromium")
+    return CHROMIUM is not None
+
+
 class ProtocolError(RuntimeError):
     """The browser refused a call, for example because the page was being replaced."""
 

@@ -105,7 +105,7 @@ def register(story):
 def under_node(story, url, changes):
     """The browser's modules agree with an honest server, and notice each lie of diff.mjs."""
     if not shutil.which("node"):
-        print("skipped the lies about the diff: there is no Node.js")
+        print("skipped: the lies about the diff, because there is no Node.js")
         return
 
     versions = [f"model/scorer/version/{number}" for number in (5, 6)]

@@ -104,7 +104,7 @@ def with_names(url: str) -> None:
         put("etc/hosts", "".join(f"{host} {name}.test\n" for name, host in addresses.items()))
         check(good(*command).json()["verified"], "the yes is not verified")
         if AS_ROOT:
-            print("DNS is not tested, because only root can listen on port 53")
+            print("skipped: DNS, because only root can listen on port 53")
             return
         Path("root/etc/hosts").unlink()
         with socket.socket(type=socket.SOCK_DGRAM) as server:

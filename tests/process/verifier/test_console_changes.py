@@ -17,7 +17,7 @@ import urllib.request
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from runner.console import console
 from runner.console_modules import by_modules, modules
 from runner.histories import Histories
@@ -194,7 +194,7 @@ def main():
         histories = Histories(cluster)
         trust = Path(histories.trust).read_text()
         stack.enter_context(console(ADDRESS, URL))
-        browser = stack.enter_context(Browser()) if CHROMIUM else None
+        browser = stack.enter_context(Browser()) if has_chromium() else None
         rollback_and_fork(histories, trust)
         snapshot = recovery(histories, trust, browser)
         if browser:

@@ -131,14 +131,14 @@ def main() -> None:
         open_end = folder / "open-end.trust"
         open_end.write_bytes((released / "ledger.trust").read_bytes().rstrip())
         count += compare(folder, console, open_end, receipts[:2], 0)
-        shared = pathlib.Path(os.environ.get("TALLY_SHARED") or os.path.join(SOURCE, "../shared"), "released/c1f8f20.tar.xz")
+        shared = pathlib.Path(os.environ.get("TALLY_SHARED", ""), "released/c1f8f20.tar.xz")
         if shared.exists():
             whole = folder / "shared"
             whole.mkdir()
             good("tar", "-xf", shared, "-C", whole, "--exclude=*.data")
             count += compare(folder, console, whole / "ledger.trust", sorted(whole.glob("*.tlog-proof")), 0)
         else:
-            print("there is no %s: its receipts are left out" % shared.name)
+            print("skipped: the receipts of released/%s, because TALLY_SHARED names no folder with it" % shared.name)
         print("%d files: the console's modules say what tally says" % count)
 
 

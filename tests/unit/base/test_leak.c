@@ -15,6 +15,7 @@
 #include "base/text/leak.h"
 #include "base/text/text.h"
 #include "support/check_main.h"
+#include "support/public_files.h"
 
 #define MIXED "q7Wd2KxZ9mPa4RtB"
 #define HEX   "3fa91c07be52d846"
@@ -278,11 +279,12 @@ START_TEST(repetitions_take_linear_time)
 START_TEST(real_inputs_raise_no_alarm)
 {
     glob_t files;
-    char pattern[4096];
+    char folder[2048], pattern[4096];
     struct leak leak;
 
-    (void)snprintf(pattern, sizeof pattern, "%s/data/*/*", getenv("TALLY_SHARED"));
-    if (glob(pattern, GLOB_MARK, NULL, &files) != 0) return; /* they are optional */
+    if (!public_files_find("data", folder, sizeof folder)) return;
+    (void)snprintf(pattern, sizeof pattern, "%s/*/*", folder);
+    ck_assert_int_eq(glob(pattern, GLOB_MARK, NULL, &files), 0);
     for (size_t i = 0; i < files.gl_pathc; i++) {
         uint8_t *data = NULL;
         size_t size = 0;
@@ -306,7 +308,7 @@ int main(void)
     tcase_add_test(all, every_credential_of_a_text_is_masked);
     tcase_add_loop_test(all, ordinary_text_raises_no_alarm, 0, COUNT(harmless));
     tcase_add_loop_test(all, repetitions_take_linear_time, 0, COUNT(units));
-    if (getenv("TALLY_SHARED") != NULL) tcase_add_test(all, real_inputs_raise_no_alarm);
+    tcase_add_test(public_files_case(suite), real_inputs_raise_no_alarm);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -18,6 +18,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/fake_cluster.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/public_files.h"
 #include "support/weights.h"
 
 enum { PATH_SIZE = 1024 };
@@ -79,20 +80,16 @@ static void one_file(const char *path, const char *schema)
     close_folder();
 }
 
-/* Every file of a folder of the shared collection; returns how many. */
-static int all_files(const char *name, const char *schema)
+/* Try every file of a public folder, which must have at least `least`. */
+static void all_files(const char *name, const char *schema, int least)
 {
-    const char *shared = getenv("TALLY_SHARED");
     char folder[PATH_SIZE], path[2 * PATH_SIZE];
     const struct dirent *entry = NULL;
     int count = 0;
 
-    (void)snprintf(folder, sizeof folder, "%s/data/%s", shared == NULL ? "" : shared, name);
+    if (!public_files_find(name, folder, sizeof folder)) return;
     DIR *directory = opendir(folder);
-    if (directory == NULL) {
-        printf("SKIPPED: no shared files in %s (set TALLY_SHARED)\n", folder);
-        return 0;
-    }
+    ck_assert_ptr_nonnull(directory);
     while ((entry = readdir(directory)) != NULL) {
         if (entry->d_name[0] == '.') continue;
         (void)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
@@ -100,23 +97,19 @@ static int all_files(const char *name, const char *schema)
         count++;
     }
     (void)closedir(directory);
-    return count;
+    ck_assert_int_ge(count, least);
 }
 
 START_TEST(peft_configurations)
 {
-    const int count = all_files("adapter_config", "peft");
-
-    ck_assert(count == 0 || count >= 18);
+    all_files("data/adapter_config", "peft", 18);
 }
 END_TEST
 
 /* Files of the same name that other programs write. */
 START_TEST(other_configurations)
 {
-    const int count = all_files("adapter_config_other", NULL);
-
-    ck_assert(count == 0 || count >= 2);
+    all_files("data/adapter_config_other", NULL, 2);
 }
 END_TEST
 
@@ -403,9 +396,10 @@ static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli adapters");
     TCase *all = tcase_create("all");
+    TCase *with_files = public_files_case(suite);
 
-    tcase_add_test(all, peft_configurations);
-    tcase_add_test(all, other_configurations);
+    tcase_add_test(with_files, peft_configurations);
+    tcase_add_test(with_files, other_configurations);
     tcase_add_test(all, no_configuration);
     tcase_add_test(all, shown);
     tcase_add_test(all, shown_as_json);

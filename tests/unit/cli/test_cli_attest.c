@@ -17,6 +17,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/fake_cluster.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/public_files.h"
 #include "support/signer.h"
 
 #define ATTEST "attest --cluster=u --key=author --trust=t --subject=model/m/version/1 --out=r "
@@ -423,15 +424,9 @@ START_TEST(shared_bundles)
         {"sigstore__model-transparency__11", 0, "1 of 1 verified"},
         {"sigstore__model-transparency__13", 0, "time       unproven"},
     };
-    const char *shared = getenv("TALLY_SHARED");
     char folder[PATH_SIZE], path[2 * PATH_SIZE];
-    struct stat status;
 
-    (void)snprintf(folder, sizeof folder, "%s/data/oms_bundle", shared == NULL ? "" : shared);
-    if (stat(folder, &status) != 0) {
-        printf("SKIPPED: no shared files in %s (set TALLY_SHARED)\n", folder);
-        return;
-    }
+    if (!public_files_find("data/oms_bundle", folder, sizeof folder)) return;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         begin();
         (void)snprintf(path, sizeof path, "%s/%s.json", folder, rows[i].name);
@@ -461,17 +456,11 @@ START_TEST(shared_documents)
         {"ml_bom/anthonyharrison__lib4sbom__1", 0, "cyclonedx"},
         {"ml_bom/dylansnyk-org__juice-shop-workshop__1", 0, "cyclonedx"},
     };
-    const char *shared = getenv("TALLY_SHARED");
-    char path[2 * PATH_SIZE];
-    struct stat status;
+    char folder[PATH_SIZE], path[2 * PATH_SIZE];
 
+    if (!public_files_find("data", folder, sizeof folder)) return;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        (void)snprintf(path, sizeof path, "%s/data/%s.json", shared == NULL ? "" : shared,
-                       rows[i].name);
-        if (stat(path, &status) != 0) {
-            printf("SKIPPED: no shared file %s (set TALLY_SHARED)\n", path);
-            return;
-        }
+        (void)snprintf(path, sizeof path, "%s/%s.json", folder, rows[i].name);
         begin();
         cli_run_write("doc", cli_run_read(path), 0644);
         expect(rows[i].status, rows[i].said, "doc");
@@ -484,6 +473,7 @@ int main(void)
 {
     Suite *suite = suite_create("cli_attest");
     TCase *tcase = tcase_create("cli_attest");
+    TCase *with_files = public_files_case(suite);
 
     tcase_add_test(tcase, signed_model);
     tcase_add_loop_test(tcase, leftovers, 0, 2);
@@ -497,8 +487,8 @@ int main(void)
     tcase_add_test(tcase, long_bill);
     tcase_add_test(tcase, unsigned_documents);
     tcase_add_test(tcase, wrong_command_lines);
-    tcase_add_test(tcase, shared_bundles);
-    tcase_add_test(tcase, shared_documents);
+    tcase_add_test(with_files, shared_bundles);
+    tcase_add_test(with_files, shared_documents);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
 }

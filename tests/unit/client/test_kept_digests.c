@@ -333,6 +333,7 @@ int main(void)
     tcase_add_test(all, a_damaged_entry_is_replaced);
     tcase_add_test(all, an_entry_does_not_count_for_another_root);
     /* Only root can give a file to another user. */
+    if (geteuid() != 0) printf("skipped: only root can give files to another user\n");
     tcase_add_loop_test(all, what_others_can_write_is_not_used, 0, geteuid() == 0 ? 6 : 4);
     tcase_add_test(all, the_default_folder_is_private);
     tcase_add_test(all, a_read_only_home_is_no_error);

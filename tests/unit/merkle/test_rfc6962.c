@@ -1,10 +1,11 @@
 /* Goal: the verifier agrees with the public test vectors for RFC 6962 proofs (196 cases,
  * each named by what was changed in an honest proof). They are not part of this tree: the
- * test reads them from $TALLY_SHARED/vectors/rfc6962 and says so when they are not there. */
+ * test reads them from $TALLY_SHARED/vectors/rfc6962 and is skipped without them. */
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "support/check_main.h"
+#include "support/public_files.h"
 #include <check.h>
 #include <dirent.h>
 #include <jansson.h>
@@ -120,15 +121,8 @@ static size_t run_folder(const char *folder, int depth)
 START_TEST(public_vectors)
 {
     char folder[512];
-    struct stat info;
-    const char *shared = getenv("TALLY_SHARED");
 
-    snprintf(folder, sizeof folder, "%s/vectors/rfc6962",
-             shared != NULL ? shared : "../shared");
-    if (stat(folder, &info) != 0) {
-        printf("SKIP: no RFC 6962 vectors in %s (set TALLY_SHARED)\n", folder);
-        return;
-    }
+    if (!public_files_find("vectors/rfc6962", folder, sizeof folder)) return;
     ck_assert_uint_eq(run_folder(folder, 3), 196);
 }
 END_TEST

@@ -23,7 +23,7 @@ def hub(tmp_path_factory):
     try:
         huggingface_hub.model_info(MODEL, timeout=30)
     except Exception as error:
-        pytest.exit(f"skipped: the Hub does not serve {MODEL} ({type(error).__name__})", 77)
+        pytest.skip(f"the Hub does not serve {MODEL} ({type(error).__name__})")
     return huggingface_hub
 
 
