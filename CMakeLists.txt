@@ -19,6 +19,11 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
+# Backtraces need only functions and lines. To describe the variables too takes a quarter of the compiler's time.
+option(TALLY_DEBUG_VARIABLES "let a debugger show variables in a RelWithDebInfo build" OFF)
+if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo AND NOT TALLY_DEBUG_VARIABLES)
+  add_compile_options(-g1)
+endif()
 
 # With ccache, paths are relative to the checkout, so that clones share the cache. Run a debugger from the checkout's top.
 find_program(CCACHE ccache)
