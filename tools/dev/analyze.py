@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""analyze.py BUILD_DIR: run clang-format on each C file and header of the project, clang-tidy and cppcheck on those that the
+"""analyze.py BUILD_DIR [COMMIT]: run clang-format on each C file and header of the project, clang-tidy and cppcheck on those that the
 compilation database names, and the compiler on each header alone.
 
 A file that passed is not looked at again, in no tree of this user, until it, a header of ours that it includes, the
-compiler's command, or a tool or its settings change. Prints what the tools say about files that fail; exit status 1 if one does."""
+compiler's command, or a tool or its settings change. Prints what the tools say about files that fail; exit status 1 if one does.
+
+COMMIT is a commit that has passed, such as a release. A file is then also left out if neither it, nor a header that it includes,
+nor one of SHARED_INPUTS has changed since that commit. Leave COMMIT out after a change to the tools or their options."""
 import concurrent.futures
 import functools
 import hashlib
@@ -21,6 +24,8 @@ KEPT_S = 30 * 24 * 3600
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.M)
 FOLDERS = [ROOT / name for name in ("lib", "lib/include", "node", "tools", "tools/tally", "tests")]
 PUBLIC = ROOT / "lib/include/tally"
+SETTINGS = (".clang-format", ".clang-tidy", "tests/.clang-tidy")
+SHARED_INPUTS = (*SETTINGS, "proto/")
 # Versions of clang-format disagree about layout. Every supported release has this one.
 FORMAT = "clang-format-19"
 # Left to the compilers and clang-tidy.
@@ -66,15 +71,32 @@ def read(path):
     return hashlib.sha256(text).digest(), [header for header in found if header]
 
 
-def key_of(path, command, settings):
-    """A hash of all that the tools' answer depends on."""
+def inputs_of(path: pathlib.Path) -> set[pathlib.Path]:
+    """The file, and the headers of ours that it includes directly or indirectly."""
     seen, todo = {path}, [path]
     while todo:
         new = set(read(todo.pop())[1]) - seen
         seen |= new
         todo += new
+    return seen
+
+
+def affected_since(commit: str, paths: list[pathlib.Path]) -> list[pathlib.Path]:
+    """Those of the paths whose inputs differ from the commit's. All of them if this clone lacks the commit."""
+    git = functools.partial(subprocess.run, cwd=ROOT, capture_output=True, text=True)
+    differing = git(["git", "diff", "--name-only", "--no-renames", commit, "--"], check=False)
+    untracked = git(["git", "ls-files", "--others", "--exclude-standard"], check=True)
+    names = (differing.stdout + untracked.stdout).splitlines()
+    if differing.returncode != 0 or any(name.startswith(SHARED_INPUTS) for name in names):
+        return paths
+    changed = {ROOT / name for name in names}
+    return [path for path in paths if inputs_of(path) & changed]
+
+
+def key_of(path, command, settings):
+    """A hash of all that the tools' answer depends on."""
     digest = hashlib.sha256(settings + command.encode())
-    for part in sorted(seen):
+    for part in sorted(inputs_of(path)):
         digest.update(str(part.relative_to(ROOT)).encode() + b"\0" + read(part)[0])
     return digest.hexdigest()
 
@@ -126,12 +148,13 @@ def main():
     settings = "\0".join(TIDY + CPPCHECK + ALONE).replace(str(ROOT), "").encode()
     settings += b"".join(subprocess.run([tool, "--version"], capture_output=True, check=True).stdout
                          for tool in (FORMAT, "clang-tidy", "cppcheck", "gcc"))
-    settings += b"".join((ROOT / path).read_bytes() for path in (".clang-format", ".clang-tidy", "tests/.clang-tidy"))
+    settings += b"".join((ROOT / path).read_bytes() for path in SETTINGS)
     PASSED.mkdir(parents=True, exist_ok=True)
     for old in PASSED.iterdir():
         if old.stat().st_mtime < time.time() - KEPT_S:
             old.unlink(missing_ok=True)
-    todo = [(path, key) for path in paths for key in [key_of(path, commands.get(path, ""), settings)]
+    affected = affected_since(sys.argv[2], paths) if sys.argv[2:] else paths
+    todo = [(path, key) for path in affected for key in [key_of(path, commands.get(path, ""), settings)]
             if not (PASSED / key).exists()]
     todo.sort(key=lambda item: -item[0].stat().st_size)  # the longest first, so that the end is even
 
