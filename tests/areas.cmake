@@ -6,6 +6,8 @@
 # besides tally and tallyd.
 get_directory_property(all_tests TESTS)
 set(tests_without_area ${all_tests})
+get_property(campaign_tests GLOBAL PROPERTY campaigns)
+list(REMOVE_ITEM tests_without_area ${campaign_tests}) # no area runs them
 
 function(tally_area area)
   cmake_parse_arguments(PARSE_ARGV 1 area "" "" "TESTS;PROGRAMS")
@@ -43,19 +45,19 @@ tally_area(formats
   TESTS unit/base/ unit/crypto/ unit/event/ unit/merkle/ unit/note/ unit/receipt/ unit/record/ unit/state_tree/
     "fuzz/(block|canon|checkpoint|event|fork|genesis|ledger_config|note|receipt|tlogproof|trust)")
 tally_area(artifacts
-  TESTS unit/artifact/ "unit/test_cli_(adapters|attest|folder|metrics|register)"
+  TESTS unit/artifact/ "unit/test_cli_(adapters|attest|folder|metrics|register)" "unit/.*_public"
     "fuzz/(adapter|attest|results|safetensors|weights)")
 tally_area(rules
-  TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/sample
-    eligibility/many_versions "explorer/(sample|itself)" "limits/.*"
+  TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" "eligibility/.*"
+    "decisions/.*" "explorer/.*" "limits/.*"
     "fuzz/(apply|policy|policy_yaml|status)"
-  PROGRAMS eligibility_driver replica)
+  PROGRAMS ageing eligibility_driver replica)
 
 tally_area(ageing
   TESTS "ageing/.*")
 
 tally_area(consensus
-  TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sample|test_.*)" "fuzz/(peer|raft)"
+  TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sample|more_seeds|test_.*)" "fuzz/(peer|raft)"
   PROGRAMS steady)
 tally_area(storage
   TESTS unit/ledger/ "store/.*" fuzz/files)
@@ -78,9 +80,10 @@ tally_area(client
 tally_area(verification)
 tally_area(everything)
 tally_area(python
+  TESTS process/python_rest
   PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(go
-  TESTS process/go_test)
+  TESTS "process/go_.*")
 tally_area(cli
   TESTS unit/cli/
   PROGRAMS tally-signer-pkcs11)
@@ -118,8 +121,7 @@ tally_area(released
   TESTS "released/.*"
   PROGRAMS parity tally_shared)
 
-# Only `tests/run --thorough` has the static checks, the thread sanitizer, the long simulations and the peers.
-list(FILTER tests_without_area EXCLUDE
-  REGEX "^(gate|threads/|mutation/|peers/|(sim/seeds|sim/replay|eligibility/histories|explorer/searches|process/python_sdist)$)")
+# Only `tests/run --thorough` has the static checks, the thread sanitizer, the comparison of builds and the peers.
+list(FILTER tests_without_area EXCLUDE REGEX "^(gate|threads/|mutation/|peers/|sim/replay$)")
 tally_test(gate/areas 60 ONCE
   COMMAND sh -c "[ $# = 0 ] || ! echo \"these tests have no area (see tests/areas.cmake): $*\"" sh ${tests_without_area})

@@ -136,6 +136,12 @@ set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb
 
 # ---- other programs ----
 
+# Every test runs through it, so it is never sanitized.
+add_executable(run_test support/program/run_test.c)
+target_link_libraries(run_test PRIVATE tally_flags)
+target_compile_options(run_test PRIVATE -fno-sanitize=all)
+target_link_options(run_test PRIVATE -fno-sanitize=all)
+
 file(GLOB sources CONFIGURE_DEPENDS eligibility/*.c)
 add_library(eligibility_objects OBJECT ${sources})
 target_link_libraries(eligibility_objects PRIVATE tally_support tally_cli)
@@ -227,3 +233,9 @@ target_link_options(tallyd_faults PRIVATE -rdynamic -Wl,--wrap=govern_gather,--w
 add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)
 target_include_directories(network_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(network_faults PRIVATE tally_flags)
+
+# What CI runs from the release build. The sanitized build has the fuzz targets, and keeps the measuring programs compiling.
+get_directory_property(targets BUILDSYSTEM_TARGETS)
+list(FILTER targets EXCLUDE REGEX "^(fuzz|bench)_")
+add_custom_target(tested_programs)
+add_dependencies(tested_programs ${targets} tally tallyd tally_shared)

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""go_module.py test|lint|get: check the Go module in lib/go.
+"""go_module.py test|examples|lint|get: check the Go module in lib/go.
 
-test  runs its tests and examples, without cgo, against the built programs.
-lint  runs gofmt, `go mod tidy`, `go vet` and staticcheck.
-get   follows docs/guides/go.md in an empty module: it fetches lib/go from a local Git repository, builds the page's
-      first program without cgo, and runs it before and after a revocation.
+test      runs its tests and examples, without cgo, against the built programs.
+examples  runs only the examples, which register, approve, check and revoke a version.
+lint      runs gofmt, `go mod tidy`, `go vet` and staticcheck.
+get       follows docs/guides/go.md in an empty module: it fetches lib/go from a local Git repository, builds the page's
+          first program without cgo, and runs it before and after a revocation.
 
 The first use needs the Go module proxy.
 """
@@ -26,9 +27,18 @@ MODULE = Path(SOURCE, "lib", "go")
 STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2"
 
 
-def test() -> None:
+def go_test(*selection: str) -> None:
     good("tally", "--version")  # without it, the Go tests would be skipped
-    subprocess.run(["go", "test", "-count=1", "-vet=off", "-timeout=25m", "./..."], cwd=MODULE, check=True)
+    subprocess.run(["go", "test", "-count=1", "-vet=off", "-timeout=25m", *selection], cwd=MODULE, check=True)
+
+
+def test() -> None:
+    go_test("./...")
+
+
+def examples() -> None:
+    go_test("-run=^Example", ".")
+    go_test("./examples/...")
 
 
 def lint() -> None:
@@ -72,7 +82,7 @@ def get() -> None:
 
 
 if __name__ == "__main__":
-    step = {"test": test, "lint": lint, "get": get}.get(" ".join(sys.argv[1:]))
+    step = {"test": test, "examples": examples, "lint": lint, "get": get}.get(" ".join(sys.argv[1:]))
     if step is None:
         sys.exit(__doc__)
     peer_cache.use_go()

@@ -72,7 +72,9 @@ def use_go() -> None:
                     hidden.rename(hidden.with_name("go.mod"))
                 (folder / "complete").touch()
         os.environ.update(GOROOT=str(root), PATH=f"{root / 'bin'}:{os.environ['PATH']}")
-    os.environ.update(CGO_ENABLED="0", GOFLAGS="-trimpath -buildvcs=false", GOTOOLCHAIN="local")
+    # The first use compiles the standard library, which is faster without debugging data and with rarer collections.
+    flags = "-trimpath -buildvcs=false -gcflags=all=-dwarf=false"
+    os.environ.update(CGO_ENABLED="0", GOFLAGS=flags, GOGC="400", GOTOOLCHAIN="local")
     _install("go", "mod", "download", cwd=Path(__file__).resolve().parents[2] / "lib" / "go")
 
 

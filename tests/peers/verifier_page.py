@@ -134,9 +134,14 @@ def comparisons(options):
     rng, cases = random.Random(options.seed), suite()
     proofs = [each for name, each in cases.items() if not name.startswith("pack") and native(each).status in (0, 21)]
     packs = [cases[f"pack-{edition}-folder"] for edition in (1, 2, 3)] + [new("pack-2"), new("pack-3")]
+
+    def sample(group):
+        inputs = list(group)
+        return rng.sample(inputs, min(options.sample, len(inputs))) if options.sample else inputs
+
     groups = {
-        "cases of the suite": cases.values(),
-        "released packs": released_packs(rng, options.released_packs),
+        "cases of the suite": sample(cases.values()),
+        "released packs": sample(released_packs(rng, options.released_packs)),
         "new packs and receipts": new_evidence(),
         "alterations": altered(rng, options.alterations, proofs + packs),
     }
@@ -263,6 +268,7 @@ def main():
     parser.add_argument("--browser", choices=BROWSERS, help="use only this browser")
     parser.add_argument("--alterations", type=int, default=1000, metavar="N", help="default: 1000")
     parser.add_argument("--released-packs", type=int, default=1000, metavar="N", help="use only N of packs.tar.xz")
+    parser.add_argument("--sample", type=int, metavar="N", help="use only N cases of the suite, and N released packs")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     built("tally-verify.html")

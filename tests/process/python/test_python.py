@@ -3,7 +3,8 @@
 of the build, and the tests of its main parts run, with tools of an environment that is made once for all trees of this user. Without a package
 registry nothing is tested, which is said.
 
-`test_python.py sdist` installs an sdist instead, which compiles libtally, checks the types and the style, and runs all tests.
+`test_python.py rest` runs the tests of the other parts, and `test_python.py lint` checks the types and the style.
+`test_python.py sdist` installs an sdist instead, which compiles libtally, and runs the tests of all parts.
 `test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
 A second argument to either, such as 3.19.0, selects another release than the pinned one.
@@ -20,10 +21,11 @@ from python_environments import BUILD, PACKAGE, TESTS, install, isolation, tools
 from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "calls", "conformance", "files", "gate", "import", "ledger", "lists", "litellm", "locations", "pages", "reports", "serving",
-    "import_packed", "import_plan", "import_registry", "import_tree", "trainer", "transformers", "truth", "vllm", "watch",
-    "once", "registry_service")]
-FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
+    "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "once", "transformers", "truth", "vllm", "watch")]
+WITH_OWN_PACKAGES = ["test_mlflow.py", "test_trainer.py"]
+FILES = {"package": MAIN_PARTS, "litellm": ["real_litellm/check_proxy.py"]}
+FILES["rest"] = sorted({path.name for path in TESTS.glob("test_*.py")} - {*MAIN_PARTS, *WITH_OWN_PACKAGES})
+FILES["sdist"] = MAIN_PARTS + FILES["rest"]
 FILES["mlflow"] = ["test_mlflow.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 
@@ -45,28 +47,33 @@ def make_sdist(programs, folder):
     return str(archive).removesuffix(".tar.gz")
 
 
+def lint() -> None:
+    programs = tools(TESTS / "requirements-sdist.txt")
+    good(programs / "ruff", "check", "--no-cache", PACKAGE)
+    good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
+    good(programs / "mypy", "--cache-dir", BUILD / "python/mypy", "src", "declare.py", "tests/typed_calls.py",
+         cwd=PACKAGE, timeout=600)
+
+
 def main():
     part = sys.argv[1] if len(sys.argv) > 1 else "package"
+    if part == "lint":
+        lint()
+        return
     isolated = isolation() if part in ("litellm", "locations") else []
     if part == "locations":
         install_servers()
-    requirements = "requirements.txt" if part in ("package", "pipeline") else "requirements-%s.txt" % part
+    requirements = "requirements.txt" if part in ("package", "pipeline", "rest") else "requirements-%s.txt" % part
     programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements), *sys.argv[2:])
     folder = BUILD / "python" / part
     if part == "sdist":
         install(programs, make_sdist(programs, folder / "source"), folder)
-        good(programs / "ruff", "check", "--no-cache", PACKAGE)
-        good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
-        good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", "tests/typed_calls.py",
-             cwd=PACKAGE, timeout=600)
     else:
         install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", ""))
     os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"
     files = (FILES | LOCATIONS).get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
-    if tests.returncode == 77:
-        sys.exit(77)
     check(tests.returncode == 0, "the tests of lib/python")
 
 

@@ -77,7 +77,7 @@ def main() -> None:
             print("skipped: pip cannot install cffi; it may reach no package registry")
             sys.exit(SKIPPED)
         os.environ["TALLY_KEEP_BUILD_ID"] = "1"  # other tests are running the programs of this build
-        built = good(f"{SOURCE}/cluster/wheel", Path(folder, "the wheel"), os.path.dirname(BIN), timeout=1600)
+        built = good(f"{SOURCE}/cluster/wheel", Path(folder, "the wheel"), os.path.dirname(BIN), timeout=900)
         wheel = Path(built.out.removesuffix("\n"))
         good(*install, "--no-index", wheel)
         [packages] = environment.glob("lib/*/site-packages")
