@@ -97,7 +97,9 @@ def compiled_libraries(build: Path, file: str) -> set[Library]:
 def console_libraries(build: Path) -> set[Library]:
     """The JavaScript libraries of tools/console.cmake. esbuild names each file of a bundle in a comment."""
     bundles = "".join(path.read_text(encoding="utf-8") for path in build.glob("console/packaged/*.js"))
-    modules = {SHARE / name for name in re.findall(r"^// (nodejs/\S+)$", bundles, re.MULTILINE)}
+    # On Debian 13, esbuild reaches some files through node_modules, which is a link to nodejs.
+    names = re.findall(r"^// (?:nodejs|node_modules)/(\S+)$", bundles, re.MULTILINE)
+    modules = {SHARE / "nodejs" / name for name in names}
     declared = set(map(Path, (build / "console/libraries.txt").read_text().splitlines()))
     found = owners({path.resolve() for path in modules | declared})
 

@@ -30,7 +30,7 @@ def check_libraries() -> None:
     names = {item["bom-ref"]: f"{item['properties'][0]['value']} {item['name']}" for item in libraries}
     uses = {item["ref"]: set(map(names.get, item["dependsOn"])) for item in sbom["dependencies"]}
     client, node = uses["client"], uses["node.tgz/node"]
-    only_client = {"embedded libssl-dev", "embedded markdown-it", "embedded node-tweetnacl"}
+    only_client = {"embedded libssl-dev", "embedded markdown-it", "embedded linkify-it", "embedded node-tweetnacl"}
     check(only_client | {"loaded libcurl.so.4", "shared libc.so.6"} <= client, f"tally has {client}")
     check("shared libssl.so.3" in node and not only_client & node, f"tallyd has {node}")
     check(any("llhttp" in name for name in client & node), "llhttp is missing")
