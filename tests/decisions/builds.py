@@ -21,7 +21,7 @@ def build(source: Path) -> Build:
     settings = ("-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DTALLY_TESTS=ON")
     if subprocess.call(["tools/dev/build", "build/release", *settings, "--", *PROGRAMS], cwd=source, stdout=sys.stderr):
         sys.exit(f"decisions: the build in {source} failed")
-    return Build(source, source / "build/release/bin")
+    return Build(source / "build/release/bin")
 
 
 def checkout() -> Build:
@@ -31,7 +31,7 @@ def checkout() -> Build:
     for name in PROGRAMS:
         if not Path(folder, name).exists():
             sys.exit(f"decisions: {folder} has no program {name}; build that target, or unset TALLY_BIN_DIR")
-    return Build(ROOT, Path(folder).resolve())
+    return Build(Path(folder).resolve())
 
 
 def extract_release() -> None:

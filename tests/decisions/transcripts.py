@@ -25,7 +25,6 @@ UNCOMPARED_VERBS = ("caps", "types", "tally", "http", "parity")
 
 
 class Build(NamedTuple):
-    source: Path
     programs: Path
 
 
@@ -68,7 +67,7 @@ def of_ageing(build: Build, options: list[str], last_day: str | None) -> Transcr
     reading, writing = os.pipe()
     process = subprocess.Popen(
         [build.programs / "ageing", *options],
-        cwd=build.source,
+        cwd=Path(__file__).resolve().parents[2],  # both builds read the checkout's policy
         env=dict(os.environ, TALLY_TRANSCRIPT=f"/dev/fd/{writing}"),
         pass_fds=[writing],
         stdout=subprocess.DEVNULL,
