@@ -150,7 +150,8 @@ static void request(struct worker *worker, uint64_t number)
 }
 
 /* Waits until the client's request `number` is due. With a rate, the clients take turns on a
- * fixed schedule, and a late client catches up. Returns false when the time is over. */
+ * fixed schedule, and a late client catches up. Returns false when the time is over, except
+ * that a client that has connected late still sends its first request. */
 static bool wait_for_turn(const struct worker *worker, uint64_t number)
 {
     const struct bench_load *load = worker->load;
@@ -163,6 +164,7 @@ static bool wait_for_turn(const struct worker *worker, uint64_t number)
 
     for (; now_us < end_us; now_us = clock_monotonic_us())
         (void)usleep(end_us - now_us < 100000 ? (useconds_t)(end_us - now_us) : 100000);
+    if (number == 1 && worker->times[CONNECT].count > 0) return due_us < worker->deadline_us;
     return now_us < worker->deadline_us;
 }
 
