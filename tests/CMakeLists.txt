@@ -94,7 +94,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 tally_test(gate 3600 THOROUGH FIRST COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
 tally_test(gate/all_files 3600 CAMPAIGN COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/check --all ${CMAKE_BINARY_DIR})
 tally_test(gate/analyze 300 THOROUGH COMMAND ${here}/gate/test_analyze.py)
-tally_test(gate/run_test 60 ONCE COMMAND ${here}/gate/test_run_test.py)
+tally_test(unit/run_test 60 ONCE COMMAND ${here}/gate/test_run_test.py)
 tally_test(gate/exits 120 THOROUGH COMMAND ${here}/gate/test_exits.py)
 tally_test(gate/event_readers 60 THOROUGH COMMAND ${here}/gate/test_event_readers.py)
 tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
@@ -166,7 +166,7 @@ tally_test(conformance/own_names 60 COMMAND own_names)
 tally_test(conformance/exports 180 COMMAND ${here}/conformance/exports.sh ${TALLY_SANITIZE})
 tally_test(conformance/install 180 COMMAND ${here}/conformance/install.sh ${TALLY_SANITIZE})
 
-# The verifiers give the verdicts in conformance/verifiers/README.md. process/test_python runs the same cases.
+# The verifiers give the verdicts in conformance/verifiers/README.md. process/python_rest runs the same cases.
 tally_test(conformance/verifiers_tally 600 COMMAND ${here}/conformance/verifiers/test_suite.py tally)
 foreach(part cases console)
   tally_test(conformance/verifiers_${part} 180 ONCE COMMAND ${here}/conformance/verifiers/test_suite.py ${part})
@@ -185,7 +185,7 @@ if(TALLY_OTHER_BUILDS)
 endif()
 
 tally_test(eligibility/sample 300 FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=5 --no-pinned)
-tally_test(eligibility/pinned 1800 THOROUGH FIRST RELEASE COMMAND ${here}/eligibility/run --histories=16)
+tally_test(eligibility/pinned 1800 THOROUGH FIRST RELEASE COMMAND ${here}/eligibility/run --first-seed=100006 --histories=16)
 tally_test(eligibility/histories 3600 CAMPAIGN FIRST COMMAND ${here}/eligibility/run)
 tally_test(eligibility/many_versions 300 THOROUGH RELEASE COMMAND ${here}/eligibility/many_versions)
 
@@ -234,7 +234,7 @@ set(main
   # the demo and the guides
   demo gateway_guide guides path site_layout witness_guide
   # consensus, disks and the operation of a cluster
-  disk_fault five_voters follower halt health kill9 local_cluster readers setup single snapshot trust unit watch
+  disk_fault five_voters follower halt health kill9 local_cluster log_key_change readers recover setup single snapshot trust unit watch
   # approvals, stops, documents and keys
   behaviour_digest bucket_services class_inputs delegation documents documents_erasure hosted mistakes policy_report prompts
   root signers stops workflow
@@ -245,7 +245,7 @@ set(main
   # audits, witnesses and releases
   export offline pack release_tools report tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
-set(campaigns install_llhttp routine_operations site_loss wheel)
+set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault gateway_checks halt hostile http http_client library recorder root
   serve stop story trial workflow)
@@ -255,6 +255,7 @@ set(threaded_nodes damage_running members)
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage everything exec gate_files hostile log_key_change lost
   notify officer_week path python readers review review_history routine_operations same_facts story stuck watchers)
+set(arguments_routine_operations lost-node)
 
 # A script's folder is its area (areas.cmake), and is not part of the test's name.
 file(GLOB_RECURSE scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)
@@ -275,7 +276,7 @@ foreach(script ${scripts})
   elseif(stem IN_LIST long)
     list(APPEND options FIRST)
   endif()
-  tally_test(${name} 1800 ${options} COMMAND ${script})
+  tally_test(${name} 1800 ${options} COMMAND ${script} ${arguments_${stem}})
   if(TALLY_OTHER_BUILDS AND stem IN_LIST nodes_alone)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_COMMANDS=${CMAKE_BINARY_DIR}/commands)
   endif()
@@ -288,6 +289,7 @@ if(TALLY_OTHER_BUILDS)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/commands)
   file(CREATE_LINK ${release}/bin/tally ${CMAKE_BINARY_DIR}/commands/tally SYMBOLIC)
 endif()
+tally_test(process/routine_operations_all 1800 CAMPAIGN FIRST RELEASE COMMAND ${here}/process/operations/test_routine_operations.py)
 tally_test(process/test_everything_sanitized 1800 CAMPAIGN FIRST COMMAND ${here}/process/everything/test_everything.py)
 tally_test(process/python_rest 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py rest)
 tally_test(process/python_sdist 1800 CAMPAIGN FIRST RELEASE COMMAND ${here}/process/python/test_python.py sdist)

@@ -43,7 +43,7 @@ endfunction()
 
 tally_area(formats
   TESTS unit/base/ unit/crypto/ unit/event/ unit/merkle/ unit/note/ unit/receipt/ unit/record/ unit/state_tree/
-    "fuzz/(block|canon|checkpoint|event|fork|genesis|ledger_config|note|receipt|tlogproof|trust)")
+    "fuzz/(block|canon|checkpoint|event|fork|genesis|ledger_config|note|receipt|tlogproof|trust)" unit/run_test)
 tally_area(artifacts
   TESTS unit/artifact/ "unit/test_cli_(adapters|attest|folder|metrics|register)" "unit/.*_public"
     "fuzz/(adapter|attest|results|safetensors|weights)")

@@ -86,7 +86,7 @@ if(sources)
   target_include_directories(tally_cli PUBLIC ${library_includes})
   add_dependencies(tally_cli tally_proto)
   if(TALLY_SANITIZE AND NOT TALLY_FUZZ)
-    target_compile_options(tally_cli PRIVATE -O0) # the tests spend less time in this code than the optimiser would
+    target_compile_options(tally_cli PRIVATE -O0) # optimising this code takes longer than it saves in the tests
   endif()
 endif()
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)

@@ -54,7 +54,7 @@ struct search {
     const char *name;
     uint32_t policies, starts; /* sets; each combination is searched */
     uint32_t level;            /* of the genesis */
-    int depth;                 /* in CI */
+    int depth;                 /* without --depth and --minutes */
     struct actions actions;
     int required; /* this many of the first actions must be allowed in some history */
     int questions_count;

@@ -1,6 +1,7 @@
 #include "support/check_main.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "support/folder.h"
@@ -23,6 +24,7 @@ int check_main(Suite *suite)
     srunner_run_all(runner, CK_ENV);
     const int failed = srunner_ntests_failed(runner);
 
+    if (srunner_ntests_run(runner) == 0) printf("skipped: the CK_ variables select no test\n");
     srunner_free(runner);
     folder_remove(data);
     return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -50,7 +50,7 @@ CPPCHECK = ["cppcheck", "--quiet", "--std=c11", "--language=c", "--library=posix
 CPPCHECK += [f"--suppress={name}" for name in CPPCHECK_LEAVES] + [f"-I{folder}" for folder in FOLDERS]
 
 # The analyzer's budget per function. Of missing free()s and NULL checks at random places it finds 4 with it where ten times as
-# much finds 5: ANALYZER_NODES=28000 looks deeper, by hand.
+# much finds 5: ANALYZER_NODES=28000 looks deeper, by hand and without COMMIT.
 TIDY = ["clang-tidy", "--quiet"] + [f"--extra-arg={word}" for word in (
     "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=" + os.environ.get("ANALYZER_NODES", "3000"))]
 

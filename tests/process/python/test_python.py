@@ -9,6 +9,7 @@ registry nothing is tested, which is said.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
 A second argument to either, such as 3.19.0, selects another release than the pinned one.
 `test_python.py locations` starts MinIO and a Docker registry in such a namespace, and `test_python.py hub` reads the Hugging Face Hub.
+`test_python.py import` also saves a plan with LibreOffice, which the other forms never start.
 `test_python.py pipeline` runs only the test of recipes; TALLY_ADAPTERS sets its size."""
 import os
 import pathlib
@@ -22,11 +23,11 @@ from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
     "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "once", "transformers", "truth", "vllm", "watch")]
-WITH_OWN_PACKAGES = ["test_mlflow.py", "test_trainer.py"]
+WITH_OWN_PACKAGES = ["test_mlflow.py", "test_reports.py", "test_trainer.py"]
 FILES = {"package": MAIN_PARTS, "litellm": ["real_litellm/check_proxy.py"]}
 FILES["rest"] = sorted({path.name for path in TESTS.glob("test_*.py")} - {*MAIN_PARTS, *WITH_OWN_PACKAGES})
 FILES["sdist"] = MAIN_PARTS + FILES["rest"]
-FILES["mlflow"] = ["test_mlflow.py", "real_mlflow/check_registries.py"]
+FILES["mlflow"] = ["test_mlflow.py", "test_reports.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 
 
@@ -63,7 +64,7 @@ def main():
     isolated = isolation() if part in ("litellm", "locations") else []
     if part == "locations":
         install_servers()
-    requirements = "requirements.txt" if part in ("package", "pipeline", "rest") else "requirements-%s.txt" % part
+    requirements = "requirements.txt" if part in ("import", "package", "pipeline", "rest") else "requirements-%s.txt" % part
     programs = tools(TESTS / ("real_locations/requirements.txt" if part in LOCATIONS else requirements), *sys.argv[2:])
     folder = BUILD / "python" / part
     if part == "sdist":
@@ -73,6 +74,8 @@ def main():
     os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"
     files = (FILES | LOCATIONS).get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
+    if part != "import":
+        pytest += ["-k", "not libreoffice"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
     check(tests.returncode == 0, "the tests of lib/python")
 

@@ -175,7 +175,7 @@ START_TEST(a_group_may_read_a_file_of_root)
     struct tally_diag diag = {""};
 
     if (geteuid() != 0) {
-        printf("skipped: only root can make a file of root\n");
+        printf("skipped: only root can make a file that root owns\n");
         return;
     }
     ck_assert_int_eq(keyfile_user_create(path, "alice", NULL), TALLY_OK);
