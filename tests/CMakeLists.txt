@@ -101,20 +101,22 @@ tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
 tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
 tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_words.py)
 
-# Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.
+# Every mutant applies and compiles; tests/mutation/run without options shows that the tests kill them.
 tally_test(mutation/format 60 THOROUGH COMMAND ${here}/mutation/test_mutants.py)
-tally_test(mutation/mutants 1800 THOROUGH FIRST COMMAND ${here}/mutation/run --check=${CMAKE_BINARY_DIR})
+tally_test(mutation/apply 300 THOROUGH COMMAND ${here}/mutation/run --apply)
+tally_test(mutation/mutants 1800 CAMPAIGN COMMAND ${here}/mutation/run --check=${CMAKE_BINARY_DIR})
 
 # ---- Check suites ----
 
 # These record long histories, or repeat one path with many inputs. Other suites run the same modules with sanitizers.
 set(long_suites test_audit_temporary test_cli_afterwards test_cli_answer_budget test_cli_class_rules test_cli_data
   test_cli_findings test_cli_long_history test_cli_long_lineage test_cli_next_steps test_cli_premises test_cli_recipes
-  test_cli_remarks test_cli_show test_cli_validity test_ledger_random test_pack_selection test_priority test_state_tree)
+  test_cli_remarks test_cli_show test_cli_validity test_ledger_random test_pack_selection test_priority test_state_tree
+  test_store_beside)
 # These need more than three seconds of processor time, so they run only once, with sanitizers.
 foreach(name test_audit_resume test_checks test_cli_effects test_cli_stop_leftovers test_cli_stop_race test_index_buffer
     test_ledger_passkey test_long_lineage test_mirror test_no_memory test_pack test_pack_service test_raft_storm
-    test_state_tree_rewrite test_store_beside test_store_damage)
+    test_state_tree_rewrite test_store_damage)
   set(options_${name} THOROUGH)
 endforeach()
 foreach(name test_client test_client_reach test_listener test_peer_net test_service test_tls)
@@ -201,9 +203,11 @@ tally_test(ageing/one_year 300 ONCE COMMAND ageing --years=1 --train-every=30 --
 tally_test(ageing/ten_years 1800 CAMPAIGN FIRST RELEASE COMMAND ageing --train-every=30 --test-every=13)
 tally_test(ageing/upgrade 900 THOROUGH FIRST RELEASE COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
 
-foreach(mode costs planted random)
+foreach(mode costs random)
   tally_test(limits/${mode} 600 COMMAND limits ${mode})
 endforeach()
+tally_test(limits/planted 600 ONCE COMMAND limits planted)
+tally_test(limits/planted_sanitized 600 CAMPAIGN COMMAND limits planted)
 foreach(mode fields grown)
   tally_test(limits/${mode} 900 THOROUGH RELEASE COMMAND limits ${mode})
 endforeach()
@@ -328,7 +332,7 @@ foreach(peer litellm mlflow)
   tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()
 tally_test(peers/openapi_lint 1800 THOROUGH RELEASE COMMAND ${here}/peers/openapi_lint.py)
-# These peers are not gates, and CI tests the same code against mocks.
+# These peers are not gates.
 foreach(peer hub locations)
   tally_test(peers/${peer} 1800 CAMPAIGN RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()

@@ -85,12 +85,14 @@ def compile_file(entry: dict[str, str], text: str, target: Path) -> str:
     return "" if done.returncode == 0 else f"it does not compile:\n{done.stderr}"
 
 
-def check_all(mutants: list[Mutant], root: Path, build: Path) -> int:
-    """Compile each mutated file with its command from `build`. Returns the exit status."""
-    commands = read_commands(build)
+def check_all(mutants: list[Mutant], root: Path, build: Path | None) -> int:
+    """Apply each mutant, and compile its files with their commands from `build`, if any. Returns the exit status."""
+    commands = read_commands(build) if build else {}
     index = SourceIndex(root)
 
     def check(mutant: Mutant, files: dict[str, str]) -> str:
+        if build is None:
+            return ""
         scratch = build / "mutation" / mutant.name  # the same in each run, for ccache
         scratch.mkdir(parents=True, exist_ok=True)
         for path, text in files.items():
@@ -108,5 +110,5 @@ def check_all(mutants: list[Mutant], root: Path, build: Path) -> int:
         faults += [fault for job in jobs if (fault := job.result())]
     for fault in faults:
         print(fault)
-    print(f"mutation: {len(mutants) - len(faults)} of {len(mutants)} mutants apply and compile")
+    print(f"mutation: {len(mutants) - len(faults)} of {len(mutants)} mutants apply{' and compile' if build else ''}")
     return 1 if faults or not mutants else 0

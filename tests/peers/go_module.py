@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """go_module.py test|examples|lint|get: check the Go module in lib/go.
 
-test      runs its tests and examples, without cgo, against the built programs.
-examples  runs only the examples, which register, approve, check and revoke a version.
+test      runs its tests, without cgo, against the built programs.
+examples  runs the examples, which register, approve, check and revoke a version.
 lint      runs gofmt, `go mod tidy`, `go vet` and staticcheck.
 get       follows docs/guides/go.md in an empty module: it fetches lib/go from a local Git repository, builds the page's
           first program without cgo, and runs it before and after a revocation.
@@ -33,7 +33,7 @@ def go_test(*selection: str) -> None:
 
 
 def test() -> None:
-    go_test("./...")
+    go_test("-skip=^Example", "./...")
 
 
 def examples() -> None:

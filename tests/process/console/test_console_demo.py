@@ -17,7 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import passkeys
-from runner.browser import CHROMIUM, Browser
+from runner.browser import Browser, has_chromium
 from support import BIN, SOURCE, check, good, run, until
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -239,8 +239,7 @@ def own_passkey(browser, ledger, url, demo):
 
 
 def pages(ledger, url, demo):
-    if CHROMIUM is None:
-        print("skipped: the pages, because there is no Chromium")
+    if not has_chromium():
         return
     with Browser() as browser:
         search_page(browser, ledger, url)

@@ -4,7 +4,7 @@ of the build, and the tests of its main parts run, with tools of an environment 
 registry nothing is tested, which is said.
 
 `test_python.py rest` runs the tests of the other parts, and `test_python.py lint` checks the types and the style.
-`test_python.py sdist` installs an sdist instead, which compiles libtally, and runs the tests of all parts.
+`test_python.py sdist` installs an sdist instead, which compiles libtally, and runs the tests of both groups of parts.
 `test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
 `test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
 A second argument to either, such as 3.19.0, selects another release than the pinned one.
