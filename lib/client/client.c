@@ -51,6 +51,7 @@ struct tally_client {
     uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
     uint32_t checks_with_all_links; /* and how many omit `known_config` */
     bool fresh, demands_newest;
+    struct tally_diag objection;         /* see client_take_objection(); or "" */
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
 
@@ -453,6 +454,14 @@ void client_set_terms(struct tally_client *client, struct client_terms terms)
 {
     client->timeout_ms = terms.timeout_ms;
     client->fresh = terms.fresh;
+}
+
+bool client_take_objection(struct tally_client *client, struct tally_diag *ret_why)
+{
+    if (client->objection.text[0] == '\0') return false;
+    tally_diag_set(ret_why, "%s", client->objection.text);
+    client->objection.text[0] = '\0';
+    return true;
 }
 
 void client_demand_newest(struct tally_client *client)

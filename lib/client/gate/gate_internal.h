@@ -17,6 +17,8 @@ struct gate_seen {
     bool no;       /* a server gave or proved a no */
     bool yes;      /* a node gave a yes, with or without a proof */
     bool response; /* a node responded when it was asked for its own state */
+    /* A tile server failed other than by being unreachable, so a timeout is not an outage. */
+    bool objection;
 };
 
 /* Works like tally_gate_check() without the files, but neither fills the cache nor answers from

@@ -57,6 +57,7 @@ const struct cluster_calls cluster_client_calls = {
     .free_result = tally_client_result_free,
     .answer_proven = client_answer_proven,
     .poll_nodes = client_poll_nodes,
+    .take_objection = client_take_objection,
     .validity = client_validity,
     .search = client_search,
     .terms = client_terms,

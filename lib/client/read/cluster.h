@@ -35,6 +35,7 @@ struct cluster_calls {
     /* Those of client/terms.h. A substitute may leave them NULL. */
     __typeof__(client_answer_proven) *answer_proven;
     __typeof__(client_poll_nodes) *poll_nodes;
+    __typeof__(client_take_objection) *take_objection;
     __typeof__(client_validity) *validity;
     __typeof__(client_search) *search;
     __typeof__(client_terms) *terms;
