@@ -469,6 +469,29 @@ bool cache_saw_no(const struct cache *cache)
     return saw;
 }
 
+enum tally_err cache_find_doubt(const struct cache *cache, struct tally_diag *diag)
+{
+    char environment[LIMIT_SUBJECT_SIZE + 1] = "";
+    struct gate_result *newest = NULL;
+    struct tally_diag why = {""};
+    struct slot slot;
+
+    (void)find_environment(cache, environment); /* without it, only a stop can be found */
+    slot_name(cache, environment, &slot);
+    enum tally_err err = verify_file(&slot, slot.newest, UINT64_MAX, &newest, &why);
+
+    if (err == TALLY_OK && !gate_is_yes(newest))
+        err = fail(&why, newest->answer.check.answer, "%s", newest->answer.check.why);
+    gate_result_free(newest);
+    if (err == TALLY_E_NOT_FOUND && (disk_exists(slot.superseded) || disk_exists(slot.stop)))
+        return fail(diag, TALLY_E_TIMEOUT,
+                    "no node answered, and the cache has had no yes since a possible no");
+    const bool for_other_question = err == TALLY_E_MISMATCH || err == TALLY_E_LEVEL;
+
+    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND || for_other_question) return TALLY_OK;
+    return fail(diag, err, "no node answered, and the cached proof gives no yes: %s", why.text);
+}
+
 static enum tally_err load_from_slot(struct slot *slot, struct gate_result **ret_result,
                                      struct tally_diag *diag)
 {

@@ -54,6 +54,11 @@ TALLY_NODISCARD enum tally_err cache_forget(const struct cache *cache, const cha
 bool cache_is_reversed(const struct cache *cache, const struct gate_result *yes);
 /* Returns true if the cache may have seen a no that a question with fewer digests misses. */
 bool cache_saw_no(const struct cache *cache);
+/* Fails if the proofs, however old, speak against running the artifact: the newest is a no, is
+ * invalid or has expired, or a no has removed it. A cache of an earlier release has no other
+ * record of a no. The error is the no's code, that of the proof, or TALLY_E_TIMEOUT. */
+TALLY_NODISCARD enum tally_err cache_find_doubt(const struct cache *cache,
+                                                struct tally_diag *diag);
 /* Answers from the cache. `outage` says why no node answered. Errors: TALLY_E_TIMEOUT. */
 TALLY_NODISCARD enum tally_err cache_load(const struct cache *cache, const char *outage,
                                           struct gate_result **ret_result,

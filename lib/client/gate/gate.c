@@ -17,6 +17,7 @@
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
 #include "client/gate/kept.h"
+#include "client/gate/last_answer.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "crypto/hash.h"
@@ -170,6 +171,7 @@ struct nodes {
     bool reachable;        /* one answered the last question, if only with an unproven yes */
     bool silent;           /* none responds at all, or the caller wants none to be asked */
     bool outage;           /* the last question went to the cache */
+    bool objection;        /* a server failed in a way that is not an outage */
     struct gate_seen seen; /* for the last question */
 };
 
@@ -185,6 +187,7 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
     struct nodes *nodes = context;
     struct gate_seen *seen = &nodes->seen;
 
+    nodes->objection |= seen->objection;
     *seen = (struct gate_seen){0};
     if (gate->cache == NULL)
         return gate_ask(nodes->cluster, gate, question, seen, ret_result, diag);
@@ -214,43 +217,87 @@ static enum tally_cache_source next_source(const struct nodes *nodes,
                                            const struct tally_gate *gate, bool cached)
 {
     if (!cached && !nodes->outage && !gate_in_outage(gate)) return TALLY_CACHE_ONLINE;
+    /* A later question that skipped the servers would take this failure for an outage. */
+    if (nodes->objection) return TALLY_CACHE_FALLBACK;
     if (nodes->reachable) return TALLY_CACHE_BRIEF;
     return nodes->silent ? TALLY_CACHE_OFFLINE : TALLY_CACHE_NO_QUORUM;
 }
 
-enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
-                            const struct tally_question *question, bool *ret_saw_no,
-                            struct tally_gate_result **ret_result, struct tally_diag *diag)
+struct tally_question gate_question_normalised(const struct tally_question *question)
+{
+    struct tally_question to = *question;
+
+    to.check.environment = text_or_null(to.check.environment);
+    to.check.endpoint = text_or_null(to.check.endpoint);
+    to.check.model = text_or_null(to.check.model);
+    to.check.version = text_or_null(to.check.version);
+    return to;
+}
+
+void gate_remember(const struct tally_gate *gate, struct gate_result *result)
+{
+    if (gate_is_yes(result) && (!result->public.verified || result->public.cached)) return;
+    const struct last_answer answer = last_answer_of(gate, &result->public);
+    struct tally_diag *warning = result->warning.text[0] == '\0' ? &result->warning : NULL;
+
+    (void)!last_answer_store(&(struct cache){gate, &result->question}, &answer, warning);
+}
+
+/* An unregistered environment, endpoint or version has no approval. */
+void gate_remember_error(const struct cache *cache, enum tally_err err,
+                         const struct gate_trace *trace, const char *why)
+{
+    if (!trace->saw_no && err != TALLY_E_NOT_FOUND) return;
+    const struct last_answer no = last_answer_of_error(err, why);
+
+    (void)!last_answer_store(cache, &no, NULL);
+}
+
+static enum tally_err check_at_nodes(struct cluster cluster, const struct tally_gate *gate,
+                                     const struct tally_question *question, bool watching,
+                                     struct gate_trace *ret_trace,
+                                     struct tally_gate_result **ret_result,
+                                     struct tally_diag *diag)
 {
     struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF,
                           .silent = gate->source == TALLY_CACHE_OFFLINE};
     const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true};
-    struct tally_question asked = *question;
+    const struct tally_question asked = gate_question_normalised(question);
+    struct gate_trace trace = {.outage = false};
     struct gate_result *result = NULL;
+    struct tally_diag why = {""};
+    enum tally_err err = check_arguments(gate, &asked, &why);
 
-    asked.check.environment = text_or_null(asked.check.environment);
-    asked.check.endpoint = text_or_null(asked.check.endpoint);
-    asked.check.model = text_or_null(asked.check.model);
-    asked.check.version = text_or_null(asked.check.version);
-    enum tally_err err = check_arguments(gate, &asked, diag);
-
-    if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, diag);
-    if (ret_saw_no != NULL) *ret_saw_no = nodes.seen.no;
-    if (err != TALLY_OK) return err;
+    (void)gate_take_objection(cluster, NULL); /* that of an earlier call */
+    if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, &why);
+    nodes.objection |= gate_take_objection(cluster, &trace.objection) || nodes.seen.objection;
+    trace.saw_no = nodes.seen.no;
+    trace.outage = err == TALLY_E_TIMEOUT && !nodes.objection && !trace.saw_no;
+    if (ret_trace != NULL) *ret_trace = trace;
+    if (err != TALLY_OK) {
+        if (gate->cache != NULL)
+            gate_remember_error(&(struct cache){gate, &asked}, err, &trace, why.text);
+        return fail(diag, err, "%s", why.text);
+    }
+    if (!watching) gate_result_refuse_mismatch(result);
+    if (gate->cache != NULL) gate_remember(gate, result);
     result->public.next_source = next_source(&nodes, gate, result->public.cached);
     *ret_result = &result->public;
     return TALLY_OK;
 }
 
+enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
+                            const struct tally_question *question, struct gate_trace *ret_trace,
+                            struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    return check_at_nodes(cluster, gate, question, true, ret_trace, ret_result, diag);
+}
+
 enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
-                          const struct tally_question *question, bool *ret_saw_no,
+                          const struct tally_question *question, struct gate_trace *ret_trace,
                           struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    const enum tally_err err =
-        gate_confirm(cluster, gate, question, ret_saw_no, ret_result, diag);
-
-    if (err == TALLY_OK) gate_result_refuse_mismatch((struct gate_result *)*ret_result);
-    return err;
+    return check_at_nodes(cluster, gate, question, false, ret_trace, ret_result, diag);
 }
 
 enum tally_err tally_gate_check(struct tally_client *client, const struct tally_gate *gate,

@@ -3,24 +3,50 @@
 #ifndef GATE_GATE_H
 #define GATE_GATE_H
 
+#include <tally/enforcement.h>
 #include <tally/gate.h>
 
 #include "client/read/cluster.h"
 
-/* Works like tally_gate_check(). After an error, *ret_saw_no tells whether a server had already
- * answered no. ret_saw_no may be NULL. */
+/* What lies behind the error of a check. */
+struct gate_trace {
+    bool saw_no;                 /* a server had already answered no */
+    bool outage;                 /* the servers were only unreachable, or had no quorum */
+    struct tally_diag objection; /* that of client_take_objection(), or "" */
+};
+
+/* Works like tally_gate_check(), and always fills in `ret_trace`, unless it is NULL. */
 TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
                                           const struct tally_question *question,
-                                          bool *ret_saw_no,
+                                          struct gate_trace *ret_trace,
                                           struct tally_gate_result **ret_result,
                                           struct tally_diag *diag);
 /* The same for a running watch, to which a mismatch is only a warning even if it is strict. */
 TALLY_NODISCARD enum tally_err gate_confirm(struct cluster cluster,
                                             const struct tally_gate *gate,
                                             const struct tally_question *question,
-                                            bool *ret_saw_no,
+                                            struct gate_trace *ret_trace,
                                             struct tally_gate_result **ret_result,
                                             struct tally_diag *diag);
+/* Works like tally_gate_assess(). With `watching`, it checks as gate_confirm() does. */
+TALLY_NODISCARD enum tally_err gate_assess(struct cluster cluster,
+                                           const struct tally_gate *gate,
+                                           const struct tally_question *question, bool watching,
+                                           struct tally_assessment *ret_assessment,
+                                           struct tally_gate_result **ret_result,
+                                           struct tally_diag *diag);
+
+/* A check reads weight digests only after a yes, and only those that the yes lacks. This
+ * function reads all that any later check of the gate's files could need, in the form of a
+ * question's `weights`. Errors: those of weights_read(), and TALLY_E_INVALID (too many). */
+struct gate_digests {
+    struct tally_hash weights[TALLY_QUESTION_WEIGHTS_MAX];
+    size_t weights_count;
+    struct tally_hash behaviour; /* the artifact's key, or zeros */
+};
+TALLY_NODISCARD enum tally_err gate_read_digests(const struct tally_gate *gate,
+                                                 struct gate_digests *ret_digests,
+                                                 struct tally_diag *diag);
 
 /* Fails with TALLY_E_WARNING if a loader may use an ignored file, which no digest covers. A
  * copy has no such files. */

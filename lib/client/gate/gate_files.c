@@ -266,6 +266,34 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
                 TALLY_QUESTION_WEIGHTS_MAX);
 }
 
+enum tally_err gate_read_digests(const struct tally_gate *gate,
+                                 struct gate_digests *ret_digests, struct tally_diag *diag)
+{
+    static const struct tally_hash no_key;
+    const struct tally_contents without_digests = {&no_key, 1};
+    const struct tally_manifest *manifest = gate->artifact.manifest;
+    struct checking checking = {
+        .folders = {{.files = &gate->artifact}, {.files = &gate->base}}};
+    enum tally_err err = TALLY_OK;
+
+    checking.question.weights = checking.weights;
+    if (gate->base.manifest != NULL && manifest != NULL &&
+        prompts_weights_file(manifest) == NULL)
+        checking.folders[ARTIFACT].prompts_for = gate->base.manifest->root;
+    for (int i = 0; i < FOLDERS && err == TALLY_OK; i++) {
+        struct gate_folder *folder = &checking.folders[i];
+
+        if (folder->files->manifest == NULL) continue;
+        err = read_files(folder, false, &folder->weights, diag);
+        folder->read = err == TALLY_OK;
+        if (err == TALLY_OK) err = add_unlisted(&checking, i, without_digests, diag);
+    }
+    memcpy(ret_digests->weights, checking.weights, sizeof checking.weights);
+    ret_digests->weights_count = checking.question.weights_count;
+    ret_digests->behaviour = checking.folders[ARTIFACT].behaviour;
+    return err;
+}
+
 /* ---- asking ---------------------------------------------------------------------------- */
 
 static enum tally_err decide(struct checking *checking, const struct tally_gate *gate,

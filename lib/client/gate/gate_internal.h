@@ -1,5 +1,6 @@
 /* gate_internal - The layers of a gate, from the outside in:
  *
+ *   assess.c      tells an outage from other failures, for the enforcement modes
  *   gate.c        checks the arguments, and chooses the nodes, the cache or one proof
  *   gate_files.c  compares the files behind a yes with their registration, and may ask again
  *   ask.c         asks the nodes one question, and verifies their answer
@@ -37,6 +38,22 @@ TALLY_NODISCARD enum tally_err gate_answer_in_outage(struct cluster cluster,
                                                      const char *outage, struct gate_seen *seen,
                                                      struct gate_result **ret_result,
                                                      struct tally_diag *diag);
+
+/* Store a no or a verified yes, or an error that amounts to a no, as the question's last answer
+ * (last_answer.h). The gate has a cache. A failure only sets the result's warning. */
+struct gate_trace;
+void gate_remember(const struct tally_gate *gate, struct gate_result *result);
+void gate_remember_error(const struct cache *cache, enum tally_err err,
+                         const struct gate_trace *trace, const char *why);
+
+/* Returns the question with NULL for each empty name. */
+struct tally_question gate_question_normalised(const struct tally_question *question);
+
+static inline bool gate_take_objection(struct cluster cluster, struct tally_diag *ret_why)
+{
+    return cluster.client != NULL && cluster.calls->take_objection != NULL &&
+           cluster.calls->take_objection(cluster.client, ret_why);
+}
 
 /* Returns true if the gate does not wait for the servers before it reads its cache. */
 static inline bool gate_in_outage(const struct tally_gate *gate)

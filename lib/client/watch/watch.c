@@ -22,8 +22,10 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
+#include "client/enforcement/assessment.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate.h"
+#include "client/gate/last_answer.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "client/reach.h"
@@ -138,6 +140,8 @@ struct tally_watch {
     pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
     pthread_cond_t changed;
     struct lease lease;
+    struct tally_assessment yes;    /* the last one that renewed the lease */
+    struct tally_assessment latest; /* that yes, or what has followed it */
     char member_urls[LIMIT_MEMBERS * (LIMIT_URL_SIZE + 1)]; /* from the last held check */
     struct tally_gate_result *news; /* for tally_watch_next(), or NULL */
     /* Once a no has been seen, the threads stop. `news` is then that no, or NULL if `end` is an
@@ -209,6 +213,8 @@ static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
         watch->ended = true;
         watch->end = err;
         watch->end_why = *why;
+        watch->latest = no != NULL ? assessment_of_result(no)
+                                   : assessment_of_no(err, "unspecified", why->text, 0);
         watch->clearing_until_ms = clock_boot_ms() + clearing_ms;
         watch_stop(watch);
     }
@@ -273,18 +279,36 @@ static void reload_trust(struct worker *worker)
     worker->trust_was_valid = valid;
 }
 
-/* Passes a yes, which it takes, or a failure to the lease. Returns true if that renews it. */
-static bool report_to_lease(struct tally_watch *watch, struct tally_gate_result *yes,
-                            enum tally_err err, const struct tally_diag *why, uint64_t sent_ms)
+/* The caller holds the lock. */
+static void assess_failure(struct tally_watch *watch, struct tally_assessment failure)
 {
-    const struct lease_yes facts = err == TALLY_OK ? lease_yes_of(yes) : (struct lease_yes){0};
-    enum lease_news news = LEASE_REFUSED;
+    if (!watch->stopping)
+        tally_assessment_update(&watch->latest, &failure, watch->lease.max_age_ms);
+}
+
+static void report_failure(struct tally_watch *watch, struct tally_assessment failure,
+                           uint64_t sent_ms)
+{
+    pthread_mutex_lock(&watch->lock);
+    lease_fail(&watch->lease, failure.code, failure.why.text, sent_ms);
+    assess_failure(watch, failure);
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->lock);
+}
+
+/* Passes a yes, which it takes, to the lease. Returns true if that renews it. */
+static bool report_yes(struct tally_watch *watch, struct tally_gate_result *yes,
+                       uint64_t sent_ms)
+{
+    const struct lease_yes facts = lease_yes_of(yes);
 
     pthread_mutex_lock(&watch->lock);
-    if (err == TALLY_OK)
-        news = lease_confirm(&watch->lease, &facts, sent_ms);
-    else
-        lease_fail(&watch->lease, err, why->text, sent_ms);
+    const enum lease_news news = lease_confirm(&watch->lease, &facts, sent_ms);
+
+    if (news == LEASE_REFUSED)
+        assess_failure(watch, assessment_of_error(TALLY_E_STALE, watch->lease.why.text));
+    else if (!watch->stopping)
+        watch->latest = watch->yes = assessment_of_result(yes);
     if (news == LEASE_CHANGED && !watch->stopping) {
         struct tally_gate_result *unread = watch->news;
 
@@ -328,6 +352,7 @@ static bool confirm(struct worker *worker)
     struct tally_gate gate = watch->gate;
     struct tally_gate_result *result = NULL;
     struct tally_diag why = {""};
+    struct gate_trace trace;
 
     if (watch->trust_file != NULL) reload_trust(worker);
     if (!is_due(watch)) return true;
@@ -340,10 +365,18 @@ static bool confirm(struct worker *worker)
     client_set_terms(worker->client, (struct client_terms){LEASE_TURN_MS, true});
     const enum tally_err err =
         gate_confirm((struct cluster){&cluster_client_calls, worker->client}, &gate,
-                     &watch->question, NULL, &result, &why);
+                     &watch->question, &trace, &result, &why);
 
     uncache_if_ended(watch);
-    if (err != TALLY_OK) return report_to_lease(watch, NULL, err, &why, sent_ms);
+    if (err != TALLY_OK) {
+        const bool stores = gate.cache != NULL && !worker->told_cache;
+
+        report_failure(watch,
+                       trace.outage ? assessment_of_outage(why.text, stores)
+                                    : assessment_of_error(err, why.text),
+                       sent_ms);
+        return false;
+    }
     if (result->answer->check.answer != TALLY_OK) {
         end_watch(watch, result, TALLY_OK, &why, 0);
         return false;
@@ -351,7 +384,7 @@ static bool confirm(struct worker *worker)
     if (result->warning[0] != '\0' && !worker->told_cache)
         add_note(watch, "the cache is not being updated", result->warning);
     worker->told_cache = result->warning[0] != '\0';
-    return report_to_lease(watch, result, TALLY_OK, &why, sent_ms);
+    return report_yes(watch, result, sent_ms);
 }
 
 /* ---- listening ------------------------------------------------------------------------- */
@@ -370,11 +403,15 @@ static void take_no(struct tally_watch *watch, struct gate_reply *reply)
     enum tally_err err =
         gate_result_of_reply(&watch->question, reply, TALLY_E_PROOF,
                              "a node reported this no without waiting for a proof", &no);
+    const struct last_answer last = err == TALLY_OK ? last_answer_of(&watch->gate, &no->public)
+                                                    : last_answer_of_error(err, "");
 
     end_watch(watch, (struct tally_gate_result *)no, err, &why,
               watch->gate.cache == NULL ? 0 : CLEARING_MS);
     if (watch->gate.cache == NULL) return;
     err = cache_forget(&cache, environment, scope, &why);
+    /* If this fails, the superseded proof still shows that there was a no. */
+    (void)!last_answer_store(&cache, &last, NULL);
     pthread_mutex_lock(&watch->lock);
     if (err != TALLY_OK && watch->end == TALLY_OK) {
         watch->end = err;
@@ -645,6 +682,7 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     clock_condition_init(&watch->changed);
     lease_begin(&watch->lease, &first, max_age_ms == 0 ? TALLY_WATCH_MAX_AGE_MS : max_age_ms,
                 yes->cached ? &yes->age_ms : NULL, clock_boot_ms());
+    watch->latest = watch->yes = assessment_of_result(yes);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the threads inherit the mask */
     if (!keep_inputs(watch, options, yes)) err = TALLY_E_NO_MEMORY;
@@ -662,6 +700,19 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
 
 /* ---- waiting --------------------------------------------------------------------------- */
 
+/* Assesses a lease that has run out. If the maximum age is short, no confirmation may have
+ * failed yet, so the nodes have only been silent. The caller holds the lock. */
+static void assess_lapse(struct tally_watch *watch)
+{
+    struct tally_assessment end = watch->latest;
+
+    if (watch->end == TALLY_E_ACCESS)
+        end = assessment_of_error(watch->end, watch->end_why.text);
+    else if (end.outcome == TALLY_OUTCOME_YES)
+        end = assessment_of_outage(watch->end_why.text, watch->gate.cache != NULL);
+    assess_failure(watch, end);
+}
+
 /* Returns 0 if tally_watch_next() has something to return, and otherwise how long it may wait
  * before it looks again. The caller holds the lock. */
 static uint64_t next_pause_ms(struct tally_watch *watch, uint64_t now_ms)
@@ -671,7 +722,10 @@ static uint64_t next_pause_ms(struct tally_watch *watch, uint64_t now_ms)
     if (watch->stopping)
         return watch->clearing_until_ms > now_ms ? watch->clearing_until_ms - now_ms : 0;
     watch->end = lease_check(&watch->lease, now_ms, clock_wall_ms(), &left_ms, &watch->end_why);
-    if (watch->end != TALLY_OK) watch_stop(watch);
+    if (watch->end != TALLY_OK) {
+        assess_lapse(watch);
+        watch_stop(watch);
+    }
     if (watch->stopping || watch->news != NULL || watch->lease.notes_count > 0) return 0;
     return min_u64(left_ms, LOOK_MS);
 }
@@ -709,4 +763,19 @@ enum tally_err tally_watch_next(struct tally_watch *watch, uint32_t wait_ms,
     watch->clearing_until_ms = 0;
     pthread_mutex_unlock(&watch->lock);
     return err;
+}
+
+void tally_watch_assess(struct tally_watch *watch, struct tally_assessment *ret_assessment)
+{
+    struct tally_diag why = {""};
+    const enum tally_err err = forks_check(&why);
+
+    if (err != TALLY_OK) {
+        *ret_assessment = assessment_of_error(err, why.text);
+        return;
+    }
+    pthread_mutex_lock(&watch->lock);
+    *ret_assessment = watch->end == TALLY_OK ? watch->yes : watch->latest;
+    ret_assessment->confirmed_ms = watch->yes.confirmed_ms;
+    pthread_mutex_unlock(&watch->lock);
 }

@@ -122,15 +122,15 @@ static enum tally_err ask_gate(struct check *check, struct tally_gate_result **r
                                struct tally_diag *diag)
 {
     struct tally_gate gate = check->gate;
-    bool saw_no;
+    struct gate_trace trace;
 
     gate.artifact = question_files(&check->question.artifact, cli_flag(check->cli, "copy"));
     gate.base = question_files(&check->question.base, cli_flag(check->cli, "copy-base"));
     if (check->result != NULL) gate.source = check->result->next_source;
     const enum tally_err err = gate_check(check->cli->cluster, &gate, &check->question.asked,
-                                          &saw_no, ret_result, diag);
+                                          &trace, ret_result, diag);
 
-    if (err != TALLY_OK && saw_no) discard_proof(check->cli);
+    if (err != TALLY_OK && trace.saw_no) discard_proof(check->cli);
     return err;
 }
 

@@ -1,0 +1,275 @@
+/* Implements tally_gate_assess(), which tells an outage from every other lack of an answer.
+ *
+ * Invariant: fail-open may run an artifact only if no server did anything but stay silent or
+ * lack a quorum, no reachable node has a no, the cache knows no no, and it could store one. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <tally/enforcement.h>
+
+#include "base/fail.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/text/out_values.h"
+#include "client/enforcement/assessment.h"
+#include "client/enforcement/writable.h"
+#include "client/gate/gate.h"
+#include "client/gate/gate_internal.h"
+#include "client/gate/last_answer.h"
+#include "crypto/hash.h"
+#include "formats/event/prompts.h"
+
+/* ---- the nodes' own state -------------------------------------------------------------- */
+
+/* What the reachable nodes answer without a quorum. */
+struct poll {
+    struct cluster cluster;
+    uint64_t known_size;     /* a node with fewer records has not seen the last yes */
+    struct gate_reply worst; /* the newest no, or else a yes */
+};
+
+static bool is_worse(const struct tally_check_result *a, const struct tally_check_result *b)
+{
+    if ((a->answer == TALLY_OK) != (b->answer == TALLY_OK)) return b->answer == TALLY_OK;
+    return a->size > b->size;
+}
+
+static void take_answer(void *context, const struct tally_answer *answer)
+{
+    struct poll *poll = context;
+    const struct tally_answer *worst = poll->worst.answer;
+
+    if (answer->check.size < poll->known_size ||
+        (worst != NULL && !is_worse(&answer->check, &worst->check))) {
+        poll->worst.free(answer);
+        return;
+    }
+    gate_reply_free(&poll->worst);
+    poll->worst.answer = answer;
+}
+
+/* A yes from here is never a result. It only makes the gate compare the files and ask again. */
+static enum tally_err decide_from_own_state(void *context, const struct tally_gate *gate,
+                                            const struct tally_question *question,
+                                            struct gate_result **ret_result,
+                                            struct tally_diag *diag)
+{
+    struct poll *poll = context;
+
+    poll->known_size = last_answer_assess(&(struct cache){gate, question}).size;
+    (void)poll->cluster.calls->poll_nodes(poll->cluster.client, question, take_answer, poll);
+    if (poll->worst.answer == NULL) return fail(diag, TALLY_E_TIMEOUT, "no node answered");
+    const enum tally_err err =
+        gate_result_of_reply(question, &poll->worst, TALLY_E_PROOF, "", ret_result);
+
+    gate_reply_free(&poll->worst);
+    return err;
+}
+
+/* Returns a node's no, which it stores; or else a failure or an outage. */
+static struct tally_assessment ask_own_states(struct cluster cluster, const struct cache *cache)
+{
+    struct poll poll = {cluster, .worst.free = cluster.calls->free_result};
+    const struct gate_source source = {decide_from_own_state, &poll, .has_nodes = true};
+    struct tally_assessment found = assessment_of_outage("", true);
+    struct tally_gate gate = *cache->gate;
+    struct gate_result *result = NULL;
+    struct tally_diag why = {""};
+
+    if (gate.source == TALLY_CACHE_OFFLINE || cluster.calls->poll_nodes == NULL) return found;
+    gate.source = TALLY_CACHE_ONLINE;
+    const enum tally_err err =
+        gate_prompts_decide(source, &gate, cache->question, &result, &why);
+
+    if (err != TALLY_OK && err != TALLY_E_TIMEOUT) return assessment_of_error(err, why.text);
+    if (gate_take_objection(cluster, &why))
+        found = assessment_of_error(TALLY_E_TIMEOUT, why.text);
+    if (err != TALLY_OK) return found;
+    if (!gate_is_yes(result)) {
+        const bool may_fail_open = found.may_fail_open;
+
+        /* Nothing has proven the root that the node supplies for a version. */
+        if (cache->question->check.manifest_root == NULL)
+            result->question.check.manifest_root = NULL;
+        gate_remember(&gate, result);
+        found = assessment_of_result(&result->public);
+        found.may_fail_open = may_fail_open;
+    } else {
+        found.valid_until_ms = result->answer.valid_until_ms;
+    }
+    gate_result_free(result);
+    return found;
+}
+
+/* ---- the cache ------------------------------------------------------------------------- */
+
+/* Returns a stored no, a failure, or else an outage. */
+static struct tally_assessment ask_cache(const struct cache *asked)
+{
+    struct tally_question question = *asked->question;
+    const struct cache cache = {asked->gate, &question};
+    const uint8_t *root = question.check.manifest_root;
+    struct tally_diag why = {""};
+    struct tally_hash bound;
+
+    /* The answers about prompts are stored under the root of their version. */
+    if (root != NULL && question.base_root != NULL) {
+        prompts_root((const void *)question.base_root, (const void *)root, &bound);
+        question.check.manifest_root = bound.bytes;
+        if (!last_answer_exists(&cache)) question.check.manifest_root = root;
+    }
+    const struct tally_assessment found = last_answer_assess(&cache);
+
+    if (found.outcome != TALLY_OUTCOME_OUTAGE || root == NULL) return found;
+    const enum tally_err err = cache_find_doubt(&cache, &why);
+
+    return err == TALLY_OK ? found : assessment_of_error(err, why.text);
+}
+
+static enum tally_err check_trust(const struct tally_gate *gate, struct tally_diag *diag)
+{
+    struct trust_chain *chain = NULL;
+    const enum tally_err err =
+        trust_chain_open(bytes_of(gate->trust, gate->trust_size), &chain, diag);
+
+    if (err != TALLY_OK) return err;
+    const uint64_t expires_s = trust_chain_now(chain)->expires_s;
+
+    trust_chain_close(chain);
+    if (expires_s == 0 || clock_wall_ms() / 1000 < expires_s) return TALLY_OK;
+    return fail(diag, TALLY_E_STALE,
+                "the trust file has expired; ask the ledger's operator for a new copy");
+}
+
+/* Assesses a check that no server answered. `outage` is its message. */
+static struct tally_assessment assess_outage(struct cluster cluster, const struct cache *cache,
+                                             const char *outage)
+{
+    struct tally_diag why = {""};
+
+    if (cache->gate->cache == NULL) return assessment_of_outage(outage, false);
+    enum tally_err err = check_trust(cache->gate, &why);
+
+    if (err == TALLY_OK) err = writable_check(cache->gate->cache, &why);
+    if (err != TALLY_OK) return assessment_of_error(err, why.text);
+    const struct tally_assessment polled = ask_own_states(cluster, cache);
+    struct tally_assessment stored = ask_cache(cache);
+
+    if (stored.outcome == TALLY_OUTCOME_NO) {
+        stored.may_fail_open = polled.may_fail_open;
+        return stored;
+    }
+    if (polled.outcome != TALLY_OUTCOME_OUTAGE) return polled;
+    if (stored.outcome != TALLY_OUTCOME_OUTAGE) return stored;
+    if (stored.valid_until_ms == 0) stored.valid_until_ms = polled.valid_until_ms;
+    tally_diag_set(&stored.why, "%s", outage);
+    return stored;
+}
+
+/* ---- a version without its root -------------------------------------------------------- */
+
+/* The cache is ordered by root, and only a node can look up that of a version. The file
+ * version-HASH keeps it. A wrong one gives no yes, because a proof covers both. */
+
+static void name_version(const struct cache *cache, char to[DISK_PATH_MAX])
+{
+    struct tally_hash hash;
+
+    hash_tagged(cache->question->check.version, NULL, 0, &hash);
+    (void)snprintf(to, DISK_PATH_MAX, "%.*s/version-%.32s", CACHE_PATH_MAX, cache->gate->cache,
+                   OUT_HEX(hash.bytes));
+}
+
+static bool read_root(const char *path, struct tally_hash *ret_root)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const bool found = file_read(path, OUT_HEX_SIZE, &data, &size, NULL) == TALLY_OK &&
+                       bytes_unhex((const char *)data, size, ret_root->bytes, TALLY_HASH_BYTES);
+
+    free(data);
+    return found;
+}
+
+/* Asks the nodes by the version's name, and stores the answer. Only a verified answer shows the
+ * root, so any other no is stored under the name. */
+static enum tally_err look_up_version(struct cluster cluster, const struct cache *cache,
+                                      const char *path, struct gate_trace *trace,
+                                      struct tally_gate_result **ret_result,
+                                      struct tally_diag *diag)
+{
+    struct tally_question question = *cache->question;
+    struct tally_gate uncached = *cache->gate;
+    struct tally_gate_result *found = NULL;
+
+    uncached.cache = NULL;
+    uncached.needs_proof = question.check.proof = true;
+    enum tally_err err = gate_check(cluster, &uncached, &question, trace, &found, diag);
+
+    if (err != TALLY_OK) {
+        gate_remember_error(cache, err, trace, diag->text);
+        return err;
+    }
+    struct gate_result *result = (struct gate_result *)found;
+    const uint8_t *root = result->question.check.manifest_root;
+
+    err = cache_store(&(struct cache){cache->gate, &result->question}, result, diag);
+    gate_remember(cache->gate, result);
+    if (!gate_is_yes(result)) {
+        const struct last_answer no = last_answer_of(cache->gate, found);
+
+        (void)!last_answer_store(cache, &no, &result->warning);
+    }
+    if (err != TALLY_OK) return gate_result_return(result, err, &result);
+    if (found->verified)
+        (void)!file_write(path, text_bytes(OUT_HEX(root)), 0644, &result->warning);
+    *ret_result = found;
+    return TALLY_OK;
+}
+
+/* ---- the call -------------------------------------------------------------------------- */
+
+enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate,
+                           const struct tally_question *question, bool watching,
+                           struct tally_assessment *ret_assessment,
+                           struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    struct tally_question asked = gate_question_normalised(question);
+    const struct cache cache = {gate, &asked};
+    struct gate_trace trace = {.outage = false};
+    struct tally_diag why = {""};
+    char path[DISK_PATH_MAX] = "";
+    struct tally_hash root;
+    enum tally_err err;
+
+    if (gate->cache != NULL && asked.check.manifest_root == NULL &&
+        asked.check.version != NULL) {
+        name_version(&cache, path);
+        if (read_root(path, &root)) asked.check.manifest_root = root.bytes;
+    }
+    if (path[0] != '\0' && asked.check.manifest_root == NULL)
+        err = look_up_version(cluster, &cache, path, &trace, ret_result, &why);
+    else if (watching)
+        err = gate_confirm(cluster, gate, &asked, &trace, ret_result, &why);
+    else
+        err = gate_check(cluster, gate, &asked, &trace, ret_result, &why);
+    if (err == TALLY_OK) {
+        *ret_assessment = assessment_of_result(*ret_result);
+        return TALLY_OK;
+    }
+    const bool objected = err == TALLY_E_TIMEOUT && trace.objection.text[0] != '\0';
+
+    *ret_assessment =
+        trace.outage ? assess_outage(cluster, &cache, why.text)
+                     : assessment_of_error(err, objected ? trace.objection.text : why.text);
+    return fail(diag, err, "%s", why.text);
+}
+
+enum tally_err tally_gate_assess(struct tally_client *client, const struct tally_gate *gate,
+                                 const struct tally_question *question,
+                                 struct tally_assessment *ret_assessment,
+                                 struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    return gate_assess((struct cluster){&cluster_client_calls, client}, gate, question, false,
+                       ret_assessment, ret_result, diag);
+}
