@@ -137,6 +137,7 @@ void tally_replica_name_release(struct tally_replica_name *name)
 struct plan {
     const struct tally_replica *replica;
     struct tally_replica_memory *memory; /* may be NULL */
+    bool tolerated;                      /* one of the artifacts runs without a yes */
     char endpoint[LIMIT_SUBJECT_SIZE + 1];
     const struct tally_serving_result *recorded;
     uint32_t level;
@@ -286,6 +287,7 @@ static enum tally_err add_differences(struct plan *plan)
 {
     const struct tally_replica *replica = plan->replica;
 
+    if (plan->tolerated && plan->level < LEVEL_ENDPOINTS) return TALLY_OK;
     plan->events = arena_zalloc(plan->arena, plan->recorded->items_count + replica->roots_count,
                                 sizeof *plan->events);
     if (plan->events == NULL) return TALLY_E_NO_MEMORY;
@@ -321,7 +323,8 @@ static void note_level(struct plan *plan)
                    "the ledger is at feature level %u, so it records neither replicas nor "
                    "stops%s; an admin can raise the level to %d with 'tally cluster upgrade'",
                    (unsigned)plan->level,
-                   plan->level < LEVEL_ELIGIBILITY
+                   plan->tolerated ? ", and nothing while an artifact is tolerated"
+                   : plan->level < LEVEL_ELIGIBILITY
                        ? ", and a start only at an endpoint without an observation"
                        : "",
                    LEVEL_ENDPOINTS);
@@ -366,6 +369,30 @@ static enum tally_err append_plan(struct tally_client *client, const struct plan
     return err;
 }
 
+static enum tally_err record(struct tally_client *client, struct plan *plan,
+                             struct tally_replica_result *ret_result, struct tally_diag *diag)
+{
+    struct tally_replica_memory *memory = plan->memory;
+    const struct tally_append_result *appended = NULL;
+    enum tally_err err = check_arguments(plan, diag);
+
+    *ret_result = plan->result;
+    if (memory != NULL && plan->replica->roots_count > 0) memory->served = true;
+    if (err == TALLY_OK) err = read_ledger(client, plan, diag);
+    if (err == TALLY_OK) err = arena_open(0, &plan->arena);
+    if (err == TALLY_OK) err = add_differences(plan);
+    if (err == TALLY_OK && plan->count > 0) err = append_plan(client, plan, &appended, diag);
+    if (err == TALLY_OK) {
+        if (memory != NULL && plan->level >= LEVEL_ENDPOINTS) remember(plan, appended);
+        note_level(plan);
+        *ret_result = plan->result;
+    }
+    arena_close(plan->arena);
+    tally_client_result_free(appended);
+    tally_client_result_free(plan->recorded);
+    return err;
+}
+
 enum tally_err tally_replica_record_own(struct tally_client *client,
                                         const struct tally_replica *replica,
                                         struct tally_replica_memory *memory,
@@ -373,24 +400,19 @@ enum tally_err tally_replica_record_own(struct tally_client *client,
                                         struct tally_diag *diag)
 {
     struct plan plan = {.replica = replica, .memory = memory};
-    const struct tally_append_result *appended = NULL;
-    enum tally_err err = check_arguments(&plan, diag);
 
-    *ret_result = plan.result;
-    if (memory != NULL && replica->roots_count > 0) memory->served = true;
-    if (err == TALLY_OK) err = read_ledger(client, &plan, diag);
-    if (err == TALLY_OK) err = arena_open(0, &plan.arena);
-    if (err == TALLY_OK) err = add_differences(&plan);
-    if (err == TALLY_OK && plan.count > 0) err = append_plan(client, &plan, &appended, diag);
-    if (err == TALLY_OK) {
-        if (memory != NULL && plan.level >= LEVEL_ENDPOINTS) remember(&plan, appended);
-        note_level(&plan);
-        *ret_result = plan.result;
-    }
-    arena_close(plan.arena);
-    tally_client_result_free(appended);
-    tally_client_result_free(plan.recorded);
-    return err;
+    return record(client, &plan, ret_result, diag);
+}
+
+enum tally_err tally_replica_record_tolerated(struct tally_client *client,
+                                              const struct tally_replica *replica,
+                                              struct tally_replica_memory *memory,
+                                              struct tally_replica_result *ret_result,
+                                              struct tally_diag *diag)
+{
+    struct plan plan = {.replica = replica, .memory = memory, .tolerated = true};
+
+    return record(client, &plan, ret_result, diag);
 }
 
 enum tally_err tally_replica_record(struct tally_client *client,

@@ -110,6 +110,15 @@ tally_replica_record_own(struct tally_client *client, const struct tally_replica
                          struct tally_replica_memory *memory,
                          struct tally_replica_result *ret_result, struct tally_diag *diag);
 
+/* Works like tally_replica_record_own(), for a set that includes an artifact that a gate
+ * tolerates (tally/enforcement.h). Such an artifact must be observed with a replica, so below
+ * feature level 5 the function records nothing and sets `note`. A process may pass the same
+ * `memory` to both functions. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_replica_record_tolerated(
+    struct tally_client *client, const struct tally_replica *replica,
+    struct tally_replica_memory *memory, struct tally_replica_result *ret_result,
+    struct tally_diag *diag);
+
 /* A default name that this process holds. */
 struct tally_replica_name {
     /* The name. */
