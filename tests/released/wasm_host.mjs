@@ -7,6 +7,7 @@
 // have written, so they must not be adapted to a changed module.
 import { createHash, verify } from 'node:crypto';
 import { readFileSync, readdirSync, statSync } from 'node:fs';
+import '../process/runner/webcrypto.cjs';
 
 const wasi = readFileSync(new URL('../../tools/verifier/page/system.js', import.meta.url), 'base64');
 const { MemoryFile, System } = await import(`data:text/javascript;base64,${wasi}`);
