@@ -6,7 +6,6 @@
  * that goes on to watch the answer asks again afterwards. */
 #include "command/everyday/check.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,90 +18,9 @@
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
-#include "program/region.h"
+#include "command/everyday/roots_file.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
-
-/* ---- the file of --save-roots and --roots ---------------------------------------------- */
-
-/* The file of 'tally check --save-roots' and '--roots', with which a later check
- * asks about the same artifact without reading its files. docs/reference/check.md has the
- * format. Errors are reported through cli_fail. */
-
-enum {
-    HEX_SIZE = 2 * TALLY_HASH_BYTES,
-    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 2) * (HEX_SIZE + sizeof "weights \n"),
-};
-
-/* A file that was cut short must not pass for one without a base or digests. */
-static const char last_line[] = "end\n";
-
-/* Writes the roots of `asked`. Only a `complete` file has the weight digests, and can be read.
- * It writes in place, because a container's termination message is a mount point. Errors:
- * TALLY_E_CONFLICT if the file must be kept (submit_receipt.h), and TALLY_E_IO. */
-static enum tally_err roots_file_write(struct cli *cli, const char *path,
-                                       const struct tally_question *asked, bool complete)
-{
-    if (receipt_file_protect(cli->output, path, true) != TALLY_OK) return TALLY_E_CONFLICT;
-    FILE *file = fopen(path, "we");
-
-    if (file != NULL) {
-        (void)fprintf(file, "root %s\n", OUT_HEX(asked->check.manifest_root));
-        if (asked->base_root != NULL)
-            (void)fprintf(file, "base %s\n", OUT_HEX(asked->base_root));
-        for (size_t i = 0; complete && i < asked->weights_count; i++)
-            (void)fprintf(file, "weights %s\n", OUT_HEX(asked->weights[i].bytes));
-        if (complete) (void)fputs(last_line, file);
-        const bool written = ferror(file) == 0;
-
-        if (fclose(file) == 0 && written) return TALLY_OK;
-    }
-    return cli_failf(cli, TALLY_E_IO, "cannot write the roots to '%s': %s", path,
-                     strerror(errno));
-}
-
-/* Takes the line "NAME HEX" from the start of `text`, if it is there. */
-static bool take_line(struct bytes *text, const char *name, struct tally_hash *ret_hash)
-{
-    const char *line = (const char *)text->data;
-    const size_t start = strlen(name) + 1, size = start + HEX_SIZE + 1;
-
-    if (text->size < size || memcmp(line, name, start - 1) != 0 || line[start - 1] != ' ' ||
-        line[size - 1] != '\n' ||
-        !bytes_unhex(line + start, HEX_SIZE, ret_hash->bytes, TALLY_HASH_BYTES))
-        return false;
-    *text = bytes_of(line + size, text->size - size);
-    return true;
-}
-
-/* Makes `question` one about the artifact and the base in the file. It then borrows from
- * cli->arena. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
-static enum tally_err roots_file_read(struct cli *cli, const char *path,
-                                      struct question *question)
-{
-    struct tally_hash *weights =
-        region_zalloc(cli->region, TALLY_QUESTION_WEIGHTS_MAX, sizeof *weights);
-    struct tally_question *asked = &question->asked;
-    struct tally_diag diag = {""};
-    struct bytes text;
-    const enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &text, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    const bool has_root = take_line(&text, "root", &question->artifact.manifest.root);
-
-    asked->check.manifest_root = question->artifact.manifest.root.bytes;
-    if (take_line(&text, "base", &question->base.manifest.root))
-        asked->base_root = question->base.manifest.root.bytes;
-    while (asked->weights_count < TALLY_QUESTION_WEIGHTS_MAX &&
-           take_line(&text, "weights", &weights[asked->weights_count]))
-        asked->weights_count++;
-    if (asked->weights_count > 0) asked->weights = weights;
-    if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_MALFORMED,
-                     "'%s' is not a complete file of roots; write it again with 'tally check "
-                     "--save-roots'",
-                     path);
-}
 
 /* ---- asking ---- */
 

@@ -1,0 +1,276 @@
+/* `tally exec` runs a server for as long as its artifact may run.
+ *
+ * The paths are resolved once, before the check, so that the check and the server use the
+ * same folders even if a symbolic link is moved. The server starts only after a yes, and is
+ * stopped when the yes ends. server/supervisor also stops it if this process is killed or
+ * suspended. */
+#include <limits.h>
+#include <string.h>
+#include <tally/watch.h>
+#include <unistd.h>
+
+#include "artifact/location.h"
+#include "artifact/ollama.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/duration.h"
+#include "cli/cli.h"
+#include "command/everyday/follow.h"
+#include "server/supervisor/supervisor.h"
+#include "submit/observer.h"
+
+/* ---- paths ----------------------------------------------------------------------------- */
+
+/* The paths of the artifact or of its base. It must not be copied, and must outlive the use of
+ * the command line. */
+struct checked_path {
+    const char *served; /* what the server loads: the copy or the source; NULL: no path */
+
+    char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
+};
+
+static void replace_option(struct cli *cli, const char *option, const char *value)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++)
+        if (strcmp(cli->command->options[i].name, option) == 0) cli->options[i].value = value;
+}
+
+/* Returns the location that the check reads. */
+static const char *resolve_source(const char *given, struct checked_path *to)
+{
+    if (given == NULL || ollama_is_named(given) || !disk_exists(given)) return given;
+    to->served = given;
+    if (!file_resolve(given, false, to->file)) return given;
+    to->served = to->file;
+    if (!location_is_virtual(given) || !file_resolve(given, true, to->source) ||
+        strcmp(strrchr(to->source, '/'), strrchr(to->file, '/')) == 0)
+        return strcpy(to->source, to->file);
+    /* Loaders need the extension, which a blob of the Hugging Face cache lacks. */
+    if (!location_is_virtual(to->file)) to->served = to->source;
+    return to->source;
+}
+
+static void resolve_copy(struct cli *cli, const char *option, struct checked_path *to)
+{
+    const char *given = cli_text(cli, option);
+
+    if (given == NULL) return;
+    to->served = file_resolve(given, false, to->copy) ? to->copy : given;
+    replace_option(cli, option, to->served);
+}
+
+/* Call it after the check. A .gguf file is checked under the name that was given, so a link to
+ * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
+ * that link has moved. */
+static enum tally_err confirm_path(struct cli *cli, const struct checked_path *path)
+{
+    char now[PATH_MAX];
+
+    if (path->served != path->file ||
+        (file_resolve(path->source, false, now) && strcmp(now, path->file) == 0))
+        return TALLY_OK;
+    return cli_failf(cli, TALLY_E_MISMATCH,
+                     "%s was moved during the check; run the command again", path->source);
+}
+
+enum {
+    GRACE_S = 10,
+    LEASE_MS_MIN = 5000,
+    TURN_MS = 100,   /* how soon the end of the command is noticed; a no is noticed at once */
+    STUCK_MS = 5000, /* after SIGKILL, before a note says that a process is left */
+};
+
+struct exec {
+    struct cli *cli;
+    struct checked_path artifact, base;
+    struct supervisor supervisor;
+    struct observer *observer; /* NULL without --key */
+    struct follow follow;
+};
+
+/* ---- preparing ---- */
+
+/* A suspended process confirms nothing, so it gets as long as an outage does. check_run()
+ * reports an invalid --max-age. */
+static uint64_t lease_ms(const struct cli *cli)
+{
+    const char *text = cli_text(cli, "max-age");
+    uint64_t ms = 0;
+
+    if (text == NULL || !duration_parse(text, &ms)) return TALLY_WATCH_MAX_AGE_MS;
+    return ms < LEASE_MS_MIN ? LEASE_MS_MIN : ms;
+}
+
+static enum tally_err open_supervisor(struct exec *exec)
+{
+    struct cli *cli = exec->cli;
+    const struct supervisor_variable variables[] = {
+        {"TALLY_CHECKED_DIR", exec->artifact.served},
+        {"TALLY_CHECKED_BASE_DIR", exec->base.served},
+        {"TALLY_PASSPHRASE_FILE", NULL}, /* only with --key */
+    };
+    const char **argv = arena_zalloc(cli->arena, cli->program_count + 1, sizeof *argv);
+    const struct supervisor_options options = {
+        .argv = argv,
+        .variables = variables,
+        .variables_count = COUNT(variables) - (!cli_flag(cli, "key") ? 1 : 0),
+        .grace_ms = cli_duration_ms(cli, "grace", GRACE_S),
+        .lease_ms = lease_ms(cli)};
+    struct tally_diag diag = {""};
+
+    if (argv == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    memcpy(argv, cli->program, cli->program_count * sizeof *argv);
+    return cli_status(cli, supervisor_open(&options, &exec->supervisor, &diag), &diag);
+}
+
+static enum tally_err open_observer(struct exec *exec)
+{
+    struct cli *cli = exec->cli;
+    const struct observer_options options = {.cluster = options_cluster(cli),
+                                             .key_file = cli_text(cli, "key"),
+                                             .endpoint = cli_text(cli, "endpoint"),
+                                             .replica = cli_text(cli, "replica")};
+
+    if (options.key_file == NULL) return TALLY_OK;
+    return observer_open(cli->output, &options, &exec->observer);
+}
+
+/* ---- running ---- */
+
+/* Returns false if the command could not be started. */
+static bool start_server(struct exec *exec)
+{
+    const struct check *check = &exec->follow.check;
+    const int error = supervisor_start(&exec->supervisor);
+    struct tally_hash root;
+
+    if (error != 0) {
+        cli_note(exec->cli, "cannot run '%s': %s", exec->cli->program[0], strerror(error));
+        return false;
+    }
+    memcpy(root.bytes, check->result->answer->check.manifest_root, sizeof root.bytes);
+    if (exec->observer != NULL)
+        observer_start(exec->observer, &root,
+                       bytes_of(check->gate.trust, check->gate.trust_size));
+    return true;
+}
+
+static enum tally_err stop_server(struct exec *exec)
+{
+    struct cli *cli = exec->cli;
+    uint64_t stuck_ms =
+        clock_monotonic_ms() + cli_duration_ms(cli, "grace", GRACE_S) + STUCK_MS;
+
+    supervisor_stop(&exec->supervisor);
+    const enum tally_err err = follow_report(&exec->follow);
+
+    cli_note(cli, "stopping '%s': %s", cli->program[0], tally_err_text(err));
+    while (!supervisor_wait(&exec->supervisor, TURN_MS)) {
+        if (clock_monotonic_ms() < stuck_ms) continue;
+        stuck_ms = UINT64_MAX;
+        cli_note(cli, "warning: a process of the command has survived SIGKILL; it may belong "
+                      "to another user, or wait for a device");
+    }
+    return err;
+}
+
+static enum tally_err supervise(struct exec *exec)
+{
+    struct cli *cli = exec->cli;
+
+    if (!follow_next(&exec->follow, 0)) return follow_report(&exec->follow);
+    if (start_server(exec))
+        while (!supervisor_wait(&exec->supervisor, 0))
+            if (!follow_next(&exec->follow, TURN_MS)) return stop_server(exec);
+    if (exec->supervisor.end == SUPERVISOR_EXPIRED)
+        return cli_failf(cli, TALLY_E_TIMEOUT,
+                         "'%s' was stopped, because this process was suspended for longer "
+                         "than --max-age and could not watch the answer",
+                         cli->program[0]);
+    if (exec->supervisor.end == SUPERVISOR_KEEPER_LOST)
+        return cli_failf(cli, TALLY_E_IO,
+                         "'%s' was killed, because its supervising process exec-keeper was",
+                         cli->program[0]);
+    if (exec->supervisor.left_orphans)
+        cli_note(cli,
+                 "'%s' exited with status %d, so the processes that it left in the background "
+                 "were stopped; a server under 'tally exec' must run in the foreground",
+                 cli->program[0], exec->supervisor.status);
+    cli->program_status = exec->supervisor.status;
+    return TALLY_OK;
+}
+
+static enum tally_err run_exec(struct cli *cli)
+{
+    struct exec exec = {.cli = cli, .follow.check.cli = cli};
+
+    cli->output->out = cli->output->err; /* standard output belongs to the command */
+    /* The check reads the resolved paths from `cli`. */
+    cli->arguments[0] = resolve_source(cli->arguments[0], &exec.artifact);
+    replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
+    resolve_copy(cli, "copy", &exec.artifact);
+    resolve_copy(cli, "copy-base", &exec.base);
+    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
+        return cli_invalid(cli,
+                           "--key records what an endpoint serves; give --endpoint instead of "
+                           "--environment");
+    if (cli_flag(cli, "replica") && !cli_flag(cli, "key"))
+        return cli_invalid(cli, "--replica requires --key, which records it");
+    enum tally_err err = open_supervisor(&exec);
+    if (err != TALLY_OK) return err;
+    err = open_observer(&exec);
+    if (err == TALLY_OK) err = follow_open(cli, &exec.follow);
+    if (err == TALLY_OK) err = confirm_path(cli, &exec.artifact);
+    if (err == TALLY_OK) err = confirm_path(cli, &exec.base);
+    if (err == TALLY_OK) err = supervise(&exec);
+    supervisor_close(&exec.supervisor);
+    const bool closed = observer_close(exec.observer);
+
+    follow_close(&exec.follow);
+    if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.supervisor);
+    if (!closed) _exit(err != TALLY_OK ? (int)err : cli->program_status);
+    return err;
+}
+
+static const struct cli_option exec_options[] = {
+    CHECK_OPTIONS,
+    OPTION_DURATION(
+        "grace", "DURATION", 0, 86400,
+        "time between SIGTERM and SIGKILL when the command is terminated (default 10s)"),
+    OPTION_TEXT(
+        "key", "FILE",
+        "with --endpoint: secret key of a service, which records the start and the exit"),
+    OPTION_TEXT("replica", "NAME",
+                "with --key: name of this replica at its endpoint (default: from the host "
+                "name)"),
+};
+static const struct cli_exit exec_exits[] = {
+    {TALLY_E_TIMEOUT, "no node answered at the start, or none confirmed the yes for --max-age"},
+    CHECK_EXITS,
+};
+const struct cli_command command_exec = {
+    .name = "exec",
+    .arguments = "[DIR] -- COMMAND...",
+    .takes_program = true,
+    CLI_OPTIONS(exec_options),
+    .summary = "run a model server for as long as its artifact may run",
+    .description =
+        "Checks the artifact in DIR as 'tally check' does, starts COMMAND if the answer is "
+        "yes, and watches the answer. If it becomes a no, or no node confirms it for "
+        "--max-age, the command and all its descendants get SIGTERM, and SIGKILL after "
+        "--grace. When they are gone, 'tally exec' exits with the status of the answer.\n\n"
+        "COMMAND must load the files that were checked. The variable TALLY_CHECKED_DIR has "
+        "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
+        "links in the path are resolved before the check. Standard output belongs to COMMAND, "
+        "so the answer goes to standard error.\n\n"
+        "COMMAND must run in the foreground. If it ends by itself, its exit status is passed "
+        "on. With --endpoint and --key, the start and the exit are recorded; $TALLY_KEY is "
+        "ignored. To clear a replica that was killed, run 'tally observe --replica=NAME "
+        "--stopped'. docs/reference/check.md describes signals and these records.",
+    .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
+                "--model checked/model.gguf\n"
+                "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",
+    CLI_EXITS(exec_exits),
+    .run = run_exec,
+};

@@ -1,0 +1,20 @@
+/* roots_file - The file of 'tally check --save-roots' and '--roots', with which a later check
+ * asks about the same artifact without reading its files. docs/reference/check.md has the
+ * format. Errors are reported through cli_fail. */
+#ifndef EVERYDAY_ROOTS_FILE_H
+#define EVERYDAY_ROOTS_FILE_H
+
+#include "command/everyday/question.h"
+
+/* Writes the roots of `asked`. Only a `complete` file has the weight digests, and can be read.
+ * It writes in place, because a container's termination message is a mount point. Errors:
+ * TALLY_E_CONFLICT if the file must be kept (submit_receipt.h), and TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err roots_file_write(struct cli *cli, const char *path,
+                                                const struct tally_question *asked,
+                                                bool complete);
+/* Makes `question` one about the artifact and the base in the file. It then borrows from
+ * cli->arena. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
+TALLY_NODISCARD enum tally_err roots_file_read(struct cli *cli, const char *path,
+                                               struct question *question);
+
+#endif
