@@ -29,7 +29,7 @@ enum tally_enforcement {
 };
 
 /* What a gate knows about an artifact. */
-enum tally_outcome {
+enum tally_gate_outcome {
     TALLY_OUTCOME_FAILURE = 0, /* There is no answer, and the cause is not an outage. */
     TALLY_OUTCOME_OUTAGE = 1,  /* There is no answer because of an outage. */
     TALLY_OUTCOME_NO = 2,      /* The last answer was no, or a yes that has expired. */
@@ -38,9 +38,10 @@ enum tally_outcome {
 
 /* What a gate does with an artifact. */
 enum tally_action {
-    TALLY_ACTION_BLOCK = 0,    /* It must not run. */
-    TALLY_ACTION_TOLERATE = 1, /* It runs without a yes. Log that, and never call it approved. */
-    TALLY_ACTION_RUN = 2,      /* It runs with a yes. */
+    TALLY_ACTION_BLOCK = 0, /* It must not run. */
+    TALLY_ACTION_TOLERATE =
+        1,                /* It runs without a yes. Log that, and never call it approved. */
+    TALLY_ACTION_RUN = 2, /* It runs with a yes. */
 };
 
 /* The pause between two assessments of an artifact that has no yes. */
@@ -49,7 +50,7 @@ enum { TALLY_ASSESS_REPEAT_MS = 2000 };
 /* An outcome with its cause. It owns nothing, and may be copied. A zeroed one is a failure. */
 struct tally_assessment {
     /* What the gate knows. */
-    enum tally_outcome outcome;
+    enum tally_gate_outcome outcome;
     /* TALLY_OK for a yes, the code of a no, or else the error. */
     enum tally_err code;
     /* The reason of a no, such as "revoked"; otherwise "". */
@@ -72,11 +73,10 @@ struct tally_assessment {
  * `ret_assessment`. After an error, that is a no if the cache has stored one or a reachable
  * node has one in its own state. The question may name a version without a root even if the
  * gate has a cache, which then stores the version's root. */
-TALLY_API TALLY_NODISCARD enum tally_err
-tally_gate_assess(struct tally_client *client, const struct tally_gate *gate,
-                  const struct tally_question *question,
-                  struct tally_assessment *ret_assessment,
-                  struct tally_gate_result **ret_result, struct tally_diag *diag);
+TALLY_API TALLY_NODISCARD enum tally_err tally_gate_assess(
+    struct tally_client *client, const struct tally_gate *gate,
+    const struct tally_question *question, struct tally_assessment *ret_assessment,
+    struct tally_gate_result **ret_result, struct tally_diag *diag);
 
 /* Describes a watch as of the last tally_watch_next(): its yes, or why it has ended. It waits
  * for no node and no file. After the end, call tally_gate_assess() without a pause. */

@@ -211,12 +211,14 @@ static const char *keep_text(struct texts *texts, enum cli_type type, char *text
     return text;
 }
 
-/* libtally reads the certificate's variables in every client that a command opens, so an option
- * sets its variable. No other thread exists yet. Returns false if no memory is left. */
-static bool share_certificate(const char *variable, const char *value)
+/* libtally itself reads the variables for the certificate and the tile servers, so such an
+ * option sets its variable. No other thread exists yet. Returns false if no memory is left. */
+static bool share_option(const char *variable, const char *value)
 {
-    return variable == NULL || !text_begins(variable, "TALLY_CERT") ||
-           setenv(variable, value, 1) == 0;
+    const bool shared = variable != NULL && (text_begins(variable, "TALLY_CERT") ||
+                                             text_same(variable, "TALLY_TILE_SERVERS"));
+
+    return !shared || setenv(variable, value, 1) == 0;
 }
 
 /* Read absent options from their environment variables. Errors: TALLY_E_NO_MEMORY. */
@@ -229,7 +231,7 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
         const enum cli_type type = cli->command->options[i].type;
 
         ASSERT(variable == NULL || type == CLI_TEXT || type == CLI_URLS);
-        if (given != NULL && !share_certificate(variable, given)) return TALLY_E_NO_MEMORY;
+        if (given != NULL && !share_option(variable, given)) return TALLY_E_NO_MEMORY;
         if (given != NULL || value == NULL) continue;
         if (text_same(variable, "TALLY_KEY") && cli_any(cli, "as-root")) continue;
         char *copy = strdup(value);
@@ -292,7 +294,7 @@ static int expand_paths(struct cli *cli, struct texts *texts)
             return usage(cli, "--%s=%s: %s", option->name, value, diag.text);
         if (err != TALLY_OK) return cli_fail(cli, err, &diag);
         cli->options[i].value = keep_text(texts, CLI_TEXT, path);
-        if (strcmp(path, value) != 0 && !share_certificate(option->variable, path))
+        if (strcmp(path, value) != 0 && !share_option(option->variable, path))
             return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     }
     return 0;

@@ -6,10 +6,16 @@
 
 #include "base/buffer.h"
 #include "base/os/clock.h"
+#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "program/allocated.h"
 
 enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000, CLOSE_MS = 5000 };
+
+struct served {
+    struct tally_hash root; /* zeros: nothing */
+    bool tolerated;
+};
 
 struct observer {
     struct output *output;
@@ -18,13 +24,15 @@ struct observer {
     struct tally_replica_name name;
     struct tally_replica replica;
     struct tally_replica_memory memory;
-    struct tally_hash root;
+    struct served served; /* what the thread is recording */
     struct buffer *trust;
     pthread_t thread;
-    bool started;
+    bool tried, started; /* the thread */
 
     pthread_mutex_t lock; /* for the following fields, and for printing */
     pthread_cond_t changed;
+    struct served wanted;
+    bool outdated; /* `wanted` has changed since the thread took it */
     bool stopping, abandoned, recorded;
 };
 
@@ -71,7 +79,8 @@ static void report(const struct observer *observer, enum tally_err err,
 static void record(struct observer *observer)
 {
     const bool start = observer->replica.roots_count > 0;
-    const bool *given_up = start ? &observer->stopping : &observer->abandoned;
+    __typeof__(tally_replica_record_own) *const record_roots =
+        observer->served.tolerated ? tally_replica_record_tolerated : tally_replica_record_own;
     enum tally_err reported = TALLY_OK;
     uint64_t pause_ms = PAUSE_MS_MIN;
 
@@ -80,8 +89,8 @@ static void record(struct observer *observer)
         struct tally_diag diag = {""};
 
         (void)pthread_mutex_unlock(&observer->lock);
-        const enum tally_err err = tally_replica_record_own(
-            observer->client, &observer->replica, &observer->memory, &result, &diag);
+        const enum tally_err err = record_roots(observer->client, &observer->replica,
+                                                &observer->memory, &result, &diag);
         (void)pthread_mutex_lock(&observer->lock);
         if (observer->abandoned) return;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
@@ -94,10 +103,10 @@ static void record(struct observer *observer)
         if (err == TALLY_OK) pause_ms = TALLY_REPLICA_REPEAT_MS;
         const struct timespec deadline = clock_deadline(pause_ms);
 
-        if (!*given_up)
+        if (!observer->outdated)
             (void)pthread_cond_timedwait(&observer->changed, &observer->lock, &deadline);
         if (pause_ms < PAUSE_MS_MAX) pause_ms *= 2;
-    } while (!*given_up);
+    } while (!observer->outdated && !observer->abandoned);
 }
 
 static void *run(void *context)
@@ -105,10 +114,16 @@ static void *run(void *context)
     struct observer *observer = context;
 
     (void)pthread_mutex_lock(&observer->lock);
-    record(observer);
-    while (!observer->stopping) (void)pthread_cond_wait(&observer->changed, &observer->lock);
-    observer->replica.roots_count = 0;
-    if (!observer->abandoned) record(observer);
+    while (!observer->abandoned && (observer->outdated || !observer->stopping)) {
+        if (!observer->outdated) {
+            (void)pthread_cond_wait(&observer->changed, &observer->lock);
+            continue;
+        }
+        observer->served = observer->wanted;
+        observer->replica.roots_count = hash_is_zero(&observer->served.root) ? 0 : 1;
+        observer->outdated = observer->recorded = false;
+        record(observer);
+    }
     (void)pthread_mutex_unlock(&observer->lock);
     return NULL;
 }
@@ -130,8 +145,7 @@ static enum tally_err prepare(struct observer *observer, const struct observer_o
     observer->replica = (struct tally_replica){
         .endpoint = options->endpoint,
         .name = options->replica == NULL ? observer->name.text : options->replica,
-        .roots = &observer->root,
-        .roots_count = 1,
+        .roots = &observer->served.root,
         .signer = &observer->signer};
     return cluster_open(observer->output, &options->cluster, true, &observer->client);
 }
@@ -162,10 +176,30 @@ enum tally_err observer_open(struct output *output, const struct observer_option
     return err;
 }
 
-void observer_start(struct observer *observer, const struct tally_hash *root,
+static void want(struct observer *observer, struct served served)
+{
+    /* Only the calling thread writes `wanted`. */
+    if (hash_equal(&served.root, &observer->wanted.root) &&
+        served.tolerated == observer->wanted.tolerated)
+        return;
+    (void)pthread_mutex_lock(&observer->lock);
+    observer->wanted = served;
+    observer->outdated = true;
+    (void)pthread_cond_signal(&observer->changed);
+    (void)pthread_mutex_unlock(&observer->lock);
+}
+
+void observer_stop(struct observer *observer)
+{
+    if (observer != NULL) want(observer, (struct served){.tolerated = false});
+}
+
+void observer_start(struct observer *observer, const struct tally_hash *root, bool tolerated,
                     struct bytes trust)
 {
-    observer->root = *root;
+    want(observer, (struct served){*root, tolerated});
+    if (observer->tried) return;
+    observer->tried = true;
     if (trust.size > 0) observer->trust = buffer_copy(trust);
     if (observer->trust != NULL) observer->replica.trust = buffer_bytes(observer->trust).data;
     observer->replica.trust_size = trust.size;
@@ -184,6 +218,8 @@ static bool finish(struct observer *observer)
 
     (void)pthread_mutex_lock(&observer->lock);
     observer->stopping = true;
+    observer->outdated |= !hash_is_zero(&observer->wanted.root);
+    observer->wanted = (struct served){.tolerated = false};
     (void)pthread_cond_signal(&observer->changed);
     (void)pthread_mutex_unlock(&observer->lock);
     if (pthread_clockjoin_np(observer->thread, NULL, CLOCK_MONOTONIC, &deadline) == 0)

@@ -28,10 +28,13 @@ TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              const struct observer_options *options,
                                              struct observer **ret_observer);
 
-/* Begins to record that the replica serves `root`. `trust` is the content of the trust file, or
- * empty. Call it at most once. */
-void observer_start(struct observer *observer, const struct tally_hash *root,
+/* Begins to record that the replica serves `root`, which has no yes if it is `tolerated`.
+ * Repeating a call has no effect. `trust` is the content of the trust file, or empty; only that
+ * of the first call is used. */
+void observer_start(struct observer *observer, const struct tally_hash *root, bool tolerated,
                     struct bytes trust);
+/* Begins to record that the replica serves nothing. NULL is accepted. */
+void observer_stop(struct observer *observer);
 
 /* Records the stop, for at most 5 seconds. NULL is accepted. Returns false if the thread is
  * still waiting for a node or a signer. It then prints nothing more, but the process must end

@@ -3,9 +3,13 @@
  *
  * A yes is printed last: by then the proof, the copies and the saved roots are complete, and
  * a failure of any of them gives an error instead. Copying can take minutes, so a caller
- * that goes on to watch the answer asks again afterwards. */
+ * that goes on to watch the answer asks again afterwards.
+ *
+ * A mode that tolerates the outcome gets the copies and the saved roots too. The printed answer
+ * is the same in every mode. */
 #include "command/everyday/check.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,6 +18,8 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
+#include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
@@ -21,6 +27,54 @@
 #include "command/everyday/roots_file.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
+
+/* ---- the mode ---- */
+
+enum tally_err check_open_switch(struct cli *cli, struct tally_switch **ret_switch)
+{
+    const char *mode = cli_text(cli, "enforcement"), *file = cli_text(cli, "enforcement-file");
+    struct tally_diag diag = {""};
+
+    *ret_switch = NULL;
+    /* Metrics tell an outage from a failure, and --wait acts on the difference. */
+    if (!cli_any(cli, "enforcement", "enforcement-file", "gate", "monitoring", "wait") &&
+        text_or_null(getenv("TALLY_ENFORCEMENT")) == NULL &&
+        text_or_null(getenv("TALLY_ENFORCEMENT_FILE")) == NULL)
+        return TALLY_OK;
+    return cli_status(
+        cli, tally_switch_open(mode, file, cli_text(cli, "cache"), ret_switch, &diag), &diag);
+}
+
+struct tally_switch_state check_read_mode(const struct check *check)
+{
+    struct tally_switch_state state = {.mode = TALLY_ENFORCE};
+
+    if (check->use.mode_switch != NULL) tally_switch_read(check->use.mode_switch, &state);
+    if (state.note.text[0] != '\0') cli_note(check->cli, "%s", state.note.text);
+    return state;
+}
+
+void check_print_tolerated(struct cli *cli, enum tally_enforcement mode,
+                           const struct tally_assessment *assessment)
+{
+    cli_note(cli, "tolerated under %s, without a yes: %s", tally_enforcement_name(mode),
+             assessment->why.text);
+}
+
+static bool may_run(struct check *check)
+{
+    check->mode = check_read_mode(check).mode;
+    return tally_enforcement_decide(check->mode, &check->assessment) != TALLY_ACTION_BLOCK;
+}
+
+/* Takes an error that has been printed and prevents an answer. Returns it, unless the mode
+ * tolerates that. */
+static enum tally_err fail_unless_tolerated(struct check *check, enum tally_err err,
+                                            const char *why)
+{
+    check->assessment = assessment_of_error(err, why);
+    return may_run(check) ? TALLY_OK : err;
+}
 
 /* ---- asking ---- */
 
@@ -36,63 +90,113 @@ static void discard_proof(struct cli *cli)
         check_replace_proof(cli, NULL);
 }
 
-static enum tally_err ask_gate(struct check *check, struct tally_gate_result **ret_result,
-                               struct tally_diag *diag)
+struct tally_gate check_gate_with_files(const struct check *check)
 {
+    const char *copy = cli_text(check->cli, "copy"),
+               *copy_base = cli_text(check->cli, "copy-base");
     struct tally_gate gate = check->gate;
-    struct gate_trace trace;
 
-    gate.artifact = question_files(&check->question.artifact, cli_flag(check->cli, "copy"));
-    gate.base = question_files(&check->question.base, cli_flag(check->cli, "copy-base"));
-    if (check->result != NULL) gate.source = check->result->next_source;
-    const enum tally_err err = gate_check(check->cli->cluster, &gate, &check->question.asked,
-                                          &trace, ret_result, diag);
-
-    if (err != TALLY_OK && trace.saw_no) discard_proof(check->cli);
-    return err;
+    gate.artifact = question_files(&check->question.artifact, copy != NULL);
+    gate.base = question_files(&check->question.base, copy_base != NULL);
+    if (check->copied && copy != NULL) gate.artifact.directory = copy;
+    if (check->copied && copy_base != NULL) gate.base.directory = copy_base;
+    return gate;
 }
 
-/* Repeats the query, and keeps the new answer unless it has the same defect. */
-static bool ask_again(struct check *check, bool (*has_defect)(const struct tally_answer *))
+/* What one question gave. */
+struct reply {
+    enum tally_err err;
+    struct tally_diag diag;
+    struct tally_gate_result *result; /* NULL after an error */
+    struct tally_assessment assessment;
+};
+
+static struct reply ask_gate(const struct check *check, const struct tally_gate *gate,
+                             const struct tally_question *question)
 {
-    struct tally_gate_result *result = NULL;
-    struct tally_diag diag = {""};
-    const enum tally_err err = ask_gate(check, &result, &diag);
+    const struct cluster cluster = check->cli->cluster;
+    struct gate_trace trace = {.saw_no = false};
+    struct reply to = {.result = NULL};
 
-    if (err == TALLY_E_IO && check->gate.cache != NULL) cli_note(check->cli, "%s", diag.text);
-    if (err != TALLY_OK) return false;
-    const bool better = !has_defect(result->answer);
+    if (check->use.mode_switch != NULL) {
+        to.err =
+            gate_assess(cluster, gate, question, false, &to.assessment, &to.result, &to.diag);
+        trace.saw_no =
+            to.assessment.outcome != TALLY_OUTCOME_OUTAGE; /* a failure may hide one */
+    } else {
+        to.err = gate_check(cluster, gate, question, &trace, &to.result, &to.diag);
+        to.assessment = to.err == TALLY_OK ? assessment_of_result(to.result)
+                                           : assessment_of_error(to.err, to.diag.text);
+    }
+    if (to.err != TALLY_OK && trace.saw_no) discard_proof(check->cli);
+    return to;
+}
 
-    tally_gate_result_free(better ? check->result : result);
-    if (better) check->result = result;
-    return better;
+/* A later question does not wait for the same outage again. */
+static struct reply ask_with_files(const struct check *check)
+{
+    struct tally_gate gate = check_gate_with_files(check);
+
+    if (check->result != NULL)
+        gate.source = check->result->next_source;
+    else if (check->use.in_outage || check->assessment.may_fail_open)
+        gate.source = TALLY_CACHE_NO_QUORUM;
+    return ask_gate(check, &gate, &check->question.asked);
+}
+
+static void keep_reply(struct check *check, struct reply reply)
+{
+    tally_gate_result_free(check->result);
+    check->result = reply.result;
+    check->assessment = reply.assessment;
+}
+
+static bool lacks_registration(const struct tally_assessment *assessment)
+{
+    return assessment->outcome == TALLY_OUTCOME_NO && assessment->code == TALLY_E_ABSENT;
+}
+
+static bool has_other_base(const struct tally_assessment *assessment)
+{
+    return strcmp(assessment->reason, "other_base") == 0;
+}
+
+/* Repeats the query, and keeps the new outcome unless it has the same defect. An outage replaces
+ * a no only for files that once had a yes, or a stray file would undo a stored no. */
+static bool ask_again(struct check *check, bool (*has_defect)(const struct tally_assessment *))
+{
+    const struct reply reply = ask_with_files(check);
+    const bool is_known = reply.err == TALLY_OK || reply.assessment.size > 0;
+
+    if (reply.err == TALLY_E_IO && check->gate.cache != NULL)
+        cli_note(check->cli, "%s", reply.diag.text);
+    if (!is_known || has_defect(&reply.assessment)) {
+        tally_gate_result_free(reply.result);
+        return false;
+    }
+    keep_reply(check, reply);
+    return true;
 }
 
 static bool retry_artifact(void *context)
 {
-    return ask_again(context, is_unknown);
+    return ask_again(context, lacks_registration);
 }
 
 static bool retry_base(void *context)
 {
-    return ask_again(context, question_has_other_base);
+    return ask_again(context, has_other_base);
 }
 
-static enum tally_err ask_with_retries(struct check *check)
+static void ask_with_retries(struct check *check)
 {
     struct question *question = &check->question;
-    struct tally_diag diag = {""};
-    const enum tally_err err = ask_gate(check, &check->result, &diag);
 
-    if (err != TALLY_OK) {
-        (void)cluster_fail(check->cli->output, err, &diag);
-        return err;
-    }
-    if (is_unknown(check->result->answer) && !question_is_hosted(question))
+    keep_reply(check, ask_with_files(check));
+    if (lacks_registration(&check->assessment) && !question_is_hosted(question))
         question_with_leftovers(&question->artifact, retry_artifact, check);
-    if (question_has_other_base(check->result->answer))
+    if (has_other_base(&check->assessment))
         question_with_leftovers(&question->base, retry_base, check);
-    return TALLY_OK;
 }
 
 /* ---- the answer ---- */
@@ -100,10 +204,11 @@ static enum tally_err ask_with_retries(struct check *check)
 static enum tally_err write_proof(struct cli *cli, const struct tally_gate_result *result)
 {
     const char *path = cli_text(cli, "out");
-    const struct tally_bytes proof = result->proof;
     struct tally_diag diag = {""};
 
-    if (path == NULL) return TALLY_OK;
+    if (path == NULL || result == NULL) return TALLY_OK;
+    const struct tally_bytes proof = result->proof;
+
     if (proof.size == 0)
         cli_note(cli, "this no has no status proof, so '%s' has none either: %s", path,
                  result->unverified);
@@ -179,7 +284,6 @@ static void explain_missing_weights(struct cli *cli, const struct question_artif
              artifact->directory);
 }
 
-/* Print the answer, and return it as the exit status. */
 static enum tally_err print_answer(const struct check *check)
 {
     struct cli *cli = check->cli;
@@ -202,17 +306,18 @@ static enum tally_err print_answer(const struct check *check)
         explain_missing_weights(cli, artifact);
     if (explain)
         (void)folder_check(&cli->context, artifact->directory, &artifact->manifest, true);
-    return answer->check.answer;
+    return TALLY_OK;
 }
 
 /* Copy exactly the files that were checked to the folder that the option names. It must be
  * separate from the other checked folder, and from the copy of that unless it is NULL. */
-static enum tally_err copy_checked(struct cli *cli, const char *option,
+static enum tally_err copy_checked(const struct check *check, const char *option,
                                    struct tally_stage *stage,
                                    const struct question_artifact *artifact,
                                    const struct question_artifact *other,
                                    const char *other_copy)
 {
+    struct cli *cli = check->cli;
     const char *to = cli_text(cli, option);
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
@@ -227,7 +332,8 @@ static enum tally_err copy_checked(struct cli *cli, const char *option,
                                &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "quiet")) return TALLY_OK;
-    cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
+    cli_note(cli, "the %zu %sfiles are in %s", artifact->manifest.files_count,
+             check->assessment.outcome == TALLY_OUTCOME_YES ? "checked " : "", to);
     for (size_t i = 0; i < artifact->manifest.ignored_count; i++)
         cli_note(cli, "%s was not copied, because it is not part of the artifact",
                  artifact->manifest.ignored[i]);
@@ -252,24 +358,21 @@ static enum tally_err confirm_base_name(const struct check *check,
  * question of that yes has the weight digests, so the files are not read again. */
 static enum tally_err ask_after_copy(struct check *check)
 {
-    struct tally_gate_result *result = NULL;
     struct tally_gate gate = check->gate;
-    struct tally_diag diag = {""};
 
-    if (check->result->cached) gate.source = check->result->next_source;
-    /* A node may have come back during the copy. */
-    if (gate.source == TALLY_CACHE_OFFLINE) gate.source = TALLY_CACHE_NO_QUORUM;
-    gate.artifact.behaviour = check->result->behaviour;
-    const enum tally_err err =
-        gate_check(check->cli->cluster, &gate, check->result->question, NULL, &result, &diag);
-
-    if (err != TALLY_OK) {
-        (void)cluster_fail(check->cli->output, err, &diag);
-        return err;
+    if (check->assessment.outcome == TALLY_OUTCOME_YES) {
+        if (check->result->cached) gate.source = check->result->next_source;
+        /* A node may have come back during the copy. */
+        if (gate.source == TALLY_CACHE_OFFLINE) gate.source = TALLY_CACHE_NO_QUORUM;
+        gate.artifact.behaviour = check->result->behaviour;
+        keep_reply(check, ask_gate(check, &gate, check->result->question));
+    } else if (check->assessment.may_fail_open) {
+        keep_reply(check, ask_with_files(check));
+    } else {
+        return TALLY_OK; /* the mode tolerates anything that could have happened */
     }
-    tally_gate_result_free(check->result);
-    check->result = result;
-    return write_proof(check->cli, result);
+    if (check->result == NULL) check_replace_proof(check->cli, NULL);
+    return write_proof(check->cli, check->result);
 }
 
 /* Saved roots stand for the files in later checks, so they must cover what a loader uses. */
@@ -284,47 +387,91 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
     return err;
 }
 
-static enum tally_err save_roots(const struct check *check)
+/* Without a yes, nothing has compared the files with their registration. The roots then carry
+ * all digests, so that a later yes has made that comparison. */
+static enum tally_err find_roots(const struct check *check, struct gate_digests *digests,
+                                 struct saved_roots *ret_roots)
+{
+    const struct tally_gate gate = check_gate_with_files(check);
+    struct tally_diag diag = {""};
+    enum tally_err err = require_covered(check->cli, "copy", &check->question.artifact);
+
+    if (err == TALLY_OK) err = require_covered(check->cli, "copy-base", &check->question.base);
+    if (err != TALLY_OK) return err;
+    if (check->assessment.outcome == TALLY_OUTCOME_YES) {
+        *ret_roots = (struct saved_roots){.asked = *check->result->question};
+        return TALLY_OK;
+    }
+    err = gate_read_digests(&gate, digests, &diag);
+    if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
+    ret_roots->asked = check->result != NULL ? *check->result->question : check->question.asked;
+    ret_roots->asked.weights = digests->weights;
+    ret_roots->asked.weights_count = digests->weights_count;
+    ret_roots->behaviour = digests->behaviour;
+    return TALLY_OK;
+}
+
+static enum tally_err save_roots(struct check *check)
 {
     struct cli *cli = check->cli;
     const char *path = cli_text_if_any(cli, "save-roots"),
                *report = cli_text_if_any(cli, "report-roots");
+    struct saved_roots roots = {.tolerated = true};
+    struct gate_digests digests;
 
     if (path == NULL) return TALLY_OK;
-    enum tally_err err = require_covered(cli, "copy", &check->question.artifact);
+    enum tally_err err = check->can_repeat ? find_roots(check, &digests, &roots) : TALLY_OK;
 
-    if (err == TALLY_OK) err = require_covered(cli, "copy-base", &check->question.base);
-    if (err == TALLY_OK) err = roots_file_write(cli, path, check->result->question, true);
-    if (err == TALLY_OK && report != NULL)
-        err = roots_file_write(cli, report, check->result->question, false);
+    if (err != TALLY_OK) {
+        const char why[] = "the roots would not cover all files that a loader may use";
+
+        keep_reply(check, (struct reply){.result = NULL});
+        check->can_repeat = false;
+        err = fail_unless_tolerated(check, err, why);
+    }
+    if (err == TALLY_OK) err = roots_file_write(cli, path, &roots, true);
+    if (err == TALLY_OK && report != NULL) err = roots_file_write(cli, report, &roots, false);
+    return err;
+}
+
+/* Makes the copies and saves the roots of an artifact that may run. */
+static enum tally_err prepare_start(struct check *check, struct question_stages stages)
+{
+    const struct question_artifact *artifact = &check->question.artifact,
+                                   *base = &check->question.base;
+    enum tally_err err =
+        check->result == NULL ? TALLY_OK : confirm_base_name(check, check->result->answer);
+
+    /* The base comes first, so that a server never finds the adapter without it. */
+    if (err == TALLY_OK)
+        err = copy_checked(check, "copy-base", stages.base, base, artifact, NULL);
+    if (err == TALLY_OK)
+        err = copy_checked(check, "copy", stages.artifact, artifact, base,
+                           cli_text(check->cli, "copy-base"));
+    check->copied = err == TALLY_OK;
+    if (err == TALLY_OK && check->use.watches && cli_any(check->cli, "copy", "copy-base")) {
+        err = ask_after_copy(check);
+        check->blocked = err == TALLY_OK && !may_run(check);
+    }
+    if (err == TALLY_OK && !check->blocked) err = save_roots(check);
+    if (err != TALLY_OK) check_replace_proof(check->cli, NULL);
     return err;
 }
 
 /* A yes is printed last, so that its reader finds the proof and the complete copies. */
-static enum tally_err deliver_answer(struct check *check, struct question_stages stages,
-                                     bool watches)
+static enum tally_err deliver_outcome(struct check *check, struct question_stages stages)
 {
-    const struct tally_answer *answer = check->result->answer;
-    const struct question_artifact *artifact = &check->question.artifact,
-                                   *base = &check->question.base;
+    const struct tally_assessment *found = &check->assessment;
     enum tally_err err = write_proof(check->cli, check->result);
 
-    if (err != TALLY_OK && answer->check.answer != TALLY_OK) discard_proof(check->cli);
-    if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
-        err = confirm_base_name(check, answer);
-        /* The base comes first, so that a server never finds the adapter without it. */
-        if (err == TALLY_OK)
-            err = copy_checked(check->cli, "copy-base", stages.base, base, artifact, NULL);
-        if (err == TALLY_OK)
-            err = copy_checked(check->cli, "copy", stages.artifact, artifact, base,
-                               cli_text(check->cli, "copy-base"));
-        if (err == TALLY_OK && watches && cli_any(check->cli, "copy", "copy-base"))
-            err = ask_after_copy(check);
-        if (err == TALLY_OK && check->result->answer->check.answer == TALLY_OK)
-            err = save_roots(check);
-        if (err != TALLY_OK) check_replace_proof(check->cli, NULL);
-    }
-    return err == TALLY_OK ? print_answer(check) : err;
+    if (err != TALLY_OK && found->outcome != TALLY_OUTCOME_YES) discard_proof(check->cli);
+    if (err != TALLY_OK) return err;
+    check->blocked = !may_run(check);
+    if (!check->blocked) err = prepare_start(check, stages);
+    if (err == TALLY_OK && check->result != NULL) err = print_answer(check);
+    if (err != TALLY_OK || !check->blocked) return err;
+    if (check->result == NULL) (void)cluster_fail(check->cli->output, found->code, &found->why);
+    return found->code;
 }
 
 /* ---- the options ---- */
@@ -362,6 +509,7 @@ static enum tally_err read_trust(struct check *check)
     struct bytes trust = {0};
 
     if (path == NULL) return TALLY_OK;
+    check->gate.needs_proof = cli_flag(check->cli, "out");
     const enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->cli->arena, &trust, &diag);
     if (err == TALLY_E_NOT_FOUND)
@@ -372,7 +520,6 @@ static enum tally_err read_trust(struct check *check)
     if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
     check->gate.trust = trust.data;
     check->gate.trust_size = trust.size;
-    check->gate.needs_proof = cli_flag(check->cli, "out");
     return TALLY_OK;
 }
 
@@ -395,30 +542,57 @@ static enum tally_err read_cache_options(struct check *check, bool watches)
     return TALLY_OK;
 }
 
-enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
-                         struct check *ret_check)
+/* ---- the call ---- */
+
+static enum tally_err read_question(struct check *check, const char *directory,
+                                    struct question_stages stages)
 {
+    struct cli *cli = check->cli;
     /* A name may be a directory that is missing, so the options that servers use refuse it. A
      * cache must also work while no node can look up the name. */
-    const bool accept_name =
-        !watches && !cli_any(cli, "quiet", "strict", "cache", "copy", "save-roots");
+    const bool accept_name = !check->use.watches && !cli_any(cli, "quiet", "strict", "cache",
+                                                             "copy", "save-roots", "gate");
     const char *roots = cli_text_if_any(cli, "roots");
+    enum tally_err err = question_read(cli, directory, accept_name, stages, &check->question);
+
+    if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
+    check->question.asked.check.proof = cli_flag(cli, "out");
+    check->can_repeat = err == TALLY_OK;
+    /* Without its copy, a server has nothing to load. */
+    if (err == TALLY_OK || cli_any(cli, "copy", "copy-base")) return err;
+    return fail_unless_tolerated(check, err, "the gate could not read the artifact");
+}
+
+/* Fills in the assessment, or fails. */
+static enum tally_err find_outcome(struct check *check, const char *directory,
+                                   struct question_stages stages)
+{
+    enum tally_err err = read_trust(check);
+    const bool lacks_trust = err != TALLY_OK;
+
+    if (lacks_trust) err = fail_unless_tolerated(check, err, "the trust file cannot be read");
+    if (err == TALLY_OK) err = read_question(check, directory, stages);
+    if (err != TALLY_OK || lacks_trust || !check->can_repeat) return err;
+    err = options_connect(check->cli, true);
+    if (err != TALLY_OK)
+        return fail_unless_tolerated(check, err, "the gate cannot connect with these settings");
+    err = question_find_base(check->cli, &check->question);
+    if (err == TALLY_OK) ask_with_retries(check);
+    return err;
+}
+
+enum tally_err check_run(struct cli *cli, const char *directory, struct check_use use,
+                         struct check *ret_check)
+{
     const struct question_stages stages = {tally_stage_open(cli_text(cli, "copy")),
                                            tally_stage_open(cli_text(cli, "copy-base"))};
     struct check *check = ret_check;
     enum tally_err err = check_options(cli, directory);
 
-    *check = (struct check){.cli = cli};
-    if (err == TALLY_OK) err = read_cache_options(check, watches);
-    if (err == TALLY_OK) err = read_trust(check);
-    if (err == TALLY_OK)
-        err = question_read(cli, directory, accept_name, stages, &check->question);
-    if (err == TALLY_OK && roots != NULL) err = roots_file_read(cli, roots, &check->question);
-    check->question.asked.check.proof = cli_flag(cli, "out");
-    if (err == TALLY_OK) err = options_connect(cli, true);
-    if (err == TALLY_OK) err = question_find_base(cli, &check->question);
-    if (err == TALLY_OK) err = ask_with_retries(check);
-    if (err == TALLY_OK) err = deliver_answer(check, stages, watches);
+    *check = (struct check){.cli = cli, .use = use};
+    if (err == TALLY_OK) err = read_cache_options(check, use.watches);
+    if (err == TALLY_OK) err = find_outcome(check, directory, stages);
+    if (err == TALLY_OK) err = deliver_outcome(check, stages);
     tally_stage_close(stages.artifact);
     tally_stage_close(stages.base);
     return err;

@@ -4,24 +4,49 @@
 #ifndef EVERYDAY_CHECK_H
 #define EVERYDAY_CHECK_H
 
-#include <tally/gate.h>
+#include <tally/enforcement.h>
 
 #include "command/everyday/question.h"
 #include "command/options.h"
 
+/* What the caller does with a check. */
+struct check_use {
+    bool watches; /* it will follow the answer, so that --max-age needs no cache */
+    struct tally_switch *mode_switch; /* borrowed; NULL: only a yes counts */
+    bool in_outage; /* it has just met an outage, so the check does not wait for a quorum */
+};
+
 /* It contains pointers into itself, so it must not be copied. */
 struct check {
     struct cli *cli;
+    struct check_use use;
     struct question question;
-    struct tally_gate gate;
-    struct tally_gate_result *result; /* NULL until there is an answer */
+    struct tally_gate gate;           /* without files */
+    struct tally_gate_result *result; /* NULL without an answer */
+    struct tally_assessment assessment;
+    enum tally_enforcement mode; /* of the last decision */
+    bool can_repeat; /* the question is complete, and covers what a server would load */
+    bool copied;     /* the folders of --copy and --copy-base are complete */
+    bool blocked;    /* it failed only for want of a yes, which may come later */
 };
 
 /* Checks the artifact in `directory` (NULL: the one that the options name). Returns TALLY_OK
- * for a yes, and otherwise the command's exit status. `watches` means that the caller will
- * follow a yes, so that --max-age needs no cache. Call check_close() in either case. */
-TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
-                                         struct check *ret_check);
+ * for a yes or if the mode tolerates the outcome, which the caller must then log. Otherwise it
+ * returns the command's exit status. Call check_close() in either case. */
+TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory,
+                                         struct check_use use, struct check *ret_check);
+/* Returns the gate with the checked files, or their copies. It borrows from the check. */
+struct tally_gate check_gate_with_files(const struct check *check);
+
+/* Opens the switch of ENFORCEMENT_OPTIONS, or sets NULL if nothing selects a mode. Errors: those
+ * of tally_switch_open(). */
+TALLY_NODISCARD enum tally_err check_open_switch(struct cli *cli,
+                                                 struct tally_switch **ret_switch);
+/* Returns the mode in effect, and logs a change. */
+struct tally_switch_state check_read_mode(const struct check *check);
+void check_print_tolerated(struct cli *cli, enum tally_enforcement mode,
+                           const struct tally_assessment *assessment);
+
 /* Writes the result's proof to the file of --out, if that option was given. A no without a
  * proof of its own empties the file, and so does NULL. A failure is only printed. */
 void check_replace_proof(struct cli *cli, const struct tally_gate_result *result);
@@ -63,8 +88,26 @@ void check_close(struct check *check);
             "max-age", "DURATION",                                                             \
             "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
             "when its yes is unconfirmed for this long (default 10m)"),                        \
+        OPTION_URLS(                                                                           \
+            "tile-servers", "URL[,URL]",                                                       \
+            "further tile servers to ask for a witnessed proof, after that of the trust file", \
+            .variable = "TALLY_TILE_SERVERS"),                                                 \
         CLI_TRUST("trust file against which a yes is verified"), QUESTION_VERBOSE(""),         \
         OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CLIENT
+
+#define ENFORCEMENT_OPTIONS(prefix)                                                            \
+    OPTION_TEXT("enforcement", "MODE",                                                         \
+                prefix                                                                         \
+                "enforce (the default) blocks without a yes, fail-open also runs in an "       \
+                "outage, and report always runs; $TALLY_ENFORCEMENT sets the default"),        \
+        OPTION_TEXT("enforcement-file", "FILE",                                                \
+                    prefix "file whose line 'MODE' or 'MODE until TIME' changes the mode "     \
+                           "while the gate runs; $TALLY_ENFORCEMENT_FILE sets the default")
+
+#define MONITORING_OPTION(prefix)                                                              \
+    OPTION_TEXT("monitoring", "ADDRESS:PORT",                                                  \
+                prefix "serve /livez, /readyz and /metrics at this address, over HTTP and "    \
+                       "without credentials")
 
 #define CHECK_EXITS                                                                            \
     {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \

@@ -1,35 +1,57 @@
 /* `tally check` reports whether an artifact may run in an environment. */
 #include <ctype.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/os/disk.h"
 #include "cli/cli.h"
 #include "command/everyday/follow.h"
 #include "server/supervisor/supervisor.h"
 
-enum { WAIT_MS = 60 * 60 * 1000 }; /* between two looks at the expiry of credentials */
+enum { TURN_MS = 500 }; /* how soon a change of the mode is noticed; a no is noticed at once */
 
 static enum tally_err watch(struct cli *cli)
 {
     struct follow follow;
 
     supervisor_default_signals();
-    enum tally_err err = follow_open(cli, &follow);
-    while (err == TALLY_OK)
-        if (!follow_next(&follow, WAIT_MS)) err = follow_report(&follow);
-    follow_close(&follow);
+    enum tally_err err = follow_open(cli, cli_flag(cli, "gate"), &follow);
+
+    if (err == TALLY_OK) err = follow_check(&follow);
+    for (uint32_t wait_ms = 0; err == TALLY_OK; wait_ms = TURN_MS)
+        if (!follow_next(&follow, wait_ms)) err = follow_report(&follow);
+    if (!follow_close(&follow)) _exit((int)err);
+    return err;
+}
+
+static enum tally_err check_once(struct cli *cli)
+{
+    struct check_use use = {.watches = false};
+    struct check check;
+    enum tally_err err =
+        cli_flag(cli, "gate") ? check_open_switch(cli, &use.mode_switch) : TALLY_OK;
+
+    if (err != TALLY_OK) return err;
+    err = check_run(cli, cli->arguments[0], use, &check);
+    if (err == TALLY_OK && check.assessment.outcome != TALLY_OUTCOME_YES)
+        check_print_tolerated(cli, check.mode, &check.assessment);
+    check_close(&check);
+    tally_switch_close(use.mode_switch);
     return err;
 }
 
 static enum tally_err run_check(struct cli *cli)
 {
     const char *directory = cli->arguments[0];
-    struct check check;
 
+    if (cli_any(cli, "enforcement", "enforcement-file") && !cli_flag(cli, "gate"))
+        return cli_invalid(cli, "a mode never changes the answer of a check; add --gate if the "
+                                "exit status is to say whether to run the artifact");
+    if (cli_flag(cli, "monitoring") && !cli_flag(cli, "watch"))
+        return cli_invalid(cli, "--monitoring requires --watch");
     if (cli_flag(cli, "watch")) return watch(cli);
-    const enum tally_err err = check_run(cli, directory, false, &check);
+    const enum tally_err err = check_once(cli);
 
-    check_close(&check);
     if (err == TALLY_E_NOT_FOUND && directory != NULL && !cli_flag(cli, "version") &&
         isalnum((unsigned char)directory[0]) && strchr(directory, '/') != NULL &&
         !disk_exists(directory))
@@ -52,6 +74,10 @@ static const struct cli_option check_options[] = {
     OPTION_FLAG(
         "watch",
         "keep running while the answer is yes, and exit with the status of the first no"),
+    MONITORING_OPTION("with --watch: "),
+    OPTION_FLAG("gate", "print the same answer, but go on and exit with 0 if the enforcement "
+                        "mode tolerates the lack of a yes"),
+    ENFORCEMENT_OPTIONS("with --gate: "),
 };
 static const struct cli_exit check_exits[] = {CHECK_EXITS};
 const struct cli_command command_check = {

@@ -1,8 +1,8 @@
 /* `tally exec` runs a server for as long as its artifact may run.
  *
  * The paths are resolved once, before the check, so that the check and the server use the
- * same folders even if a symbolic link is moved. The server starts only after a yes, and is
- * stopped when the yes ends. server/supervisor also stops it if this process is killed or
+ * same folders even if a symbolic link is moved. The server runs only while the gate does not
+ * block, and each start reads the files again. server/supervisor also stops it if this process is killed or
  * suspended. */
 #include <limits.h>
 #include <string.h>
@@ -15,8 +15,10 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "cli/cli.h"
 #include "command/everyday/follow.h"
+#include "crypto/hash.h"
 #include "server/supervisor/supervisor.h"
 #include "submit/observer.h"
 
@@ -87,6 +89,8 @@ struct exec {
     struct supervisor supervisor;
     struct observer *observer; /* NULL without --key */
     struct follow follow;
+    bool observes_tolerated;
+    bool blocked; /* the gate has prevented or ended the last run */
 };
 
 /* ---- preparing ---- */
@@ -138,22 +142,31 @@ static enum tally_err open_observer(struct exec *exec)
 
 /* ---- running ---- */
 
+/* States what runs now. An artifact that loses its yes stays observed, because it still runs. */
+static void observe(const struct exec *exec)
+{
+    const struct follow *follow = &exec->follow;
+    const struct tally_gate *gate = &follow->check.gate;
+    const bool tolerated = follow->action == TALLY_ACTION_TOLERATE;
+
+    if (exec->observer == NULL || hash_is_zero(&follow->root)) return;
+    if (tolerated && !exec->observes_tolerated) return;
+    /* Only the trust file keeps the key from signing for another ledger. */
+    if (tolerated && gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
+    observer_start(exec->observer, &follow->root, tolerated,
+                   bytes_of(gate->trust, gate->trust_size));
+}
+
 /* Returns false if the command could not be started. */
 static bool start_server(struct exec *exec)
 {
-    const struct check *check = &exec->follow.check;
     const int error = supervisor_start(&exec->supervisor);
-    struct tally_hash root;
 
-    if (error != 0) {
+    if (error == 0)
+        observe(exec);
+    else
         cli_note(exec->cli, "cannot run '%s': %s", exec->cli->program[0], strerror(error));
-        return false;
-    }
-    memcpy(root.bytes, check->result->answer->check.manifest_root, sizeof root.bytes);
-    if (exec->observer != NULL)
-        observer_start(exec->observer, &root,
-                       bytes_of(check->gate.trust, check->gate.trust_size));
-    return true;
+    return error == 0;
 }
 
 static enum tally_err stop_server(struct exec *exec)
@@ -172,6 +185,7 @@ static enum tally_err stop_server(struct exec *exec)
         cli_note(cli, "warning: a process of the command has survived SIGKILL; it may belong "
                       "to another user, or wait for a device");
     }
+    observer_stop(exec->observer);
     return err;
 }
 
@@ -179,10 +193,15 @@ static enum tally_err supervise(struct exec *exec)
 {
     struct cli *cli = exec->cli;
 
-    if (!follow_next(&exec->follow, 0)) return follow_report(&exec->follow);
-    if (start_server(exec))
-        while (!supervisor_wait(&exec->supervisor, 0))
-            if (!follow_next(&exec->follow, TURN_MS)) return stop_server(exec);
+    exec->blocked = !follow_next(&exec->follow, 0);
+    if (exec->blocked) return follow_report(&exec->follow);
+    const bool started = start_server(exec);
+
+    while (started && !supervisor_wait(&exec->supervisor, 0)) {
+        exec->blocked = !follow_next(&exec->follow, TURN_MS);
+        if (exec->blocked) return stop_server(exec);
+        observe(exec);
+    }
     if (exec->supervisor.end == SUPERVISOR_EXPIRED)
         return cli_failf(cli, TALLY_E_TIMEOUT,
                          "'%s' was stopped, because this process was suspended for longer "
@@ -201,6 +220,46 @@ static enum tally_err supervise(struct exec *exec)
     return TALLY_OK;
 }
 
+static enum tally_err check_and_run(struct exec *exec)
+{
+    enum tally_err err = follow_check(&exec->follow);
+
+    exec->blocked = exec->follow.check.blocked;
+    if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->artifact);
+    if (err == TALLY_OK) err = confirm_path(exec->cli, &exec->base);
+    return err == TALLY_OK ? supervise(exec) : err;
+}
+
+/* Returns true once the gate no longer blocks, and false if the command is to end instead. */
+static bool await_restart(struct exec *exec)
+{
+    if (!exec->blocked || !cli_flag(exec->cli, "wait") || !exec->follow.check.can_repeat ||
+        !supervisor_rest(&exec->supervisor))
+        return false;
+    cli_note(exec->cli, "waiting until '%s' may run", exec->cli->program[0]);
+    while (!follow_next(&exec->follow, TURN_MS)) continue;
+    return true;
+}
+
+static enum tally_err read_observer_options(struct exec *exec)
+{
+    struct cli *cli = exec->cli;
+    char buffer[16];
+    const char *variable = text_variable("TALLY_OBSERVE_TOLERATED", buffer, sizeof buffer);
+    const char *needs_key = cli_first_given(cli, "replica", "observe-tolerated");
+
+    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
+        return cli_invalid(cli,
+                           "--key records what an endpoint serves; give --endpoint instead of "
+                           "--environment");
+    if (needs_key != NULL && !cli_flag(cli, "key"))
+        return cli_invalid(cli, "--%s requires --key, which records it", needs_key);
+    if (variable != NULL && !text_word_in("0 1", variable, strlen(variable)))
+        return cli_invalid(cli, "TALLY_OBSERVE_TOLERATED is '%s'; set it to 0 or 1", variable);
+    exec->observes_tolerated = cli_flag(cli, "observe-tolerated") || text_same(variable, "1");
+    return TALLY_OK;
+}
+
 static enum tally_err run_exec(struct cli *cli)
 {
     struct exec exec = {.cli = cli, .follow.check.cli = cli};
@@ -211,23 +270,18 @@ static enum tally_err run_exec(struct cli *cli)
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
     resolve_copy(cli, "copy", &exec.artifact);
     resolve_copy(cli, "copy-base", &exec.base);
-    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
-        return cli_invalid(cli,
-                           "--key records what an endpoint serves; give --endpoint instead of "
-                           "--environment");
-    if (cli_flag(cli, "replica") && !cli_flag(cli, "key"))
-        return cli_invalid(cli, "--replica requires --key, which records it");
-    enum tally_err err = open_supervisor(&exec);
+    enum tally_err err = read_observer_options(&exec);
+
+    if (err == TALLY_OK) err = open_supervisor(&exec);
     if (err != TALLY_OK) return err;
     err = open_observer(&exec);
-    if (err == TALLY_OK) err = follow_open(cli, &exec.follow);
-    if (err == TALLY_OK) err = confirm_path(cli, &exec.artifact);
-    if (err == TALLY_OK) err = confirm_path(cli, &exec.base);
-    if (err == TALLY_OK) err = supervise(&exec);
+    if (err == TALLY_OK) err = follow_open(cli, true, &exec.follow);
+    if (err == TALLY_OK) err = check_and_run(&exec);
+    while (await_restart(&exec)) err = check_and_run(&exec);
     supervisor_close(&exec.supervisor);
-    const bool closed = observer_close(exec.observer);
+    const bool observer_closed = observer_close(exec.observer);
+    const bool closed = follow_close(&exec.follow) && observer_closed;
 
-    follow_close(&exec.follow);
     if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.supervisor);
     if (!closed) _exit(err != TALLY_OK ? (int)err : cli->program_status);
     return err;
@@ -244,6 +298,13 @@ static const struct cli_option exec_options[] = {
     OPTION_TEXT("replica", "NAME",
                 "with --key: name of this replica at its endpoint (default: from the host "
                 "name)"),
+    ENFORCEMENT_OPTIONS(""),
+    OPTION_FLAG("observe-tolerated", "with --key: also record an artifact that runs without a "
+                                     "yes; $TALLY_OBSERVE_TOLERATED=1 does the same"),
+    OPTION_FLAG(
+        "wait",
+        "do not exit when the gate blocks, but start the command again when it may run"),
+    MONITORING_OPTION(""),
 };
 static const struct cli_exit exec_exits[] = {
     {TALLY_E_TIMEOUT, "no node answered at the start, or none confirmed the yes for --max-age"},
@@ -260,6 +321,9 @@ const struct cli_command command_exec = {
         "yes, and watches the answer. If it becomes a no, or no node confirms it for "
         "--max-age, the command and all its descendants get SIGTERM, and SIGKILL after "
         "--grace. When they are gone, 'tally exec' exits with the status of the answer.\n\n"
+        "With --enforcement=report, the command runs whatever the answer is. With fail-open, "
+        "it runs during an outage unless a no is known, which requires --cache. "
+        "docs/guides/enforcement.md shows how to introduce enforcement.\n\n"
         "COMMAND must load the files that were checked. The variable TALLY_CHECKED_DIR has "
         "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
         "links in the path are resolved before the check. Standard output belongs to COMMAND, "

@@ -1,12 +1,20 @@
 #include "command/everyday/follow.h"
 
+#include <poll.h>
+#include <string.h>
 #include <tally/watch.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/os/clock.h"
+#include "client/enforcement/assessment.h"
+#include "command/everyday/gate_metrics.h"
+#include "command/everyday/recheck.h"
 #include "log/cluster.h"
 #include "output/relay.h"
 #include "status/answer.h"
+
+/* ---- output ---- */
 
 /* Without `terminals`, a terminal stays as it is, so that it shows the progress of hashing. */
 static enum tally_err open_relays(struct follow *follow, struct output *output, bool terminals)
@@ -27,34 +35,6 @@ static enum tally_err open_relays(struct follow *follow, struct output *output, 
                         "limits");
 }
 
-static enum tally_err open_watch(struct follow *follow)
-{
-    struct check *check = &follow->check;
-    const struct cluster_options cluster = options_cluster(check->cli);
-    const struct tally_watch_options options = {.nodes = cluster_client(&cluster, true),
-                                                .gate = check->gate,
-                                                .trust_file = cli_text(check->cli, "trust")};
-    const enum tally_err err =
-        tally_watch_open(&options, check->result, &follow->watch, &follow->diag);
-
-    /* The watch has its own connections, and a node limits their number. */
-    options_disconnect(check->cli);
-    return cli_status(check->cli, err, &follow->diag);
-}
-
-/* Checks the artifact that the command line names, and starts to watch a yes. The results are
- * those of check_run(). Call follow_close() in either case. */
-enum tally_err follow_open(struct cli *cli, struct follow *ret_follow)
-{
-    *ret_follow = (struct follow){.check.cli = cli};
-    cli->output->json_lines = true;
-    enum tally_err err = open_relays(ret_follow, cli->output, false);
-
-    if (err == TALLY_OK) err = check_run(cli, cli->arguments[0], true, &ret_follow->check);
-    if (err == TALLY_OK) err = open_relays(ret_follow, cli->output, true);
-    return err == TALLY_OK ? open_watch(ret_follow) : err;
-}
-
 static void print_answer(const struct follow *follow, const struct tally_gate_result *result)
 {
     struct cli *cli = follow->check.cli;
@@ -65,41 +45,247 @@ static void print_answer(const struct follow *follow, const struct tally_gate_re
         cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));
 }
 
-/* Waits at most `wait_ms`, and prints a note or a changed yes. Returns false if the watch has
- * ended. It leaves that to follow_report(), so that the caller can act first. */
-bool follow_next(struct follow *follow, uint32_t wait_ms)
+/* Prints the no or the error that has not been printed yet. Returns its code, or TALLY_OK. */
+static enum tally_err print_end(struct follow *follow)
+{
+    const enum tally_err end = follow->end;
+
+    if (end == TALLY_OK) return end;
+    check_replace_proof(follow->check.cli, follow->no);
+    if (follow->no == NULL)
+        (void)cli_fail(follow->check.cli, end, &follow->diag);
+    else
+        print_answer(follow, follow->no);
+    tally_gate_result_free(follow->no);
+    follow->no = NULL;
+    follow->end = TALLY_OK;
+    return end;
+}
+
+enum tally_err follow_report(struct follow *follow)
+{
+    const enum tally_err end = print_end(follow);
+
+    ASSERT(follow->known.code != TALLY_OK);
+    if (end != TALLY_OK) return end;
+    return cli_fail(follow->check.cli, follow->known.code, &follow->known.why);
+}
+
+/* The message of an outage names a node and an age, so it differs although the cause does
+ * not. */
+static void log_tolerated(struct follow *follow, enum tally_enforcement mode)
+{
+    const struct tally_assessment *known = &follow->known;
+    struct tally_diag cause = {""};
+
+    if (follow->action == TALLY_ACTION_TOLERATE) {
+        (void)print_end(follow);
+        tally_diag_set(&cause, "%d %d %d %s", mode, known->outcome, known->code, known->reason);
+        if (strcmp(cause.text, follow->told.text) != 0)
+            check_print_tolerated(follow->check.cli, mode, known);
+    }
+    follow->told = cause;
+}
+
+/* ---- what the gate knows ---- */
+
+static uint64_t max_age_ms(const struct follow *follow)
+{
+    const uint64_t given_ms = follow->check.gate.max_age_ms;
+
+    return given_ms == 0 ? TALLY_WATCH_MAX_AGE_MS : given_ms;
+}
+
+static void learn(struct follow *follow, struct tally_assessment latest)
+{
+    tally_assessment_update(&follow->known, &latest, max_age_ms(follow));
+}
+
+static void learn_root(struct follow *follow, const struct tally_question *question)
+{
+    if (question->check.manifest_root != NULL)
+        memcpy(follow->root.bytes, question->check.manifest_root, sizeof follow->root.bytes);
+}
+
+static void keep_no(struct follow *follow, struct tally_gate_result *no)
+{
+    follow->end = no->answer->check.answer;
+    follow->no = no;
+}
+
+/* ---- with a yes ---- */
+
+/* A yes that nothing watches must not count. */
+static void open_watch(struct follow *follow)
+{
+    struct check *check = &follow->check;
+    const struct cluster_options cluster = options_cluster(check->cli);
+    const struct tally_watch_options options = {.nodes = cluster_client(&cluster, true),
+                                                .gate = check->gate,
+                                                .trust_file = cli_text(check->cli, "trust")};
+    struct tally_diag why = {""};
+    const enum tally_err err = tally_watch_open(&options, check->result, &follow->watch, &why);
+
+    if (err != TALLY_OK) learn(follow, assessment_of_error(err, why.text));
+}
+
+static void close_watch(struct follow *follow)
+{
+    tally_watch_close(follow->watch);
+    follow->watch = NULL;
+    follow->watch_ended = false;
+}
+
+static void take_from_watch(struct follow *follow, uint32_t wait_ms)
 {
     struct tally_gate_result *result = NULL;
+    struct tally_assessment latest;
 
-    if (follow->end != TALLY_OK) return false;
     follow->end = tally_watch_next(follow->watch, wait_ms, &result, &follow->diag);
-    if (follow->end != TALLY_OK) return false;
-    if (result != NULL && result->answer->check.answer != TALLY_OK) {
-        follow->end = result->answer->check.answer;
-        follow->no = result;
-        return false;
-    }
+    tally_watch_assess(follow->watch, &latest);
+    learn(follow, latest);
+    if (result != NULL && result->answer->check.answer != TALLY_OK) keep_no(follow, result);
+    follow->watch_ended = follow->end != TALLY_OK;
+    if (follow->watch_ended) return;
     if (follow->diag.text[0] != '\0') cli_note(follow->check.cli, "%s", follow->diag.text);
-    cli_expiry_warn(follow->check.cli);
-    if (result == NULL) return true;
+    if (result == NULL) return;
     check_replace_proof(follow->check.cli, result);
     print_answer(follow, result);
     tally_gate_result_free(result);
+}
+
+/* ---- without a yes ---- */
+
+/* The question of a yes has all that the files contribute. Before the first yes, the gate still
+ * has to compare them with their registration. */
+static void open_recheck(struct follow *follow)
+{
+    const struct check *check = &follow->check;
+    const struct tally_gate_result *last = check->result;
+    struct recheck_options options = {
+        .cluster = options_cluster(check->cli),
+        .gate = check_gate_with_files(check),
+        .question = &check->question.asked,
+        .had_yes = last != NULL && last->answer->check.answer == TALLY_OK,
+        .first_ms = follow->watch_ended ? 0 : TALLY_ASSESS_REPEAT_MS};
+
+    if (options.had_yes) {
+        options.gate = check->gate;
+        options.gate.artifact.behaviour = last->behaviour;
+        options.question = last->question;
+    }
+    close_watch(follow);
+    follow->recheck = recheck_open(&options);
+}
+
+static void close_recheck(struct follow *follow)
+{
+    (void)recheck_close(follow->recheck, true);
+    follow->recheck = NULL;
+}
+
+static void adopt_yes(struct follow *follow, struct tally_gate_result *yes)
+{
+    close_recheck(follow);
+    tally_gate_result_free(follow->check.result);
+    follow->check.result = yes;
+    open_watch(follow);
+    if (follow->action == TALLY_ACTION_BLOCK) return; /* the next follow_check() prints it */
+    check_replace_proof(follow->check.cli, yes);
+    print_answer(follow, yes);
+}
+
+/* A watch counts its first yes as confirmed now. One that waited while the process was busy or
+ * suspended is therefore asked for again. */
+static bool is_late_yes(const struct tally_assessment *latest)
+{
+    return latest->outcome == TALLY_OUTCOME_YES &&
+           clock_boot_ms() - latest->assessed_ms > TALLY_ASSESS_REPEAT_MS;
+}
+
+static void take_from_recheck(struct follow *follow, uint32_t wait_ms)
+{
+    const struct tally_assessment before = follow->known;
+    struct tally_gate_result *result = NULL;
+    struct tally_assessment latest;
+
+    if (follow->recheck == NULL) open_recheck(follow);
+    if (!recheck_take(follow->recheck, wait_ms, &latest, &result)) return;
+    if (!is_late_yes(&latest)) learn(follow, latest);
+    if (result == NULL) return;
+    learn_root(follow, result->question);
+    if (follow->known.outcome == TALLY_OUTCOME_YES)
+        adopt_yes(follow, result);
+    else if (strcmp(follow->known.reason, before.reason) != 0)
+        keep_no(follow, result);
+    else
+        tally_gate_result_free(result);
+}
+
+/* ---- turns ---- */
+
+bool follow_next(struct follow *follow, uint32_t wait_ms)
+{
+    struct cli *cli = follow->check.cli;
+
+    (void)print_end(follow);
+    if (follow->watch != NULL && !follow->watch_ended)
+        take_from_watch(follow, wait_ms);
+    else if (follow->check.can_repeat)
+        take_from_recheck(follow, wait_ms);
+    else
+        (void)poll(NULL, 0, (int)wait_ms); /* only the mode can change */
+    const struct tally_switch_state mode = check_read_mode(&follow->check);
+
+    follow->action = tally_enforcement_decide(mode.mode, &follow->known);
+    gate_metrics_publish(&(struct gate_metrics){mode, follow->known, follow->action,
+                                                follow->root, max_age_ms(follow)});
+    log_tolerated(follow, mode.mode);
+    if (follow->action == TALLY_ACTION_BLOCK) return false;
+    cli_expiry_warn(cli);
     return true;
 }
 
-/* Replaces the proof of the yes, and prints why the watch has ended. Returns the exit status,
- * which is never TALLY_OK. */
-enum tally_err follow_report(struct follow *follow)
+enum tally_err follow_check(struct follow *follow)
 {
-    ASSERT(follow->end != TALLY_OK);
-    check_replace_proof(follow->check.cli, follow->no);
-    if (follow->no == NULL) return cli_fail(follow->check.cli, follow->end, &follow->diag);
-    print_answer(follow, follow->no);
-    return follow->end;
+    struct check *check = &follow->check;
+    struct cli *cli = check->cli;
+    const struct check_use use = {.watches = true,
+                                  .mode_switch = follow->mode_switch,
+                                  .in_outage = follow->known.outcome == TALLY_OUTCOME_OUTAGE};
+
+    close_recheck(follow);
+    close_watch(follow);
+    check_close(check);
+    const enum tally_err err = check_run(cli, cli->arguments[0], use, check);
+
+    /* The threads have their own connections, and a node limits their number. */
+    if (cli->cluster.client != NULL) options_disconnect(cli);
+    if (err != TALLY_OK && !check->blocked) return err;
+    learn(follow, check->assessment);
+    follow->root = (struct tally_hash){{0}};
+    if (check->can_repeat)
+        learn_root(follow,
+                   check->result != NULL ? check->result->question : &check->question.asked);
+    if (err != TALLY_OK) return err;
+    if (follow->known.outcome == TALLY_OUTCOME_YES) open_watch(follow);
+    return open_relays(follow, cli->output, true);
 }
 
-void follow_close(struct follow *follow)
+enum tally_err follow_open(struct cli *cli, bool has_modes, struct follow *ret_follow)
+{
+    *ret_follow = (struct follow){.check.cli = cli};
+    cli->output->json_lines = true;
+    enum tally_err err = open_relays(ret_follow, cli->output, false);
+
+    if (err == TALLY_OK && has_modes) err = check_open_switch(cli, &ret_follow->mode_switch);
+    if (err != TALLY_OK || !cli_flag(cli, "monitoring")) return err;
+    err = gate_metrics_open(cli);
+    ret_follow->monitored = err == TALLY_OK;
+    return err;
+}
+
+bool follow_close(struct follow *follow)
 {
     struct output *output = follow->check.cli->output;
     const bool shared = output->out == output->err;
@@ -107,7 +293,11 @@ void follow_close(struct follow *follow)
     relay_close(follow->out);
     relay_close(follow->err);
     if (shared) output->out = output->err;
-    tally_watch_close(follow->watch);
+    (void)fflush(output->out);
+    close_watch(follow);
+    if (!recheck_close(follow->recheck, false)) return false;
+    tally_switch_close(follow->mode_switch);
     tally_gate_result_free(follow->no);
     check_close(&follow->check);
+    return !follow->monitored;
 }

@@ -87,7 +87,7 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
         text,
         accept_name ? ", or give its name to compare only its registration"
                     : "; only 'tally check' without --quiet, --strict, --copy, --cache, "
-                      "--watch and --save-roots accepts a name");
+                      "--gate, --watch and --save-roots accepts a name");
 }
 
 static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact,
@@ -170,7 +170,8 @@ void question_free(struct question *question)
 
 struct tally_gate_files question_files(const struct question_artifact *artifact, bool copied)
 {
-    if (artifact->directory == NULL) return (struct tally_gate_files){0};
+    if (artifact->directory == NULL)
+        return (struct tally_gate_files){.behaviour = artifact->behaviour};
     return (struct tally_gate_files){artifact->directory, &artifact->manifest, copied,
                                      artifact->behaviour};
 }

@@ -3,30 +3,45 @@
 #include <errno.h>
 #include <string.h>
 
+#include "crypto/hash.h"
 #include "program/region.h"
 #include "submit/submit_receipt.h"
 
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES,
-    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 2) * (HEX_SIZE + sizeof "weights \n"),
+    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 3) * (HEX_SIZE + sizeof "behaviour \n"),
 };
 
 /* A file that was cut short must not pass for one without a base or digests. */
 static const char last_line[] = "end\n";
+static const char tolerated_line[] = "tolerated\n";
+
+static void put_roots(FILE *file, const struct saved_roots *roots, bool complete)
+{
+    const struct tally_question *asked = &roots->asked;
+    const uint8_t *root = asked->check.manifest_root;
+
+    if (root != NULL) (void)fprintf(file, "root %s\n", OUT_HEX(root));
+    if (asked->base_root != NULL) (void)fprintf(file, "base %s\n", OUT_HEX(asked->base_root));
+    if (!complete || root == NULL) {
+        if (roots->tolerated) (void)fputs(tolerated_line, file);
+        return;
+    }
+    for (size_t i = 0; i < asked->weights_count; i++)
+        (void)fprintf(file, "weights %s\n", OUT_HEX(asked->weights[i].bytes));
+    if (!hash_is_zero(&roots->behaviour))
+        (void)fprintf(file, "behaviour %s\n", OUT_HEX(roots->behaviour.bytes));
+    (void)fputs(last_line, file);
+}
 
 enum tally_err roots_file_write(struct cli *cli, const char *path,
-                                const struct tally_question *asked, bool complete)
+                                const struct saved_roots *roots, bool complete)
 {
     if (receipt_file_protect(cli->output, path, true) != TALLY_OK) return TALLY_E_CONFLICT;
     FILE *file = fopen(path, "we");
 
     if (file != NULL) {
-        (void)fprintf(file, "root %s\n", OUT_HEX(asked->check.manifest_root));
-        if (asked->base_root != NULL)
-            (void)fprintf(file, "base %s\n", OUT_HEX(asked->base_root));
-        for (size_t i = 0; complete && i < asked->weights_count; i++)
-            (void)fprintf(file, "weights %s\n", OUT_HEX(asked->weights[i].bytes));
-        if (complete) (void)fputs(last_line, file);
+        put_roots(file, roots, complete);
         const bool written = ferror(file) == 0;
 
         if (fclose(file) == 0 && written) return TALLY_OK;
@@ -59,6 +74,11 @@ enum tally_err roots_file_read(struct cli *cli, const char *path, struct questio
     const enum tally_err err = disk_read(path, FILE_SIZE_MAX, cli->arena, &text, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (bytes_equal(text, text_bytes(tolerated_line)))
+        return cli_failf(cli, TALLY_E_MALFORMED,
+                         "'%s' has no roots, because the gate that wrote it could not check "
+                         "the files; correct the error in that gate's log, and run it again",
+                         path);
     const bool has_root = take_line(&text, "root", &question->artifact.manifest.root);
 
     asked->check.manifest_root = question->artifact.manifest.root.bytes;
@@ -68,6 +88,7 @@ enum tally_err roots_file_read(struct cli *cli, const char *path, struct questio
            take_line(&text, "weights", &weights[asked->weights_count]))
         asked->weights_count++;
     if (asked->weights_count > 0) asked->weights = weights;
+    (void)take_line(&text, "behaviour", &question->artifact.behaviour);
     if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
     return cli_failf(cli, TALLY_E_MALFORMED,
                      "'%s' is not a complete file of roots; write it again with 'tally check "

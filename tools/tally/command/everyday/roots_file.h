@@ -6,12 +6,17 @@
 
 #include "command/everyday/question.h"
 
-/* Writes the roots of `asked`. Only a `complete` file has the weight digests, and can be read.
+struct saved_roots {
+    struct tally_question asked; /* it has no root if the files could not be checked */
+    bool tolerated;              /* there was no yes */
+    struct tally_hash behaviour; /* the key that a later yes must have, or zeros */
+};
+
+/* Writes the roots. Only a `complete` file has the weight digests, and can be read.
  * It writes in place, because a container's termination message is a mount point. Errors:
  * TALLY_E_CONFLICT if the file must be kept (submit_receipt.h), and TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err roots_file_write(struct cli *cli, const char *path,
-                                                const struct tally_question *asked,
-                                                bool complete);
+                                                const struct saved_roots *roots, bool complete);
 /* Makes `question` one about the artifact and the base in the file. It then borrows from
  * cli->arena. Errors: TALLY_E_MALFORMED, and those of disk_read(). */
 TALLY_NODISCARD enum tally_err roots_file_read(struct cli *cli, const char *path,

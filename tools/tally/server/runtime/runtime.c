@@ -26,6 +26,7 @@ static struct {
     struct output *output;
     const struct monitored *monitored;
     bool access_log;
+    bool is_server; /* it was opened with runtime_open() */
     struct http_server *_Atomic listener;
     struct http_server *monitoring;
     _Atomic uint64_t requests, failures; /* of the main listener */
@@ -111,7 +112,8 @@ static struct http_response handle_probe(void *context, const struct http_reques
     const struct http_response response =
         strcmp(request->path, "/readyz") == 0
             ? readiness()
-            : monitoring_metrics(&all, "text/plain; version=0.0.4");
+            : monitoring_metrics(runtime.is_server ? &all : runtime.monitored,
+                                 "text/plain; version=0.0.4");
 
     (void)pthread_mutex_unlock(&runtime.lock);
     return response;
@@ -251,12 +253,11 @@ static enum tally_err serve(void *server)
 
 /* ---- the runtime ----------------------------------------------------------------------- */
 
-enum tally_err runtime_open(struct output *output, const struct runtime_settings *settings,
-                            const struct monitored *monitored, struct tally_diag *diag)
+static enum tally_err open_monitoring(struct output *output, const char *address,
+                                      const struct monitored *monitored,
+                                      struct tally_diag *diag)
 {
-    const struct sigaction action = {.sa_handler = stop,
-                                     .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
-    const struct http_server_options options = {.address = settings->monitoring,
+    const struct http_server_options options = {.address = address,
                                                 .any_site = true,
                                                 .plain_anywhere = true,
                                                 .workers = MONITORING_WORKERS,
@@ -266,12 +267,31 @@ enum tally_err runtime_open(struct output *output, const struct runtime_settings
 
     runtime.output = output;
     runtime.monitored = monitored;
+    return address == NULL ? TALLY_OK : http_server_open(&options, &runtime.monitoring, diag);
+}
+
+enum tally_err runtime_open(struct output *output, const struct runtime_settings *settings,
+                            const struct monitored *monitored, struct tally_diag *diag)
+{
+    const struct sigaction action = {.sa_handler = stop,
+                                     .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
+
+    runtime.is_server = true;
     runtime.access_log = settings->access_log;
     (void)sem_init(&runtime.stopped, 0, 0);
     (void)sigaction(SIGTERM, &action, NULL);
     (void)sigaction(SIGINT, &action, NULL);
-    return options.address == NULL ? TALLY_OK
-                                   : http_server_open(&options, &runtime.monitoring, diag);
+    return open_monitoring(output, settings->monitoring, monitored, diag);
+}
+
+enum tally_err runtime_monitor(struct output *output, const char *address,
+                               const struct monitored *monitored, struct tally_diag *diag)
+{
+    const enum tally_err err = open_monitoring(output, address, monitored, diag);
+
+    (void)sem_init(&runtime.stopped, 0, 0);
+    if (err == TALLY_OK) runtime_start(serve, runtime.monitoring);
+    return err;
 }
 
 static enum tally_err warn_of_expiry(void *context)

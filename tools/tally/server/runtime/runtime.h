@@ -54,6 +54,12 @@ TALLY_NODISCARD enum tally_err runtime_open(struct output *output,
                                             const struct runtime_settings *settings,
                                             const struct monitored *monitored,
                                             struct tally_diag *diag);
+/* Binds and serves only the monitoring listener, for a process that handles its own signals and
+ * calls no other function of the runtime. It reports only the metrics of `monitored`. The
+ * arguments and errors are those of runtime_open(). */
+TALLY_NODISCARD enum tally_err runtime_monitor(struct output *output, const char *address,
+                                               const struct monitored *monitored,
+                                               struct tally_diag *diag);
 /* Binds the main listener, which is optional. It sets the options `log` and `access` itself.
  * Errors: those of http_server_open(). */
 TALLY_NODISCARD enum tally_err runtime_listen(const struct http_server_options *options,

@@ -72,6 +72,8 @@ static void become_command(const struct keeper_setup *setup, pid_t keeper)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != keeper) _exit(SUPERVISOR_CANNOT_RUN);
     if (!setup->terminal && setpgid(0, 0) != 0) return;
+    /* The keeper has left the terminal's group after an earlier start. */
+    if (setup->terminal && getpgid(0) == keeper) (void)setpgid(0, getpgid(setup->supervisor));
     if (!set_variables(setup)) return;
     reset_signals();
     (void)execvp(setup->options->argv[0], (char *const *)setup->options->argv);
@@ -228,6 +230,7 @@ enum {
 
 struct keeper {
     const struct keeper_setup *setup;
+    struct descendants *descendants;
     int socket;           /* -1 after the supervisor has gone */
     int signals;          /* a signalfd */
     pid_t command;        /* 0 after it was reaped */
@@ -265,27 +268,27 @@ static void begin_stop(struct keeper *keeper, uint64_t grace_ms)
 
 static void signal_all(struct keeper *keeper, bool force)
 {
-    static struct descendants descendants;
+    struct descendants *descendants = keeper->descendants;
     const bool own_group = keeper->command != 0 && !keeper->setup->terminal;
     const bool visible = descendants_visible();
 
     /* Below PID 1, the id -1 means every other process of the namespace. */
     if (keeper->setup->supervisor == 1 && (force || !visible)) {
-        if (force || !keeper->group_terminated) descendants_signal_one(&descendants, -1, force);
+        if (force || !keeper->group_terminated) descendants_signal_one(descendants, -1, force);
         keeper->group_terminated = true;
         return;
     }
     /* A signal to a group is atomic, so no member escapes it by forking. */
-    if (own_group && force) descendants_signal_one(&descendants, -keeper->command, true);
+    if (own_group && force) descendants_signal_one(descendants, -keeper->command, true);
     if (own_group && !force && !visible) {
         if (!keeper->group_terminated)
-            descendants_signal_one(&descendants, -keeper->command, false);
+            descendants_signal_one(descendants, -keeper->command, false);
         keeper->group_terminated = true;
     } else if (keeper->command != 0) {
-        descendants_signal_one(&descendants, keeper->command, force);
+        descendants_signal_one(descendants, keeper->command, force);
     }
     /* The search without /proc is slow, and often needless after the command has ended. */
-    if (visible || keeper->command == 0) descendants_signal(&descendants, force);
+    if (visible || keeper->command == 0) descendants_signal(descendants, force);
 }
 
 /* Returns true if no child is left. */
@@ -415,6 +418,7 @@ static int start_command(struct keeper *keeper)
     (void)sigaddset(&signals, SIGTERM);
     keeper->signals = signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
     if (keeper->signals < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) return errno;
+    if (keeper->descendants == NULL) return ENOMEM;
     const int error = launch_command(keeper->setup, &keeper->command);
 
     /* The keeper must survive a SIGKILL to the supervisor's process group. */
@@ -423,14 +427,13 @@ static int start_command(struct keeper *keeper)
     return error;
 }
 
-_Noreturn void keeper_run(const struct keeper_setup *setup)
+/* Runs the command once, until it and all its descendants are gone. */
+static void keep_command(const struct keeper_setup *setup)
 {
-    struct keeper keeper = {.setup = setup, .socket = setup->socket, .end = KEEPER_ENDED};
-    struct keeper_message message;
-
-    /* With another name, it also survives a SIGKILL to every process named tally. */
-    (void)prctl(PR_SET_NAME, "exec-keeper");
-    if (recv(keeper.socket, &message, sizeof message, 0) <= 0) _exit(0);
+    struct keeper keeper = {.setup = setup,
+                            .descendants = calloc(1, sizeof(struct descendants)),
+                            .socket = setup->socket,
+                            .end = KEEPER_ENDED};
     const int error = start_command(&keeper);
 
     report(&keeper, KEEPER_STARTED, error);
@@ -442,5 +445,17 @@ _Noreturn void keeper_run(const struct keeper_setup *setup)
         read_messages(&keeper);
     }
     report(&keeper, keeper.end, keeper.status);
+    close(keeper.signals);
+    free(keeper.descendants);
+}
+
+_Noreturn void keeper_run(const struct keeper_setup *setup)
+{
+    struct keeper_message message;
+
+    /* With another name, it also survives a SIGKILL to every process named tally. */
+    (void)prctl(PR_SET_NAME, "exec-keeper");
+    while (recv(setup->socket, &message, sizeof message, 0) > 0)
+        if (message.kind == KEEPER_START) keep_command(setup);
     _exit(0);
 }

@@ -20,6 +20,10 @@
 enum { RENEW_MS = 500, SEARCH_MS = 20 };
 
 static atomic_int signal_socket = -1; /* for the signal handler */
+static atomic_bool asked_to_end;
+
+static const int ending_signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+static struct sigaction resting_actions[COUNT(ending_signals)];
 
 /* ---- signals ---- */
 
@@ -30,11 +34,10 @@ static void exit_for_signal(int number)
 
 void supervisor_default_signals(void)
 {
-    static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-
     if (getpid() != 1) return;
-    for (size_t i = 0; i < COUNT(numbers); i++)
-        if (signal(numbers[i], exit_for_signal) == SIG_IGN) (void)signal(numbers[i], SIG_IGN);
+    for (size_t i = 0; i < COUNT(ending_signals); i++)
+        if (signal(ending_signals[i], exit_for_signal) == SIG_IGN)
+            (void)signal(ending_signals[i], SIG_IGN);
 }
 
 static void forward_signal(int number, siginfo_t *info, void *context)
@@ -44,6 +47,7 @@ static void forward_signal(int number, siginfo_t *info, void *context)
         KEEPER_SIGNAL, number, info->si_code == SI_KERNEL ? KEEPER_FROM_KERNEL : info->si_pid};
 
     (void)context;
+    if (number == SIGINT || number == SIGQUIT || number == SIGTERM) asked_to_end = true;
     (void)send(signal_socket, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
     errno = saved;
 }
@@ -134,6 +138,8 @@ enum tally_err supervisor_open(const struct supervisor_options *options,
         keeper_run(&setup);
     }
     supervisor_default_signals();
+    for (size_t i = 0; i < COUNT(ending_signals); i++)
+        (void)sigaction(ending_signals[i], NULL, &resting_actions[i]);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (ends[1] >= 0) close(ends[1]);
@@ -245,6 +251,16 @@ void supervisor_stop(struct supervisor *supervisor)
     /* Someone may have suspended the keeper. */
     if (supervisor->keeper != 0) (void)kill(supervisor->keeper, SIGCONT);
     tell(supervisor, KEEPER_STOP, 0);
+}
+
+bool supervisor_rest(struct supervisor *supervisor)
+{
+    if (asked_to_end || supervisor->end == SUPERVISOR_KEEPER_LOST) return false;
+    for (size_t i = 0; i < COUNT(ending_signals); i++)
+        (void)sigaction(ending_signals[i], &resting_actions[i], NULL);
+    supervisor->end = SUPERVISOR_RUNNING;
+    supervisor->signal = 0;
+    return !asked_to_end;
 }
 
 void supervisor_close(struct supervisor *supervisor)

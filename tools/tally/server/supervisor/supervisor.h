@@ -72,6 +72,11 @@ bool supervisor_wait(struct supervisor *supervisor, int wait_ms);
  * does not wait. */
 void supervisor_stop(struct supervisor *supervisor);
 
+/* Prepares another start after the command has gone. Until then, the signals that end a process
+ * act as they did before the first start. Returns false if SIGINT, SIGQUIT or SIGTERM has asked
+ * this process to end, or if the keeper is lost. */
+bool supervisor_rest(struct supervisor *supervisor);
+
 /* Kills whatever still runs, and waits for it. Signals that were forwarded are then ignored. */
 void supervisor_close(struct supervisor *supervisor);
 
