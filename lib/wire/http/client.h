@@ -47,6 +47,10 @@ struct http_call {
     /* If set, the headers must have a Content-Type, because libcurl 7.88 signs even a header
      * that it omits. The defaults are not added, because a proxy may change them. */
     const struct http_signing *signing;
+    /* If not NULL, it tells whether the call failed only because the server is unreachable: its
+     * name has no address, no connection is made, the connection ends before any reply, the
+     * time runs out, or a proxy cannot open a tunnel to it. */
+    bool *ret_unreachable;
 };
 struct http_reply {
     unsigned status;

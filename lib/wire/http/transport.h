@@ -33,6 +33,7 @@ struct http_exchange {
 
     char failure[160]; /* the cause of TALLY_E_IO */
     bool untrusted;    /* the cause is a certificate */
+    bool unreachable;  /* the cause is one of those that struct http_call lists */
 };
 
 struct http_transport {

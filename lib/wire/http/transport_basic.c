@@ -20,8 +20,10 @@ struct attempt {
     struct http_exchange *exchange;
     struct event_base *base;
     struct evhttp_connection *http;
-    bool connected;  /* the server may have received the request */
-    size_t received; /* in bytes */
+    bool connected;    /* the server may have received the request */
+    bool in_handshake; /* the server has sent bytes, and the TLS handshake is not done */
+    bool alerted;      /* the server has sent a fatal TLS alert */
+    size_t received;   /* in bytes */
 };
 
 static const char exhausted[] = "the process is out of memory or has too many open files";
@@ -30,6 +32,15 @@ static void fail_attempt(const struct attempt *attempt, const char *failure)
 {
     (void)http_exchange_fail(attempt->exchange, failure);
     if (attempt->base != NULL) (void)event_base_loopbreak(attempt->base);
+}
+
+/* Like fail_attempt(), for a connection that has ended or was never made. */
+static void lose_connection(const struct attempt *attempt, const char *failure)
+{
+    if (attempt->exchange->failure[0] == '\0')
+        attempt->exchange->unreachable =
+            attempt->received == 0 && !attempt->in_handshake && !attempt->alerted;
+    fail_attempt(attempt, failure);
 }
 
 /* ---- TLS ----------------------------------------------------------------------------- */
@@ -49,8 +60,9 @@ static void on_tls_state(const SSL *ssl, int where, int value)
 {
     struct attempt *attempt = SSL_get_app_data(ssl);
 
-    (void)value;
     if ((where & SSL_CB_HANDSHAKE_DONE) != 0) attempt->connected = true;
+    if (where == SSL_CB_READ_ALERT && value >> 8 == SSL3_AL_FATAL) attempt->alerted = true;
+    attempt->in_handshake = !attempt->connected && BIO_number_read(SSL_get_rbio(ssl)) > 0;
 }
 
 static enum tally_err open_tls(const char *ca, void **ret_tls)
@@ -124,10 +136,10 @@ static void on_reply(struct evhttp_request *request, void *argument)
     const int status = request == NULL ? 0 : evhttp_request_get_response_code(request);
 
     if (status < 200) {
-        fail_attempt(attempt, attempt->connected  ? HTTP_TRUNCATED
-                              : exchange->url.tls ? HTTP_NO_CONNECTION
-                                  ", or the TLS handshake failed"
-                                                  : HTTP_NO_CONNECTION);
+        lose_connection(attempt, attempt->connected  ? HTTP_TRUNCATED
+                                 : exchange->url.tls ? HTTP_NO_CONNECTION
+                                     ", or the TLS handshake failed"
+                                                     : HTTP_NO_CONNECTION);
         return;
     }
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
@@ -191,7 +203,7 @@ static bool start_request(struct attempt *attempt)
     if (failed != 0)
         evhttp_request_free(request);
     else if (evhttp_make_request(attempt->http, request, method, exchange->url.target) != 0)
-        fail_attempt(attempt, HTTP_NO_CONNECTION);
+        lose_connection(attempt, HTTP_NO_CONNECTION);
     return failed == 0;
 }
 
@@ -226,7 +238,7 @@ static bool try_address(struct http_exchange *exchange, SSL_CTX *tls, const stru
     char address[NI_MAXHOST];
 
     exchange->failure[0] = '\0';
-    exchange->untrusted = false;
+    exchange->untrusted = exchange->unreachable = false;
     if (getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0,
                     NI_NUMERICHOST) != 0 ||
         !open_connection(&attempt, tls, address) || !start_request(&attempt))
@@ -241,6 +253,25 @@ static bool try_address(struct http_exchange *exchange, SSL_CTX *tls, const stru
     return !attempt.connected;
 }
 
+/* An unreachable address does not hide why an earlier one failed. */
+static void try_addresses(struct http_exchange *exchange, SSL_CTX *tls,
+                          const struct addrinfo *at, uint64_t end_ms)
+{
+    char failure[sizeof exchange->failure] = "";
+    bool untrusted = false;
+
+    for (bool more = true; more && at != NULL; at = at->ai_next) {
+        more = try_address(exchange, tls, at, end_ms);
+        if (exchange->failure[0] == '\0' || exchange->unreachable) continue;
+        memcpy(failure, exchange->failure, sizeof failure);
+        untrusted = exchange->untrusted;
+    }
+    if (exchange->status != 0 || failure[0] == '\0') return;
+    memcpy(exchange->failure, failure, sizeof failure);
+    exchange->untrusted = untrusted;
+    exchange->unreachable = false;
+}
+
 /* The state is a TLS context, because the authorities are slow to load. */
 static enum tally_err send_request(struct http_exchange *exchange, void **state)
 {
@@ -252,9 +283,9 @@ static enum tally_err send_request(struct http_exchange *exchange, void **state)
     if (exchange->url.tls && *state == NULL) err = open_tls(exchange->call->ca_file, state);
     const int code =
         err == TALLY_OK ? getaddrinfo(exchange->url.host, NULL, &hints, &found) : 0;
+    exchange->unreachable = code != 0 && code != EAI_MEMORY && code != EAI_SYSTEM;
     if (code != 0) return http_exchange_fail(exchange, gai_strerror(code));
-    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next)
-        if (!try_address(exchange, *state, at, end_ms)) break;
+    try_addresses(exchange, *state, found, end_ms);
     if (found != NULL) freeaddrinfo(found);
     ERR_clear_error();
     if (err != TALLY_OK) return err;

@@ -3,6 +3,7 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -258,6 +259,25 @@ static const char *cause(struct transfer *transfer, CURLcode code)
     }
 }
 
+/* A load balancer without a server accepts a connection and ends it. libcurl has the same codes
+ * for that as for a refusal in TLS, and only OpenSSL's words tell them apart. */
+static bool is_unreachable(const struct transfer *transfer, CURLcode code)
+{
+    long number = 0;
+
+    if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
+        code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_GOT_NOTHING)
+        return true;
+    if (code != CURLE_SSL_CONNECT_ERROR && code != CURLE_SEND_ERROR && code != CURLE_RECV_ERROR)
+        return false;
+    if (transfer->head_received > 0 || strstr(transfer->error, " alert ") != NULL) return false;
+    (void)curl.easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &number);
+    return number == ECONNRESET || number == EPIPE ||
+           strstr(transfer->error, "reset by peer") != NULL ||
+           strstr(transfer->error, "SSL_ERROR_SYSCALL") != NULL ||
+           strstr(transfer->error, "unexpected eof") != NULL;
+}
+
 static enum tally_err perform(struct transfer *transfer)
 {
     struct http_exchange *exchange = transfer->exchange;
@@ -269,6 +289,7 @@ static enum tally_err perform(struct transfer *transfer)
     exchange->status = (unsigned)status;
     if (status == 407 && exchange->proxy.url != NULL) tunnel = status;
     if (tunnel >= 300) {
+        exchange->unreachable = tunnel >= 502 && tunnel <= 504;
         (void)snprintf(exchange->failure, sizeof exchange->failure,
                        "the proxy answered with status %ld%s", tunnel,
                        tunnel == 407 ? "; put a valid USER:PASSWORD@ into its URL" : "");
@@ -278,6 +299,7 @@ static enum tally_err perform(struct transfer *transfer)
         return status >= 200 ? TALLY_OK : http_exchange_fail(exchange, HTTP_TRUNCATED);
     if (code == CURLE_OPERATION_TIMEDOUT) return TALLY_E_TIMEOUT;
     if (code == CURLE_SSL_CACERT_BADFILE) return TALLY_E_INVALID;
+    exchange->unreachable = is_unreachable(transfer, code);
     exchange->untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
     return http_exchange_fail(exchange, cause(transfer, code));
 }

@@ -186,6 +186,45 @@ def proxies(curl: bool) -> None:
         expect("the proxy answered with status 407", call(URL, "", "POST", PROXY, no_proxy="*"))
 
 
+def outages(curl: bool) -> None:
+    """A server that refuses the client, or sends something unusable, is not unreachable."""
+    url = URL.replace("http", "https")
+
+    def reset(connection: socket.socket) -> None:
+        select.select([connection], [], [])  # closing with unread data sends a reset
+
+    def wants_certificate(connection: socket.socket) -> None:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain("own.crt", "own.key")
+        context.verify_mode = ssl.CERT_REQUIRED
+        with contextlib.suppress(ssl.SSLError):
+            context.wrap_socket(connection.dup(), server_side=True)
+        while connection.recv(65536):
+            pass
+
+    for target in URL, url:
+        expect("unreachable: ", call(target, "own.crt"))
+        for handler in answering(b""), reset:
+            with serving(handler):
+                expect("unreachable: ", call(target, "own.crt", "GET"))
+    with serving(secured(answering(b""))):
+        expect("unreachable: ", call(url, "own.crt", "GET"))
+    for handler, target, authority in (
+        (secured(answering(reply(b"x"))), url, "other.crt"),
+        (wants_certificate, url, "own.crt"),
+        (answering(reply(b"x")), url, "own.crt"),
+        (answering(b"220 mail\r\n"), URL, ""),
+        (answering(reply(b"xx")[:-1]), URL, ""),
+    ):
+        with serving(handler):
+            text = call(target, authority, "GET")
+            check(text.startswith("the "), text)
+    for status in (403, 407, 502, 504) if curl else ():
+        with serving(answering(b"HTTP/1.1 %d No\r\nContent-Length: 0\r\n\r\n" % status), (HOST, PROXY_PORT)):
+            text = call(url, "own.crt", "GET", PROXY)
+            check(text.startswith("unreachable: ") == (status > 500), text)
+
+
 def second_address() -> None:
     """In a mount namespace, a name has two addresses. The queue of one is full, so it answers no SYN."""
     Path("hosts").write_text(f"{NET}.1 two.test\n{NET}.2 two.test\n", encoding="ascii")
@@ -227,6 +266,7 @@ def main() -> None:
         encodings()
         authorities()
         proxies(curl)
+        outages(curl)
         second_address()
 
 

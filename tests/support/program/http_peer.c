@@ -132,6 +132,7 @@ static enum tally_err serve(int count, char **words, uint32_t ms, struct tally_d
 static enum tally_err call(int count, char **words, uint32_t ms, struct tally_diag *diag)
 {
     const char *method = count > 5 ? words[5] : "POST";
+    bool unreachable = false;
     const struct http_call request = {
         .method = method,
         .url = words[2],
@@ -139,10 +140,12 @@ static enum tally_err call(int count, char **words, uint32_t ms, struct tally_di
         .ca_file = count > 4 && words[4][0] != '\0' ? words[4] : NULL,
         .proxy = count > 6 ? words[6] : NULL,
         .timeout_ms = ms,
+        .ret_unreachable = &unreachable,
         .body_max = REPLY_MAX};
     struct http_reply reply;
     const enum tally_err err = http_call(&request, &reply, diag);
 
+    if (unreachable) (void)fputs("unreachable: ", stdout);
     if (err != TALLY_OK) return err;
     const char *note = http_reply_header(&reply, "x-note");
     (void)printf("%u %u %s%s", reply.status, reply.retry_after_s, note == NULL ? "" : note,
