@@ -28,6 +28,7 @@ struct remote_log {
     struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
     struct http_reply reply; /* to the latest request, or zeros */
+    bool unreachable;        /* the latest request failed for that reason */
     struct http_client_connection *connection;
 };
 
@@ -36,6 +37,64 @@ struct remote_log {
 bool remote_log_is_url(const char *text)
 {
     return strncasecmp(text, "https://", 8) == 0 || strncasecmp(text, "http://", 7) == 0;
+}
+
+static enum tally_err parse_url(const char *url, struct http_url *ret_url,
+                                struct tally_diag *diag)
+{
+    if (!http_url_parse_base(url, ret_url))
+        return fail(diag, TALLY_E_INVALID,
+                    "the log's URL is not valid; use the form https://HOST[:PORT][/PATH], "
+                    "without a user name or a query");
+    if (!ret_url->tls && !http_host_is_loopback(ret_url->host))
+        return fail(diag, TALLY_E_INVALID,
+                    "http:// is allowed only for a log on this machine; use https://%.120s",
+                    ret_url->authority);
+    return TALLY_OK;
+}
+
+_Static_assert((int)BASE_SIZE <= (int)REMOTE_URL_SIZE, "a list holds any base");
+
+static void format_base(const struct http_url *url, char ret_base[BASE_SIZE])
+{
+    (void)snprintf(ret_base, BASE_SIZE, "%s://%s%.*s", url->tls ? "https" : "http",
+                   url->authority, HTTP_HOST_SIZE, url->target);
+}
+
+bool remote_urls_have(const struct remote_urls *urls, const char *url)
+{
+    struct http_url parsed;
+    char base[BASE_SIZE];
+
+    if (!http_url_parse_base(url, &parsed)) return false;
+    format_base(&parsed, base);
+    for (size_t i = 0; i < urls->count; i++)
+        if (strcmp(urls->list[i], base) == 0) return true;
+    return false;
+}
+
+/* A message gives the position of a URL and not its text, which may contain a password. */
+enum tally_err remote_urls_parse(const char *text, const char *setting,
+                                 struct remote_urls *ret_urls, struct tally_diag *diag)
+{
+    char part[2 * BASE_SIZE];
+
+    ret_urls->count = 0;
+    for (unsigned number = 1; text_part(&text, part, sizeof part); number++) {
+        const char *url = part + strspn(part, " ");
+        struct tally_diag why = {"it is too long"};
+        struct http_url parsed;
+
+        if (number > REMOTE_URLS_MAX)
+            return fail(diag, TALLY_E_INVALID, "%s has more than %d URLs; remove some", setting,
+                        REMOTE_URLS_MAX);
+        if (strlen(part) >= BASE_SIZE || parse_url(url, &parsed, &why) != TALLY_OK)
+            return fail(diag, TALLY_E_INVALID, "cannot use URL %u of %s: %s", number, setting,
+                        why.text);
+        if (!remote_urls_have(ret_urls, url))
+            format_base(&parsed, ret_urls->list[ret_urls->count++]);
+    }
+    return TALLY_OK;
 }
 
 static enum tally_err read_token(struct remote_log *log, const struct http_url *url,
@@ -70,19 +129,11 @@ enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
     const char *ca_file = getenv("TALLY_LOG_CA");
     struct http_url parsed;
 
-    if (!http_url_parse_base(url, &parsed))
-        return fail(diag, TALLY_E_INVALID,
-                    "the log's URL is not valid; use the form https://HOST[:PORT][/PATH], "
-                    "without a user name or a query");
-    if (!parsed.tls && !http_host_is_loopback(parsed.host))
-        return fail(diag, TALLY_E_INVALID,
-                    "http:// is allowed only for a log on this machine; use https://%.120s",
-                    parsed.authority);
+    if (parse_url(url, &parsed, diag) != TALLY_OK) return TALLY_E_INVALID;
     struct remote_log *log = calloc(1, sizeof *log);
     if (log == NULL) return TALLY_E_NO_MEMORY;
     log->timeout_ms = timeout_ms;
-    (void)snprintf(log->base, sizeof log->base, "%s://%s%.*s", parsed.tls ? "https" : "http",
-                   parsed.authority, HTTP_HOST_SIZE, parsed.target);
+    format_base(&parsed, log->base);
     (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
     const enum tally_err err = read_token(log, &parsed, diag);
     if (err == TALLY_OK)
@@ -119,6 +170,11 @@ void remote_log_set_timeout(struct remote_log *log, uint32_t timeout_ms)
 
 /* ---- requests ------------------------------------------------------------------------ */
 
+static bool is_gateway_error(unsigned status)
+{
+    return status == 502 || status == 504;
+}
+
 static enum tally_err refused(const struct remote_log *log, const char *path,
                               struct tally_diag *diag)
 {
@@ -137,6 +193,9 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
         meaning = log->authorization[0] == '\0'
                       ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server"
                       : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
+    } else if (is_gateway_error(status)) {
+        err = TALLY_E_BUSY;
+        meaning = ": a proxy cannot reach the server";
     } else if (status == 429 || status / 100 == 5) {
         err = TALLY_E_BUSY;
         meaning = ": the server is not ready; try again later";
@@ -174,6 +233,7 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
         .timeout_ms = log->timeout_ms,
         .body_max = size_max > ERROR_BODY_SIZE ? size_max : ERROR_BODY_SIZE,
         .kept = &log->connection,
+        .ret_unreachable = &log->unreachable,
     };
 
     (void)snprintf(url, sizeof url, "%s%s", log->base, path);
@@ -368,11 +428,14 @@ enum tally_err remote_log_status(const char *url, const struct tally_question *q
     if (err == TALLY_OK) {
         *ret_proof = log->reply;
         log->reply.body = NULL;
+    } else if (log != NULL && (log->unreachable || is_gateway_error(log->reply.status))) {
+        err = TALLY_E_TIMEOUT;
     }
     remote_log_close(log);
     if (err == TALLY_OK) return TALLY_OK;
-    if (err == TALLY_E_IO) err = TALLY_E_TIMEOUT;
     return fail(diag, err, "no witnessed status proof came from the tile server: %.145s%s",
                 why.text,
-                err == TALLY_E_TIMEOUT ? "; check that 'tally tiles' is running" : "");
+                err == TALLY_E_TIMEOUT ? "; check that 'tally tiles' is running"
+                : err == TALLY_E_IO    ? "; check the URL of 'tally tiles', and TALLY_LOG_CA"
+                                       : "");
 }

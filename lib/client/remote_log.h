@@ -35,6 +35,21 @@ enum remote_note {
 /* Returns whether `text` begins with http:// or https://. */
 bool remote_log_is_url(const char *text);
 
+enum { REMOTE_URLS_MAX = 8, REMOTE_URL_SIZE = 544 };
+
+/* The distinct URLs of several servers of one log, in a normal form. */
+struct remote_urls {
+    char list[REMOTE_URLS_MAX][REMOTE_URL_SIZE];
+    size_t count;
+};
+/* Parses URLs that are separated by commas. NULL is an empty list. `setting` names the text in
+ * messages. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err remote_urls_parse(const char *text, const char *setting,
+                                                 struct remote_urls *ret_urls,
+                                                 struct tally_diag *diag);
+/* Returns whether the list has the normal form of `url`. */
+bool remote_urls_have(const struct remote_urls *urls, const char *url);
+
 /* Prepares to read the log at `url`, without connecting. `timeout_ms` applies to each request;
  * 0 means HTTP_CALL_MS. Two environment variables apply:
  *   TALLY_LOG_CA          a PEM file that replaces the system's certificate authorities
@@ -87,11 +102,13 @@ enum { STATUS_WEIGHTS_MAX = 160 };
 #define STATUS_LARGE_HEADER "Tally-Large-Proof"
 
 /* Fetches the unverified status proof for a question that has a root, and either an environment
- * or an endpoint. `url` is that of the trust file's `log` line, or "". The caller must free()
+ * or an endpoint. `url` is that of a tile server, or "" for none. The caller must free()
  * the body. Its errors differ from those of the other functions:
  *   TALLY_E_NOT_FOUND  the server has no such proof under its present checkpoint
  *   TALLY_E_BUSY       the server is running, but is not ready
- *   TALLY_E_TIMEOUT    the server gave no usable reply
+ *   TALLY_E_TIMEOUT    the server is unreachable (see struct http_call), or a proxy says so
+ *                      with status 502 or 504
+ *   TALLY_E_IO         the server was reached, but its certificate or its reply is unusable
  *   TALLY_E_ACCESS, TALLY_E_INVALID, TALLY_E_NO_MEMORY, as above */
 TALLY_NODISCARD enum tally_err remote_log_status(const char *url,
                                                  const struct tally_question *question,

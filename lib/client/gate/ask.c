@@ -6,21 +6,22 @@
  *
  * A call consists of rounds. Each asks a node again, so a revocation ends any wait. An answer
  * that is acceptable but unverified becomes the fallback, which the call returns only if no
- * later round does better. After a node's no, later rounds only look for its proof. */
+ * later round does better. After a node's no, later rounds only look for its proof.
+ *
+ * A caller may take a timeout for an outage. A call that ends in one therefore reports an
+ * objection if a node or a tile server has failed in any other way. */
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <tally/status.h>
 
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
-#include "base/text/text.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate_internal.h"
 #include "client/gate/result.h"
+#include "client/gate/witnessed.h"
 #include "client/read/cluster.h"
-#include "client/remote_log.h"
 #include "formats/event/level.h"
 #include "formats/note/trust.h"
 #include "formats/receipt/receipt.h"
@@ -35,6 +36,7 @@ enum {
     ROUND_MS_MIN = 250,    /* a round starts only if this much time is left */
     PROOF_MS = 3000,       /* so that a stalled checkpoint does not delay the node's no */
     FETCH_MS_MAX = 5000,   /* the same for a stalled tile server */
+    PATIENCE_MS = 1000,    /* for the slower tile servers; each round adds as much */
     NO_FETCH_MS = 1000,    /* the time spent on a witnessed proof of the node's no */
     COSIGN_MS = 2500,      /* for missing cosignatures, which normally take one round trip */
     COSIGN_SHORT_MS = 600, /* the same if the answer counts without them */
@@ -54,6 +56,7 @@ struct asking {
     bool brief;               /* an earlier call waited in vain, so this one only asks a node */
     bool keeps_proof;         /* the caller stores the proof */
     bool lenient;             /* an unverified yes is acceptable */
+    bool lacks_quorum;        /* the last proof from a node lacked cosignatures of members */
     struct proof_terms terms; /* of the next round */
     uint64_t deadline_ms;
     uint64_t cosign_until_ms; /* the end of the wait for cosignatures; 0: it has not begun */
@@ -144,88 +147,6 @@ static enum tally_err find_contradiction(const struct asking *asking, struct rou
     default:
         return round->defect;
     }
-}
-
-/* ---- proofs with outside witnesses ----------------------------------------------------- */
-
-/* A node knows the newest records, but has no outside cosignatures. The tile server has them,
- * but lags. A yes therefore needs both, and either one can say no. */
-
-/* Reports that a yes is not witnessed, and `why`. Returns TALLY_E_QUORUM. */
-static enum tally_err witnessed_not_yet(const struct trust *trust, const char *why,
-                                        struct tally_diag *diag)
-{
-    const uint32_t outsiders = trust_outsiders(trust);
-    char names[61]; /* as many as fit */
-    struct text text = text_begin(names, sizeof names);
-
-    for (uint32_t i = 0; i < trust->witnesses_count; i++)
-        if ((outsiders >> i & 1) != 0)
-            text_put(&text, "%s%s", text.at > 0 ? ", " : "", trust->witnesses[i].name);
-    return fail(diag, TALLY_E_QUORUM,
-                "the node's yes is not witnessed: %s; try again, or check the tile server "
-                "and the witnesses (%s)",
-                why, names);
-}
-
-static enum tally_err verify_witnessed(const struct asking *asking,
-                                       const struct tally_answer *reply, struct bytes proof,
-                                       struct gate_result **ret_result, struct tally_diag *diag)
-{
-    struct gate_result *result = NULL;
-    struct tally_diag why = {""};
-    enum tally_err err =
-        gate_result_of_proof(asking->asked, reply, asking->file, NULL, proof, &result, &why);
-
-    if (err == TALLY_OK && result->status->receipt->unwitnessed) err = TALLY_E_QUORUM;
-    if (err == TALLY_OK)
-        err = tally_status_check_age(result->status, clock_wall_ms(), STATUS_NEW_MS, &why);
-    err = gate_result_return(result, err, ret_result);
-    if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
-    if (err == TALLY_E_QUORUM)
-        return witnessed_not_yet(asking->trust,
-                                 "the tile server's checkpoint lacks cosignatures", diag);
-    if (err == TALLY_E_LEVEL && asking->asked->weights_count > 0)
-        return fail(diag, err, "%s", why.text);
-    if (err == TALLY_E_STALE || err == TALLY_E_LEVEL || err == TALLY_E_LOST)
-        return fail(diag, TALLY_E_STALE, "the tile server has no current proof: %.200s",
-                    why.text);
-    tally_diag_set(diag,
-                   "the tile server sent an invalid status proof (%.140s); report this to the "
-                   "ledger's operator",
-                   why.text);
-    return err == TALLY_E_SPLIT_VIEW ? err : TALLY_E_PROOF;
-}
-
-/* Fetches the tile server's proof, and verifies it against the whole trust file and the clock.
- * Waiting can remove the errors TALLY_E_QUORUM, TALLY_E_STALE and TALLY_E_TIMEOUT, but not
- * TALLY_E_PROOF, TALLY_E_SPLIT_VIEW and the others of remote_log_status().
- * With `proves_endpoint` it asks for the endpoint, and not for the node's lookups. */
-static enum tally_err ask_tile_server(const struct asking *asking,
-                                      const struct tally_answer *reply, bool proves_endpoint,
-                                      uint32_t limit_ms, struct gate_result **ret_result,
-                                      struct tally_diag *diag)
-{
-    struct tally_question question =
-        proves_endpoint ? *asking->asked : gate_question_looked_up(asking->asked, reply);
-    struct http_reply proof = {0};
-
-    if (question.check.manifest_root == NULL)
-        question.check.manifest_root = reply->check.manifest_root;
-    if (question.check.endpoint != NULL) question.check.environment = NULL;
-    enum tally_err err = remote_log_status(asking->trust->log_url, &question,
-                                           left_ms(asking, limit_ms), &proof, diag);
-
-    if (err == TALLY_E_NOT_FOUND)
-        return witnessed_not_yet(asking->trust, "no cosigned checkpoint covers it yet", diag);
-    if (err == TALLY_E_BUSY)
-        return witnessed_not_yet(asking->trust, "the tile server is not ready to prove it",
-                                 diag);
-    if (err == TALLY_OK)
-        err =
-            verify_witnessed(asking, reply, bytes_of(proof.body, proof.size), ret_result, diag);
-    free(proof.body);
-    return err;
 }
 
 /* ---- the node -------------------------------------------------------------------------- */
@@ -329,17 +250,25 @@ static enum tally_err fetch_witnessed(const struct asking *asking, const struct 
                                       uint32_t limit_ms, struct gate_result **ret_result,
                                       struct tally_diag *diag)
 {
-    const struct tally_answer *reply = round->reply.answer;
-    const bool proves_endpoint = round->result != NULL
-                                     ? round->result->status->feature_level >= LEVEL_ENDPOINTS
-                                     : asking->trust->needs_proofs;
-    const enum tally_err err =
-        ask_tile_server(asking, reply, proves_endpoint, limit_ms, ret_result, diag);
+    struct witnessed_query query = {
+        .file = asking->file,
+        .trust = asking->trust,
+        .asked = asking->asked,
+        .reply = round->reply.answer,
+        .proves_endpoint = round->result != NULL
+                               ? round->result->status->feature_level >= LEVEL_ENDPOINTS
+                               : asking->trust->needs_proofs,
+        .timeout_ms = left_ms(asking, limit_ms),
+        .patience_ms = left_ms(asking, 2 * round->number * PATIENCE_MS) / 2,
+    };
+    const enum tally_err err = witnessed_fetch(&query, asking->seen, ret_result, diag);
 
-    if (err != TALLY_E_PROOF || proves_endpoint || asking->asked->check.endpoint == NULL)
+    if (err != TALLY_E_PROOF || query.proves_endpoint || asking->asked->check.endpoint == NULL)
         return err;
     /* The ledger may be of a higher level than the node has shown. */
-    return ask_tile_server(asking, reply, true, limit_ms, ret_result, diag);
+    query.proves_endpoint = true;
+    query.timeout_ms = left_ms(asking, limit_ms);
+    return witnessed_fetch(&query, asking->seen, ret_result, diag);
 }
 
 /* A trust file can require more cosignatures than the nodes wait for before they publish a
@@ -411,18 +340,22 @@ static bool node_warns_of_mismatch(const struct round *round)
 static enum tally_err take_witnessed_yes(const struct asking *asking, struct round *round)
 {
     const struct cache cache = {asking->gate, asking->asked};
+    const struct tally_diag defect = round->why;
     struct gate_result *witnessed = NULL;
+    struct tally_diag why = {"the tile server did not answer"};
     const enum tally_err err =
-        asking->brief ? fail(&round->why, TALLY_E_TIMEOUT, "the tile server did not answer")
-                      : fetch_witnessed(asking, round, FETCH_MS_MAX, &witnessed, &round->why);
+        asking->brief ? TALLY_E_TIMEOUT
+                      : fetch_witnessed(asking, round, FETCH_MS_MAX, &witnessed, &why);
 
+    round->why = why;
+    if (err == TALLY_E_TIMEOUT && round->defect != TALLY_OK && round->defect != err)
+        tally_diag_set(&round->why, "%.120s; also, %s", defect.text, why.text);
     if (err == TALLY_OK || err == TALLY_E_QUORUM || err == TALLY_E_STALE ||
         err == TALLY_E_TIMEOUT)
         round->rounds_max = UINT32_MAX;
     if (err != TALLY_OK) return err;
     replace_result(round, witnessed);
     if (!gate_is_yes(witnessed)) {
-        asking->seen->no = true;
         if (witnessed->answer.check.size > round->reply.answer->check.size) return TALLY_OK;
         return witnessed_not_yet(asking->trust, "the newest cosigned checkpoint says no",
                                  &round->why);
@@ -540,6 +473,17 @@ static enum tally_err run_round(struct asking *asking, struct round *round)
 
 /* ---- the call -------------------------------------------------------------------------- */
 
+/* Records a defect of the node's reply that the round's timeout would hide. A new proof often
+ * lacks cosignatures for a moment, so that counts only if no later round gets them. */
+static void note_hidden_defect(struct asking *asking, const struct round *round)
+{
+    if (round->sent_proof) asking->lacks_quorum = round->defect == TALLY_E_QUORUM;
+    if (round->defect == TALLY_E_QUORUM)
+        asking->terms.cosignatures_min = trust_members_needed(asking->trust);
+    else if (round->defect != TALLY_OK && round->defect != TALLY_E_TIMEOUT)
+        asking->seen->objection = true;
+}
+
 /* A timeout does not replace the error of an earlier round: the deadline may have caused it,
  * and it would let a caller answer from its cache. */
 static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret_result,
@@ -550,8 +494,10 @@ static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret
 
     for (uint32_t number = 1;; number++) {
         struct round round = {.number = number, .rounds_max = 1};
+        const bool objected = asking->seen->objection;
         const enum tally_err err = run_round(asking, &round);
 
+        if (err == TALLY_E_TIMEOUT) note_hidden_defect(asking, &round);
         asking->terms.earlier_size_min = 0;
         gate_reply_free(&round.reply);
         if (gate_result_return(round.result, err, ret_result) == TALLY_OK) return TALLY_OK;
@@ -559,7 +505,8 @@ static enum tally_err run_rounds(struct asking *asking, struct gate_result **ret
             gate_result_free(asking->fallback);
             asking->fallback = NULL;
         }
-        if (err != TALLY_E_TIMEOUT || reported == TALLY_OK) {
+        if (err != TALLY_E_TIMEOUT || reported == TALLY_OK ||
+            (reported == err && asking->seen->objection && !objected)) {
             reported = err;
             tally_diag_set(diag, "%s", round.why.text);
         }
@@ -654,6 +601,7 @@ enum tally_err gate_ask(struct cluster cluster, const struct tally_gate *gate,
                                    ? ask_without_trust(&asking, ret_result, diag)
                                    : ask_with_trust(&asking, ret_result, diag);
 
+    seen->objection = err == TALLY_E_TIMEOUT && (seen->objection || asking.lacks_quorum);
     cluster_set_terms(cluster, usual);
     return err;
 }

@@ -201,6 +201,9 @@ def test_lying_tile_server(log, witness):
         (200, bare, QUORUM, "auditor"),
         (200, bare + witness.line(bare, 11 * 60), STALE, "witness 'auditor' exceeds the maximum age"),
         (302, honest, TIMEOUT, "tally tiles"),
+        (502, b"", TIMEOUT, "a proxy cannot reach"),
+        (504, b"", 0, "cached", CACHE),
+        (503, b"", QUORUM, "not ready"),
         (302, honest, 0, "cached", CACHE),
     )
 

@@ -9,7 +9,10 @@
 
 #include "base/os/clock.h"
 #include "client/gate/gate.h"
+#include "client/gate/gate_internal.h"
 #include "client/gate/result.h"
+#include "client/gate/tile_servers.h"
+#include "client/gate/witnessed.h"
 #include "client/remote_log.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -25,6 +28,8 @@
 
 enum { MINUTE_MS = 60 * 1000, UNVERIFIED_YES = -1 };
 
+#define SECOND_URL "https://second.test/"
+
 static struct stage_run run;
 static struct tally_hash root;
 static struct tally_question question;
@@ -35,6 +40,8 @@ static struct tally_answer node_answer;
 static struct tally_status_result node_status;
 static struct tally_bytes served;             /* by the tile server */
 static enum tally_err node_error, tile_error; /* of a server that has no proof */
+static struct tally_bytes served_second;      /* by the tile server at SECOND_URL */
+static enum tally_err second_error;
 static bool node_down;
 static struct tally_answer own_states[2]; /* of the nodes that respond without a quorum */
 static size_t own_states_count;
@@ -90,12 +97,15 @@ enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
                           uint32_t timeout_ms, struct http_reply *ret_proof,
                           struct tally_diag *diag)
 {
-    (void)url, (void)asked, (void)timeout_ms, (void)diag;
-    if (served.size == 0) return tile_error;
-    ret_proof->body = malloc(served.size);
+    const bool second = strcmp(url, SECOND_URL) == 0;
+    const struct tally_bytes proof = second ? served_second : served;
+
+    (void)asked, (void)timeout_ms, (void)diag;
+    if (proof.size == 0) return second ? second_error : tile_error;
+    ret_proof->body = malloc(proof.size);
     if (ret_proof->body == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(ret_proof->body, served.data, served.size);
-    ret_proof->size = served.size;
+    memcpy(ret_proof->body, proof.data, proof.size);
+    ret_proof->size = proof.size;
     return TALLY_OK;
 }
 
@@ -205,6 +215,7 @@ static void setup(void)
 
 static void teardown(void)
 {
+    (void)unsetenv("TALLY_TILE_SERVERS");
     stage_run_close(&run);
 }
 
@@ -398,6 +409,148 @@ START_TEST(the_witness_dates_the_proof)
     ck_assert_int_eq(check(), TALLY_E_STALE);
     served = witnessed(-10);
     ck_assert_int_eq(check(), TALLY_E_STALE);
+}
+END_TEST
+
+/* What a tile server does. The first ones send a proof. */
+enum { OLD, YES, NO, BARE_NO, FORGED, DOWN, UNUSABLE, NOT_READY, REFUSES, BEHAVIOURS };
+
+static const struct {
+    int servers[2];
+    enum tally_err outcome;
+    bool objection;
+} pairs[] = {
+    {{YES, YES}, TALLY_OK, false},
+    {{YES, DOWN}, TALLY_OK, false},
+    {{YES, OLD}, TALLY_OK, false},
+    {{YES, UNUSABLE}, TALLY_OK, false},
+    {{YES, NOT_READY}, TALLY_OK, false},
+    {{YES, REFUSES}, TALLY_OK, false},
+    {{YES, NO}, TALLY_E_BLOCKED, false},
+    {{YES, BARE_NO}, TALLY_E_QUORUM, true},
+    {{YES, FORGED}, TALLY_E_PROOF, true},
+    {{NO, FORGED}, TALLY_E_BLOCKED, false},
+    {{NOT_READY, FORGED}, TALLY_E_PROOF, true},
+    {{NOT_READY, REFUSES}, TALLY_E_QUORUM, true},
+    {{DOWN, NOT_READY}, TALLY_E_QUORUM, true},
+    {{DOWN, OLD}, TALLY_E_STALE, true},
+    {{DOWN, REFUSES}, TALLY_E_ACCESS, true},
+    {{DOWN, UNUSABLE}, TALLY_E_TIMEOUT, true},
+    {{DOWN, DOWN}, TALLY_E_TIMEOUT, false},
+};
+
+static int ask_two_servers(const struct tally_answer *reply, struct gate_seen *seen)
+{
+    struct gate_result *result = NULL;
+
+    ck_assert_int_eq(setenv("TALLY_TILE_SERVERS", "https://first.test," SECOND_URL, 1), 0);
+    write_trust();
+    const struct witnessed_query query = {.file = bytes_of(gate.trust, gate.trust_size),
+                                          .trust = &trust,
+                                          .asked = &question,
+                                          .reply = reply,
+                                          .timeout_ms = MINUTE_MS,
+                                          .patience_ms = MINUTE_MS};
+    const enum tally_err err = witnessed_fetch(&query, seen, &result, NULL);
+
+    return outcome(err, (struct tally_gate_result *)result);
+}
+
+START_TEST(two_tile_servers_give_one_answer_in_either_order)
+{
+    static const enum tally_err errors[BEHAVIOURS] = {[DOWN] = TALLY_E_TIMEOUT,
+                                                      [UNUSABLE] = TALLY_E_IO,
+                                                      [NOT_READY] = TALLY_E_BUSY,
+                                                      [REFUSES] = TALLY_E_ACCESS};
+    struct tally_bytes proofs[BEHAVIOURS] = {{0}};
+
+    require_outsider();
+    prove(1);
+    const struct tally_answer yes = node_answer;
+
+    proofs[OLD] = witnessed(11);
+    proofs[YES] = witnessed(1);
+    proofs[FORGED] = edited("\nindex ", "\nindex 1");
+    revoke_base();
+    prove(0);
+    proofs[NO] = witnessed(0);
+    proofs[BARE_NO] = node_answer.check.proof;
+    for (size_t i = 0; i < 2 * (sizeof pairs / sizeof pairs[0]); i++) {
+        const int first = pairs[i / 2].servers[i % 2], second = pairs[i / 2].servers[1 - i % 2];
+        struct gate_seen seen = {0};
+
+        served = proofs[first], tile_error = errors[first];
+        served_second = proofs[second], second_error = errors[second];
+        ck_assert_msg(ask_two_servers(&yes, &seen) == (int)pairs[i / 2].outcome &&
+                          seen.objection == pairs[i / 2].objection,
+                      "row %zu", i / 2);
+    }
+}
+END_TEST
+
+START_TEST(two_tile_servers_reveal_a_split_view)
+{
+    prove(1);
+    const struct tally_bytes proof = witnessed(1);
+    struct buffer *other = buffer_copy(bytes_of(proof.data, proof.size));
+
+    teardown();
+    setup();
+    require_outsider();
+    prove(0);
+    served = witnessed(0);
+    served_second = (struct tally_bytes){other->data, other->size};
+    ck_assert_int_eq(ask_two_servers(&node_answer, &(struct gate_seen){0}), TALLY_E_SPLIT_VIEW);
+    buffer_release(other);
+}
+END_TEST
+
+START_TEST(the_list_of_tile_servers_is_checked)
+{
+#define FOUR "https://a.test,https://b.test/log,http://127.0.0.1:1, https://a.test/,"
+    static const char *const valid[] = {"", FOUR FOUR};
+    static const char *const invalid[] = {",", "a.test", FOUR "http://a.test",
+                                          "https://u:p@a.test", FOUR FOUR SECOND_URL};
+
+    for (size_t i = 0; i < sizeof valid / sizeof valid[0]; i++) {
+        ck_assert_int_eq(setenv("TALLY_TILE_SERVERS", valid[i], 1), 0);
+        ck_assert_int_eq(tile_servers_check(NULL), TALLY_OK);
+    }
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+        ck_assert_int_eq(setenv("TALLY_TILE_SERVERS", invalid[i], 1), 0);
+        ck_assert_int_eq(tile_servers_check(NULL), TALLY_E_INVALID);
+    }
+}
+END_TEST
+
+static bool times_out_with_objection(void)
+{
+    static const struct cluster_calls calls = {
+        .answer = answer, .free_result = free_result, .terms = terms};
+    struct gate_result *result = NULL;
+    struct gate_seen seen = {0};
+
+    write_trust();
+    ck_assert_int_eq(
+        gate_ask((struct cluster){&calls, NULL}, &gate, &question, &seen, &result, NULL),
+        TALLY_E_TIMEOUT);
+    return seen.objection;
+}
+
+START_TEST(a_timeout_hides_no_other_failure)
+{
+    require_outsider();
+    tile_error = TALLY_E_TIMEOUT;
+    prove(11);
+    ck_assert(times_out_with_objection()); /* the node's proof is stale */
+    node_answer.check.proof.size = 0;
+    ck_assert(times_out_with_objection()); /* the node is busy */
+    node_error = TALLY_E_TIMEOUT;
+    ck_assert(!times_out_with_objection());
+    prove(0);
+    ck_assert(!times_out_with_objection());
+    tile_error = TALLY_E_IO;
+    ck_assert(times_out_with_objection());
 }
 END_TEST
 
@@ -682,6 +835,10 @@ int main(void)
     tcase_add_test(tc, a_proof_must_not_predate_the_trust_file);
     tcase_add_test(tc, a_yes_needs_the_outside_witness);
     tcase_add_test(tc, the_witness_dates_the_proof);
+    tcase_add_test(tc, two_tile_servers_give_one_answer_in_either_order);
+    tcase_add_test(tc, two_tile_servers_reveal_a_split_view);
+    tcase_add_test(tc, the_list_of_tile_servers_is_checked);
+    tcase_add_test(tc, a_timeout_hides_no_other_failure);
     tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
     tcase_add_test(tc, a_further_question_goes_to_a_reachable_node);
     tcase_add_loop_test(tc, a_later_no_in_a_nodes_own_state_overrules_the_cache, 0, 4);
