@@ -162,7 +162,7 @@ const struct cli_command command_witness_accept = {
 
 static enum tally_err run(struct cli *cli)
 {
-    struct witness_settings settings = {.log_url = cli_text(cli, "from-log"),
+    struct witness_settings settings = {.log_urls = cli_text(cli, "from-log"),
                                         .timeout_ms =
                                             options_timeout_ms(cli, CLUSTER_TIMEOUT_S),
                                         .threads = options_threads(cli),
@@ -190,7 +190,9 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option run_options[] = {
-    OPTION_TEXT("from-log", "URL", "URL of the log's tiles (default: the trust file's)"),
+    OPTION_TEXT("from-log", "URL",
+                "URL of the log's tiles, or the comma-separated URLs of all its tile servers "
+                "(default: the trust file's)"),
     HTTP_OPTION_LISTEN("127.0.0.1:7901"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,

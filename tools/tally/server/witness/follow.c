@@ -30,6 +30,10 @@ enum {
     NAME_SIZE = 300,
     STEP_RECORDS = 256 * 1024, /* between two saves of a long audit */
     POLL_MIN_MS = 20,          /* anyone can cause a poll, so polls keep this distance */
+    BRIEF_MS = 2000,           /* the timeout of a request while another server may work */
+    REST_FACTOR =
+        10, /* a server is skipped for this multiple of the time that its failure took */
+    REST_MS_MAX = 60 * 1000,
 };
 
 /* ---- notes ---- */
@@ -509,7 +513,9 @@ static void compare_clocks(struct witness_follower *follower)
     follower->witness->clock_differs = log_ms != 0 && apart_ms / 1000 > COSIGNING_CLOCK_SKEW_S;
 }
 
-static enum tally_err poll_log(struct witness_follower *follower, struct tally_diag *diag)
+/* The requests after the one for the note have the timeout `download_ms`. */
+static enum tally_err poll_log(struct witness_follower *follower, uint32_t download_ms,
+                               struct tally_diag *diag)
 {
     struct export_checkpoint note, copy;
     bool has = false;
@@ -519,6 +525,7 @@ static enum tally_err poll_log(struct witness_follower *follower, struct tally_d
         err = remote_log_note(follower->log, REMOTE_LATEST, follower->arena, &note, diag);
     if (err != TALLY_OK) return err;
     compare_clocks(follower);
+    remote_log_set_timeout(follower->log, download_ms);
     if (copy.note.data != NULL && checkpoint_equal(&note.checkpoint, &copy.checkpoint))
         return TALLY_OK;
     err = check_members(follower, &note, diag);
@@ -533,6 +540,60 @@ static enum tally_err poll_log(struct witness_follower *follower, struct tally_d
     return fail(diag, TALLY_E_STALE,
                 "the log serves only %" PRIu64 " of the %" PRIu64 " copied records",
                 note.checkpoint.size, copy.checkpoint.size);
+}
+
+/* With `hurry`, a server that stops replying delays the others only briefly. Its next download
+ * gets the full time, because it may only be slow. A server that lags has not failed. */
+static enum tally_err poll_server(struct witness_follower *follower, size_t index, bool hurry,
+                                  struct tally_diag *diag)
+{
+    struct witness_server *server = &follower->servers[index];
+    const uint32_t full_ms = follower->settings.timeout_ms;
+    const uint32_t brief_ms = hurry && full_ms > BRIEF_MS ? BRIEF_MS : full_ms;
+    const uint64_t began_ms = clock_monotonic_ms();
+
+    follower->log = server->log;
+    remote_log_set_timeout(server->log, brief_ms);
+    const enum tally_err err = poll_log(follower, server->failed ? full_ms : brief_ms, diag);
+    const bool failed = err != TALLY_OK && err != TALLY_E_STALE;
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    remote_log_set_timeout(server->log, full_ms);
+    if (failed != server->failed && follower->urls.count > 1)
+        output_note(
+            follower->witness->output, "the tile server %s %s%s", follower->urls.list[index],
+            failed ? "cannot be read: " : "can be read again", failed ? diag->text : "");
+    server->failed = failed;
+    server->due_ms =
+        failed ? now_ms + min_u64(REST_FACTOR * (now_ms - began_ms), REST_MS_MAX) : 0;
+    return err;
+}
+
+static bool another_works(const struct witness_follower *follower, size_t index)
+{
+    for (size_t i = 0; i < follower->urls.count; i++)
+        if (i != index && !follower->servers[i].failed) return true;
+    return false;
+}
+
+/* Polls every server, because one that is cut off from the nodes looks like an idle log. It
+ * succeeds if one of them serves the whole copy. */
+static enum tally_err poll_servers(struct witness_follower *follower, struct tally_diag *diag)
+{
+    struct remote_log *complete = NULL;
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < follower->urls.count && !follower->witness->halted; i++) {
+        const bool hurry = another_works(follower, i);
+
+        if (hurry && clock_monotonic_ms() < follower->servers[i].due_ms) continue;
+        diag->text[0] = '\0';
+        err = poll_server(follower, i, hurry, diag);
+        if (err == TALLY_OK) complete = follower->log;
+        if (err == TALLY_E_CORRUPT) break;
+    }
+    if (complete != NULL) follower->log = complete;
+    return complete == NULL || err == TALLY_E_CORRUPT ? err : TALLY_OK;
 }
 
 /* ---- the copy ---- */
@@ -591,6 +652,7 @@ static enum tally_err check_conflict(struct witness_follower *follower, struct t
     if (err == TALLY_OK && (has || ours.note.data == NULL))
         err = borrow_note(follower, anchor_of(follower->witness), &ours);
     if (err != TALLY_OK) return err;
+    follower->log = follower->servers[follower->conflict_turns++ % follower->urls.count].log;
     err = witness_conflict(follower, &ours, &theirs, diag);
     if (err == TALLY_OK) return TALLY_OK;
     const enum tally_err kept = keep_unproven(follower, &theirs, diag);
@@ -658,7 +720,7 @@ static enum tally_err run_round(struct witness_follower *follower, bool *ret_mor
     enum tally_err polled = TALLY_OK, err = check_conflict(follower, diag);
 
     follower->polled_ms = clock_monotonic_ms();
-    if (err == TALLY_OK && !witness->halted) polled = poll_log(follower, &why);
+    if (err == TALLY_OK && !witness->halted) polled = poll_servers(follower, &why);
     if (err == TALLY_OK && !witness->halted) err = check_unproven(follower, diag);
     if (polled == TALLY_OK) follower->reached_ms = follower->polled_ms;
     if (err == TALLY_OK && !witness->halted) err = audit_copy(follower, ret_more, diag);

@@ -326,7 +326,7 @@ static enum tally_err open_follower(struct service *service,
                                     struct tally_diag *diag)
 {
     struct witness_follower *follower = &service->follower;
-    const char *token = settings->token_file, *url = settings->log_url;
+    const char *token = settings->token_file, *url = settings->log_urls;
     enum tally_err err = token == NULL ? TALLY_OK
                                        : http_secrets_open(token, "token", runtime_log, NULL,
                                                            &service->tokens, diag);
@@ -336,8 +336,13 @@ static enum tally_err open_follower(struct service *service,
     if (url[0] == '\0')
         return fail(diag, TALLY_E_INVALID,
                     "the trust file has no URL for the log; give it with --from-log");
-    err = remote_log_open(url, settings->timeout_ms, &follower->log, diag);
+    err = remote_urls_parse(url, settings->log_urls != NULL ? "--from-log" : "the trust file",
+                            &follower->urls, diag);
+    for (size_t i = 0; i < follower->urls.count && err == TALLY_OK; i++)
+        err = remote_log_open(follower->urls.list[i], settings->timeout_ms,
+                              &follower->servers[i].log, diag);
     if (err != TALLY_OK) return err;
+    follower->log = follower->servers[0].log;
     return witness_alerts_open(service->witness, settings, &follower->alerts, diag);
 }
 
@@ -411,7 +416,8 @@ enum tally_err witness_serve(struct witness *witness, const struct witness_setti
     if (err == TALLY_OK) err = listen_on(service, &settings->listen, diag);
     if (err != TALLY_OK) {
         witness_alerts_close(service->follower.alerts);
-        remote_log_close(service->follower.log);
+        for (size_t i = 0; i < REMOTE_URLS_MAX; i++)
+            remote_log_close(service->follower.servers[i].log);
         http_secrets_close(service->tokens);
         return err;
     }

@@ -7,7 +7,7 @@
 
 /* The strings are borrowed, and must stay valid until the process ends. */
 struct witness_settings {
-    const char *log_url;  /* NULL: the URL in the trust file */
+    const char *log_urls; /* separated by commas; NULL: the URL in the trust file */
     uint32_t timeout_ms;  /* for each request to the log */
     uint64_t interval_ms; /* between two polls of the log */
     uint32_t threads;     /* of the audit */

@@ -59,16 +59,26 @@ void witness_alerts_metrics(struct witness_alerts *alerts, FILE *out);
 
 /* ---- follow.c ---- */
 
+/* One tile server of the log. */
+struct witness_server {
+    struct remote_log *log;
+    bool failed;     /* its last poll */
+    uint64_t due_ms; /* monotonic: it is not polled earlier while another server works */
+};
+
 /* Set the members up to `settings`, and zero the others. */
 struct witness_follower {
     struct witness *witness;
     struct witness_alerts *alerts;
-    struct remote_log *log;
+    struct remote_urls urls;
+    struct witness_server servers[REMOTE_URLS_MAX]; /* one for each URL */
+    struct remote_log *log; /* of the server that is being read, or that had the whole copy */
     struct witness_settings settings;
 
     struct arena *arena;       /* reset in each round */
     uint64_t polled_ms;        /* monotonic: when the last poll began */
     uint64_t reached_ms;       /* likewise, for the last poll that succeeded */
+    size_t conflict_turns;     /* chooses the server for the tiles of a conflicting note */
     bool unreachable;          /* that alert has been sent, and no poll has succeeded since */
     bool was_unreachable;      /* likewise, but it was sent before this process started */
     struct tally_diag trouble; /* why the last round failed, or "" */
