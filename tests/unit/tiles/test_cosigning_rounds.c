@@ -29,6 +29,7 @@ struct world {
     uint64_t now_ms, size, grow_ms;
     uint64_t publications, published_size, published_ms, longest_gap_ms;
     uint32_t published_set;
+    unsigned seed; /* for the jitter of a racing server */
 };
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -113,7 +114,8 @@ static uint64_t step(struct world *world)
                 NULL) {
             witness->answer = (struct cosigning_answer){
                 .old_size = cosigning_peer_old_size(&world->rounds.peers[i], round->size),
-                .size = round->size};
+                .size = round->size,
+                .took_ms = witness->latency_ms};
             witness->round = round->number;
             witness->reply_ms = world->now_ms + witness->latency_ms;
             witness->requests++;
@@ -245,6 +247,79 @@ START_TEST(no_starvation)
 }
 END_TEST
 
+/* ---- two servers ---- */
+
+/* Runs servers that have their own latencies, but share the witnesses and a log
+ * that grows every millisecond. */
+static void race_until(struct world *servers, size_t count, uint64_t end_ms)
+{
+    for (;;) {
+        struct world *next = &servers[count > 1 && servers[1].now_ms < servers[0].now_ms];
+
+        if (next->now_ms > end_ms) return;
+        next->size = next->now_ms;
+        next->interval_ms = SECOND - (uint64_t)rand_r(&next->seed) % (SECOND / 4);
+        run_until(next, next->now_ms);
+        for (size_t k = 0; k < count; k++)
+            for (uint32_t i = 0; i < next->count; i++)
+                servers[k].witnesses[i].size = next->witnesses[i].size;
+    }
+}
+
+static uint64_t longest_wait_ms(const struct world *server)
+{
+    const uint64_t last_ms = server->now_ms - server->published_ms;
+
+    return last_ms > server->longest_gap_ms ? last_ms : server->longest_gap_ms;
+}
+
+/* Two or three of three witnesses are needed, and a spare one may be down. */
+static void place_servers(struct world servers[2], unsigned seed, uint64_t latency_ms_max)
+{
+    const unsigned kind = seed % 3;
+
+    for (size_t k = 0; k < 2; k++) {
+        servers[k] = (struct world){.count = 3,
+                                    .needed = kind == 0 ? 3 : 2,
+                                    .seed = seed + (unsigned)k,
+                                    .grow_ms = (uint64_t)rand_r(&seed) % SECOND};
+        for (uint32_t i = 0; i < 3; i++)
+            servers[k].witnesses[i].latency_ms = 1 + (uint64_t)rand_r(&seed) % latency_ms_max;
+        if (kind == 1) servers[k].witnesses[2].status = 503;
+    }
+}
+
+START_TEST(two_servers_both_publish)
+{
+    struct world servers[2];
+
+    place_servers(servers, (unsigned)_i, 400);
+    race_until(servers, 2, 15 * MINUTE);
+    for (size_t k = 0; k < 2; k++) {
+        ck_assert_uint_le(longest_wait_ms(&servers[k]), 90 * SECOND);
+        cosigning_rounds_free(&servers[k].rounds);
+    }
+}
+END_TEST
+
+/* A server cannot win a race if its requests take longer than the other's interval. */
+START_TEST(with_slow_witnesses_one_server_publishes_and_the_other_takes_over)
+{
+    struct world servers[2];
+
+    place_servers(servers, (unsigned)_i, 3 * SECOND);
+    for (uint64_t end_ms = 2 * MINUTE; end_ms <= 14 * MINUTE; end_ms += MINUTE) {
+        race_until(servers, 2, end_ms);
+        ck_assert_uint_lt(
+            least(end_ms - servers[0].published_ms, end_ms - servers[1].published_ms),
+            2 * MINUTE);
+    }
+    race_until(servers, 1, 14 * MINUTE + 40 * SECOND);
+    ck_assert_uint_gt(servers[0].published_size, servers[1].published_size);
+    for (size_t k = 0; k < 2; k++) cosigning_rounds_free(&servers[k].rounds);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("submit_rounds");
@@ -255,6 +330,9 @@ int main(void)
     tcase_add_loop_test(tc, an_outage_delays_no_other_witness, 0, 3);
     tcase_add_test(tc, a_witness_beyond_the_target_keeps_a_later_round);
     tcase_add_loop_test(tc, no_starvation, 0, 600);
+    tcase_add_loop_test(tc, two_servers_both_publish, 0, 60);
+    tcase_add_loop_test(tc, with_slow_witnesses_one_server_publishes_and_the_other_takes_over,
+                        0, 150);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
+#include "crypto/secret.h"
 #include "log/cluster.h"
 #include "log/mirror/mirror_internal.h"
 #include "program/allocated.h"
@@ -222,9 +223,11 @@ static void *run_copier(void *context)
         if (failing && options->hooks.failed != NULL)
             options->hooks.failed(options->hooks.context, err);
         const bool slow = is_conflict(err) && options->interval_ms < CONFLICT_WAIT_MS;
+        /* Of two tile servers that stay in step, one would lose every race at the witnesses. */
+        const uint64_t jitter_ms = secret_random_u64() % (options->interval_ms / 4 + 1);
 
         (void)wait_for(follower, &follower->wake,
-                       slow ? CONFLICT_WAIT_MS : options->interval_ms);
+                       slow ? CONFLICT_WAIT_MS : options->interval_ms - jitter_ms);
     }
     source_close(&follower->source);
     return NULL;

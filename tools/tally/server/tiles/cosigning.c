@@ -220,7 +220,8 @@ struct worker {
     uint64_t requests, failures;
     bool alert; /* it has needed an operator's attention, and has not cosigned since */
     enum cosigning_outcome reported; /* the last failure that was printed since a success */
-    uint32_t offers_ahead;           /* consecutive offers that were smaller than its size */
+    uint32_t offers_ahead;           /* consecutive offers that were smaller than ... */
+    uint64_t size_ahead;             /* ... its size at the first of them */
 };
 
 struct cosigning {
@@ -287,7 +288,10 @@ static void submit_round(struct worker *worker, uint32_t index,
         .diag = {"out of memory"}};
 
     (void)pthread_mutex_unlock(&cosigning->mutex);
+    const uint64_t sent_ms = clock_monotonic_ms();
+
     send_call(&call);
+    call.answer.took_ms = clock_monotonic_ms() - sent_ms;
     (void)pthread_mutex_lock(&cosigning->mutex);
     const uint64_t now_ms = clock_monotonic_ms();
     const enum cosigning_outcome outcome = cosigning_peer_answered(
@@ -428,13 +432,16 @@ static uint64_t list_quorums(const struct cosigning *cosigning, const struct tru
 }
 
 /* Anyone may submit a note of the cluster, so a witness can be ahead of this server for a
- * moment, but never ahead of the cluster. */
+ * moment, but never ahead of the cluster. With a rival server it may be ahead at every offer,
+ * so an offer is compared with the size that the witness had before. */
 static void alert_if_ahead(struct cosigning *cosigning, uint32_t index, uint64_t size)
 {
     struct worker *worker = &cosigning->workers[index];
 
     (void)pthread_mutex_lock(&cosigning->mutex);
     const uint64_t cosigned = cosigning->rounds.peers[index].size;
+    if (size >= worker->size_ahead) worker->offers_ahead = 0;
+    if (worker->offers_ahead == 0) worker->size_ahead = cosigned;
     worker->offers_ahead = cosigned > size ? worker->offers_ahead + 1 : 0;
     const bool recovering = cosigning->rounds.peers[index].recovering;
     const bool alert = worker->offers_ahead == OFFERS_UNTIL_ALERT;

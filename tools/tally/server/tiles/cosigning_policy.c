@@ -54,8 +54,15 @@ enum cosigning_outcome cosigning_peer_answered(struct cosigning_peer *peer,
 {
     enum cosigning_outcome outcome = classify(answer);
 
-    if (outcome == COSIGNING_OTHER_SIZE || outcome == COSIGNING_AHEAD)
+    if (outcome == COSIGNING_OTHER_SIZE || outcome == COSIGNING_AHEAD) {
+        if (peer->size > 0 && answer->witness_size > peer->size)
+            peer->rival_until_ms = now_ms + timing->resubmit_ms;
         peer->size = answer->witness_size;
+    }
+    /* Lost races must not add up to a long backoff, because the rival may fail at any time. */
+    if (outcome == COSIGNING_AHEAD) peer->failures = 0;
+    peer->yield_ms =
+        2 * answer->took_ms + random % ((COSIGNING_YIELD_FACTOR - 2) * answer->took_ms + 1);
     if (outcome == COSIGNING_COSIGNED || outcome == COSIGNING_BAD_TIME)
         peer->size = answer->size;
     if (outcome == COSIGNING_OTHER_SIZE && peer->outcome == COSIGNING_OTHER_SIZE)
@@ -123,6 +130,11 @@ static bool has_cosigned(const struct cosigning_round *round, uint32_t peer)
     return (round->cosigned >> peer & 1) != 0;
 }
 
+static bool has_failed(const struct cosigning_peer *peer)
+{
+    return peer->outcome == COSIGNING_UNAVAILABLE || cosigning_outcome_alerts(peer->outcome);
+}
+
 static bool is_published(const struct cosigning_round *round)
 {
     return round->published && round->published_set == round->cosigned;
@@ -161,11 +173,42 @@ static void open_round(struct cosigning_rounds *rounds, const struct cosigning_r
     rounds->open[rounds->open_count++] = round;
 }
 
+/* Returns the pause after a new round. It depends on the fastest quorum of working peers, so a
+ * slow witness that is not needed delays nothing. */
+static uint64_t yield_ms(const struct cosigning_rounds *rounds, uint64_t quorums,
+                         uint64_t now_ms)
+{
+    uint64_t shortest_ms = COSIGNING_NEVER;
+    bool has_rival = false, has_won = false;
+
+    for (uint32_t i = 0; i < rounds->count; i++) {
+        has_rival |= now_ms < rounds->peers[i].rival_until_ms;
+        has_won |= rounds->peers[i].outcome == COSIGNING_COSIGNED;
+    }
+    if (!has_rival || !has_won) return 0; /* a server that loses every race hinders nobody */
+    for (uint32_t set = 0; set < 1u << rounds->count; set++) {
+        uint64_t longest_ms = 0;
+
+        for (uint32_t i = 0; i < rounds->count; i++) {
+            const struct cosigning_peer *peer = &rounds->peers[i];
+
+            if ((set >> i & 1) != 0)
+                longest_ms =
+                    max_u64(longest_ms, has_failed(peer) ? COSIGNING_NEVER : peer->yield_ms);
+        }
+        if ((quorums >> set & 1) != 0) shortest_ms = min_u64(shortest_ms, longest_ms);
+    }
+    return shortest_ms == COSIGNING_NEVER ? 0 : min_u64(shortest_ms, COSIGNING_YIELD_MAX_MS);
+}
+
 void cosigning_rounds_offer(struct cosigning_rounds *rounds,
                             const struct cosigning_round *round, uint64_t now_ms)
 {
-    if (rounds->open_count == 0 || round->size > rounds->open[rounds->open_count - 1].size)
-        open_round(rounds, round, now_ms);
+    if (rounds->open_count > 0 && round->size <= rounds->open[rounds->open_count - 1].size)
+        return;
+    if (now_ms < rounds->yield_until_ms) return;
+    open_round(rounds, round, now_ms);
+    rounds->yield_until_ms = now_ms + yield_ms(rounds, round->quorums, now_ms);
 }
 
 /* An unavailable witness does not end the target, because one that audits the log answers 503
@@ -181,16 +224,13 @@ static bool target_is_over(const struct cosigning_rounds *rounds, uint64_t now_m
     return now_ms >= target->opened_ms + rounds->timing.resubmit_ms;
 }
 
-/* Chooses the round that a peer keeps open: the target or the one that it has kept so far,
- * unless it has passed both without cosigning them. Nobody has been sent a larger tree than the
- * newest. */
+/* Returns the number of the oldest round that a peer can still cosign, or 0. */
 static uint64_t round_to_keep(const struct cosigning_rounds *rounds, uint32_t peer)
 {
     for (uint32_t i = 0; i < rounds->open_count; i++) {
         const struct cosigning_round *round = &rounds->open[i];
 
-        if ((i == 0 || i == rounds->open_count - 1 || round->number == rounds->kept[peer]) &&
-            (has_cosigned(round, peer) || rounds->peers[peer].size <= round->size))
+        if (!has_cosigned(round, peer) && rounds->peers[peer].size <= round->size)
             return round->number;
     }
     return 0;
@@ -237,7 +277,7 @@ static bool expects_more(const struct cosigning_rounds *rounds)
         const struct cosigning_peer *peer = &rounds->peers[i];
 
         if (!has_cosigned(&rounds->open[0], i) && peer->size <= rounds->open[0].size &&
-            peer->outcome != COSIGNING_UNAVAILABLE && !cosigning_outcome_alerts(peer->outcome))
+            !has_failed(peer))
             return true;
     }
     return false;

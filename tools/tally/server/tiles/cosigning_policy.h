@@ -21,6 +21,8 @@ enum {
     COSIGNING_RETRY_AFTER_MAX_S = 60 * 60,
     COSIGNING_CLOCK_SKEW_S = 5 * 60,
     COSIGNING_CONFLICT_FACTOR = 6, /* the pause after a conflict, in units of `resubmit_ms` */
+    COSIGNING_YIELD_FACTOR = 8,    /* the longest pause for a rival, in requests */
+    COSIGNING_YIELD_MAX_MS = 20 * 1000,
 };
 
 struct cosigning_timing {
@@ -45,9 +47,10 @@ enum cosigning_outcome {
 
 struct cosigning_answer {
     uint64_t old_size, size; /* of the request */
-    unsigned status;         /* 0: no complete response */
-    uint32_t retry_after_s;  /* 0: none */
-    bool has_size;           /* a 409 response of the type text/x.tlog.size */
+    uint64_t took_ms;
+    unsigned status;        /* 0: no complete response */
+    uint32_t retry_after_s; /* 0: none */
+    bool has_size;          /* a 409 response of the type text/x.tlog.size */
     uint64_t witness_size;
     bool verified;     /* a 200 response with a valid cosignature */
     uint64_t signed_s; /* the time of that cosignature, since 1970 */
@@ -61,7 +64,9 @@ struct cosigning_peer {
     uint64_t due_ms;   /* no request is sent earlier */
     uint64_t probe_ms; /* from then on, a witness that is ahead is asked for its size again */
     uint32_t failures; /* consecutive answers that caused a backoff */
-    bool recovering;   /* it is not known to have cosigned since the ledger's newest recovery */
+    uint64_t rival_until_ms; /* until then, another server is taken to submit to it too */
+    uint64_t yield_ms;       /* a random multiple of the time that its last answer took */
+    bool recovering; /* it is not known to have cosigned since the ledger's newest recovery */
 };
 
 /* Updates the peer and returns its new outcome. `random` is any number, for the jitter. */
@@ -89,8 +94,13 @@ const char *cosigning_outcome_name(enum cosigning_outcome outcome);
  * note, slow witnesses of a fast log might therefore never sign the same one. So the oldest
  * round, the target, stays open until it or a later round has the quorum, and each witness is
  * sent the open rounds in order. The newest round is always open too, so a slow witness delays
- * no other. A witness that has passed the target without cosigning it keeps one later round
- * open. Sets of peers are bit masks. */
+ * no other. Each witness keeps open the oldest round that it can still cosign.
+ *
+ * A rival, which is another server of the same log, can move a witness past a round. If both
+ * submitted without a pause, each might win only the witnesses that are near to it. A server
+ * that notices a rival therefore leaves a random pause between its rounds.
+ *
+ * Sets of peers are bit masks. */
 
 #define COSIGNING_NEVER UINT64_MAX
 
@@ -113,6 +123,7 @@ struct cosigning_rounds {
     uint32_t count; /* of peers, at most TRUST_SUBMITTED_MAX */
     struct cosigning_peer peers[TRUST_SUBMITTED_MAX];
     uint64_t kept[TRUST_SUBMITTED_MAX]; /* the number of the round that each peer keeps open */
+    uint64_t yield_until_ms;            /* offers are ignored until then */
     uint32_t open_count;
     struct cosigning_round
         open[TRUST_SUBMITTED_MAX + 2]; /* in order; the first is the target */
@@ -120,7 +131,7 @@ struct cosigning_rounds {
 };
 
 /* Opens a round with the `size`, `note` and `quorums` of `round`, unless its tree is no larger
- * than that of the newest round. The scheduler takes its own reference to the note. */
+ * than that of the newest round or the server pauses for a rival. The scheduler takes its own reference to the note. */
 void cosigning_rounds_offer(struct cosigning_rounds *rounds,
                             const struct cosigning_round *round, uint64_t now_ms);
 
