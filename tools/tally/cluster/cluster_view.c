@@ -9,9 +9,11 @@
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "base/pool.h"
 #include "base/text/text.h"
 #include "formats/event/ledger_config.h"
@@ -137,8 +139,24 @@ static void add_members(struct nodes *nodes)
     }
 }
 
+static bool needs_witnesses(const char *path)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const bool needs = path != NULL &&
+                       file_read(path, LIMIT_TRUST_FILE_SIZE, &data, &size, NULL) == TALLY_OK &&
+                       publication_is_witnessed(bytes_of(data, size));
+
+    free(data);
+    return needs;
+}
+
 enum tally_err nodes_ask(struct nodes *nodes)
 {
+    const struct cluster_options *cluster = &nodes->list[0].cluster;
+
+    nodes->witnessed =
+        needs_witnesses(cluster->trust_file) || needs_witnesses(cluster->ca_file);
     enum tally_err err = TALLY_OK;
     bool waited = false;
 
@@ -338,6 +356,7 @@ static bool look_at_receipts(const struct nodes *nodes, const struct voters *vot
         if (nodes->list[i].has_genesis)
             publication_margin(&config, nodes->list[i].stolen_keys, down, ret_margin);
     if (ret_margin->voters == 0) sites_judge(&config, 0, down, &ret_margin->sites);
+    if (nodes->witnessed) publication_require_witnesses(ret_margin);
     return voters->absent != 0 && !ret_margin->sites.has_proofs;
 }
 

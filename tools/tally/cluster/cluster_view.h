@@ -29,8 +29,9 @@ struct node {
 
 struct nodes {
     struct node list[NODES_MAX + LIMIT_MEMBERS];
-    size_t count;  /* the nodes of --cluster, which come first */
-    size_t others; /* the members that --cluster lacks, at the URLs that the ledger records */
+    size_t count;   /* the nodes of --cluster, which come first */
+    size_t others;  /* the members that --cluster lacks, at the URLs that the ledger records */
+    bool witnessed; /* the trust file requires outside witnesses */
 };
 
 /* Returns the nodes listed in --cluster, without querying them. */

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "client/read/history.h"
+#include "formats/receipt/trust_chain.h"
 #include "formats/receipt/trust_file.h"
 #include "log/cluster.h"
 #include "output/out.h"
@@ -99,6 +100,25 @@ void publication_margin(const struct ledger_config *config, uint32_t stolen_keys
                        "change");
 }
 
+bool publication_is_witnessed(struct bytes trust_file)
+{
+    struct trust_chain *chain = NULL;
+    const bool witnessed = trust_file.size > 0 &&
+                           trust_chain_open(trust_file, &chain, NULL) == TALLY_OK &&
+                           trust_needs_outsiders(trust_chain_now(chain));
+
+    trust_chain_close(chain);
+    return witnessed;
+}
+
+void publication_require_witnesses(struct publication_margin *margin)
+{
+    margin->witnessed = true;
+    for (uint32_t i = 0; i < margin->sites.count; i++)
+        if (margin->sites.losses[i].proofs == SITE_CONTINUE)
+            margin->sites.losses[i].proofs = SITE_UNKNOWN;
+}
+
 static const char *const outcomes[] = {
     [SITE_STOP] = "stop", [SITE_UNKNOWN] = "unknown", [SITE_CONTINUE] = "continue"};
 
@@ -127,6 +147,13 @@ void publication_print(struct output *output, const struct publication_margin *m
         out_line(output, "receipts", "need cosignatures from %u of %u voters, and %u may fail",
                  margin->needed, margin->voters, margin->failures);
     if (margin->voters > 0) print_sites(output, &margin->sites);
+    if (margin->voters == 0 || !margin->witnessed) return;
+    out_line(output, "",
+             "proofs also need outside witnesses and a tile server, whose sites and health are "
+             "not checked");
+    out_line(
+        output, "",
+        "to keep gates running, give them a tile server at a second site with --tile-servers");
 }
 
 struct json_t *publication_sites_json(const struct publication_margin *margin)

@@ -35,10 +35,16 @@ struct publication_margin {
      * "". */
     char warning[256];
     struct sites sites;
+    bool witnessed; /* proofs also need a tile server and outside witnesses */
 };
 /* `down` is as for sites_judge(), and affects only `sites`. */
 void publication_margin(const struct ledger_config *config, uint32_t stolen_keys, uint32_t down,
                         struct publication_margin *ret_margin);
+/* Returns whether this is a valid trust file that requires outside witnesses. */
+bool publication_is_witnessed(struct bytes trust_file);
+/* Withdraws the promise that proofs survive the loss of a site, because the ledger does not
+ * record the sites of tile servers and witnesses. */
+void publication_require_witnesses(struct publication_margin *margin);
 /* Prints the margin for people. */
 void publication_print(struct output *output, const struct publication_margin *margin);
 /* Return the margin, or its sites, as a new JSON object, or NULL if memory runs out. */

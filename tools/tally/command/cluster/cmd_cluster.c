@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "cluster/cluster_view.h"
 #include "command/options.h"
 #include "log/recoveries.h"
@@ -26,6 +27,15 @@ static void on_end(int signal)
 {
     (void)signal;
     ended = 1;
+}
+
+/* The trust file tells what proofs need, even if --ca authenticates the nodes. */
+static struct cluster_options cluster_and_trust(struct cli *cli)
+{
+    struct cluster_options cluster = options_cluster(cli);
+
+    if (cluster.trust_file == NULL) cluster.trust_file = text_or_null(getenv("TALLY_TRUST"));
+    return cluster;
 }
 
 /* ---- the status as text ---------------------------------------------------------------- */
@@ -242,7 +252,7 @@ static enum tally_err run_watch(struct cli *cli)
     const struct sigaction end = {.sa_handler = on_end};
     struct sigaction old_interrupt, old_terminate;
     struct screen screen = {.cli = cli};
-    const struct cluster_options cluster = options_cluster(cli);
+    const struct cluster_options cluster = cluster_and_trust(cli);
     struct nodes nodes = nodes_named(&cluster, options_timeout_ms(cli, WATCH_TIMEOUT_S));
     struct health health, last = {.why = ""};
     enum tally_err err = TALLY_OK;
@@ -274,7 +284,7 @@ static enum tally_err run_watch(struct cli *cli)
 
 static enum tally_err run(struct cli *cli)
 {
-    const struct cluster_options cluster = options_cluster(cli);
+    const struct cluster_options cluster = cluster_and_trust(cli);
     struct cluster_view view;
     enum tally_err err = cluster_view_read(&cluster, options_timeout_ms(cli, TIMEOUT_S), &view);
 

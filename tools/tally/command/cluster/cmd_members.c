@@ -135,6 +135,8 @@ static void change_margin(const struct change *change, struct publication_margin
             down &= ~(1U << i);
     }
     publication_margin(&change->next, change->stolen_keys, down, ret_margin);
+    if (publication_is_witnessed(change->submit.trust))
+        publication_require_witnesses(ret_margin);
 }
 
 /* Signs and appends the change that leads to the voters in `change->next`, and waits for its
