@@ -131,7 +131,8 @@ struct cosigning_rounds {
 };
 
 /* Opens a round with the `size`, `note` and `quorums` of `round`, unless its tree is no larger
- * than that of the newest round or the server pauses for a rival. The scheduler takes its own reference to the note. */
+ * than that of the newest round or the server pauses for a rival. The scheduler takes its own
+ * reference to the note. */
 void cosigning_rounds_offer(struct cosigning_rounds *rounds,
                             const struct cosigning_round *round, uint64_t now_ms);
 
