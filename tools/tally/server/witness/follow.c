@@ -31,8 +31,8 @@ enum {
     STEP_RECORDS = 256 * 1024, /* between two saves of a long audit */
     POLL_MIN_MS = 20,          /* anyone can cause a poll, so polls keep this distance */
     BRIEF_MS = 2000,           /* the timeout of a request while another server may work */
-    REST_FACTOR =
-        10, /* a server is skipped for this multiple of the time that its failure took */
+    REST_FACTOR = 10, /* a failed server is skipped for this multiple of the lost time */
+    BRIEF_TRIES = 2,  /* once every server has failed so often, each gets the full time */
     REST_MS_MAX = 60 * 1000,
 };
 
@@ -554,26 +554,29 @@ static enum tally_err poll_server(struct witness_follower *follower, size_t inde
 
     follower->log = server->log;
     remote_log_set_timeout(server->log, brief_ms);
-    const enum tally_err err = poll_log(follower, server->failed ? full_ms : brief_ms, diag);
+    const enum tally_err err =
+        poll_log(follower, server->failures > 0 ? full_ms : brief_ms, diag);
     const bool failed = err != TALLY_OK && err != TALLY_E_STALE;
     const uint64_t now_ms = clock_monotonic_ms();
 
     remote_log_set_timeout(server->log, full_ms);
-    if (failed != server->failed && follower->urls.count > 1)
+    if (failed != (server->failures > 0) && follower->urls.count > 1)
         output_note(
             follower->witness->output, "the tile server %s %s%s", follower->urls.list[index],
             failed ? "cannot be read: " : "can be read again", failed ? diag->text : "");
-    server->failed = failed;
+    server->failures = failed ? server->failures + 1 : 0;
     server->due_ms =
         failed ? now_ms + min_u64(REST_FACTOR * (now_ms - began_ms), REST_MS_MAX) : 0;
     return err;
 }
 
-static bool another_works(const struct witness_follower *follower, size_t index)
+static uint64_t fewest_failures(const struct witness_follower *follower)
 {
+    uint64_t fewest = UINT64_MAX;
+
     for (size_t i = 0; i < follower->urls.count; i++)
-        if (i != index && !follower->servers[i].failed) return true;
-    return false;
+        fewest = min_u64(fewest, follower->servers[i].failures);
+    return fewest;
 }
 
 /* Polls every server, because one that is cut off from the nodes looks like an idle log. It
@@ -584,9 +587,10 @@ static enum tally_err poll_servers(struct witness_follower *follower, struct tal
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < follower->urls.count && !follower->witness->halted; i++) {
-        const bool hurry = another_works(follower, i);
+        const uint64_t fewest = fewest_failures(follower);
+        const bool hurry = follower->urls.count > 1 && fewest < BRIEF_TRIES;
 
-        if (hurry && clock_monotonic_ms() < follower->servers[i].due_ms) continue;
+        if (fewest == 0 && clock_monotonic_ms() < follower->servers[i].due_ms) continue;
         diag->text[0] = '\0';
         err = poll_server(follower, i, hurry, diag);
         if (err == TALLY_OK) complete = follower->log;

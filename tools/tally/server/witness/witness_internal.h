@@ -62,8 +62,8 @@ void witness_alerts_metrics(struct witness_alerts *alerts, FILE *out);
 /* One tile server of the log. */
 struct witness_server {
     struct remote_log *log;
-    bool failed;     /* its last poll */
-    uint64_t due_ms; /* monotonic: it is not polled earlier while another server works */
+    uint64_t failures; /* consecutive polls */
+    uint64_t due_ms;   /* monotonic: it is not polled earlier while another server works */
 };
 
 /* Set the members up to `settings`, and zero the others. */
