@@ -177,9 +177,11 @@ static struct gate_result *newest_valid(const struct findings *found)
     const struct signed_proof *end = found->proofs + found->count;
     struct gate_result *newest = NULL;
 
-    for (const struct signed_proof *at = found->proofs; at < end; at++)
+    for (const struct signed_proof *at = found->proofs; at < end; at++) {
+        ASSERT(at->result != NULL);
         if (at->valid && (newest == NULL || compare(at->result, newest) > 0))
             newest = at->result;
+    }
     if (newest == NULL || !gate_is_yes(newest)) return newest;
     for (const struct signed_proof *at = found->proofs; at < end; at++)
         if (!gate_is_yes(at->result) && compare(at->result, newest) >= 0)
