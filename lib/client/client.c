@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/members.h"
+#include "client/objection.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc/rpc.h"
@@ -51,7 +52,7 @@ struct tally_client {
     uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
     uint32_t checks_with_all_links; /* and how many omit `known_config` */
     bool fresh, demands_newest;
-    struct tally_diag objection;         /* see client_take_objection(); or "" */
+    struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
 
@@ -208,7 +209,9 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
 
     if (result == REACH_UNSENT) return try_next(call, reach_trouble(reach));
     call->unknown = true; /* until a response settles it */
-    if (result == REACH_LOST)
+    if (result == REACH_GARBLED)
+        objections_note_response(&call->client->objections, reach, call->request, NULL);
+    if (result == REACH_LOST || result == REACH_GARBLED)
         return try_next(call, "the connection closed before the node responded");
     if (result == REACH_SILENT) {
         call->patience_ms =
@@ -330,6 +333,8 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     call->election = false;
     enum tally_err err =
         members_connect(&call->client->tls, reach, call->deadline_ms, &connected, &trouble);
+    if (err != TALLY_OK && err != TALLY_E_TIMEOUT)
+        objections_add(&call->client->objections, reach, call->request, trouble.text);
     /* Failing to dial this node does not settle the outcome of the earlier attempt. */
     if (err != TALLY_OK && unknown_before) return try_next(call, trouble.text);
     if (err != TALLY_OK) {
@@ -343,6 +348,8 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     if (!exchange(call, &answer)) return false;
     err = client_result_new(buffer_bytes(answer), &result, NULL);
     buffer_release(answer);
+    objections_note_response(&call->client->objections, reach, call->request,
+                             err == TALLY_OK ? &result->response : NULL);
     if (err != TALLY_OK) return try_next(call, "the response cannot be decoded");
     const bool over = take_answer(call, unknown_before, result, ret_err, diag);
     if (over && *ret_err == TALLY_OK)
@@ -441,6 +448,10 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         err = give_up(&call, diag);
         break;
     }
+    if (err == TALLY_OK)
+        objections_withdraw(&client->objections, request);
+    else
+        objections_note_handshakes(&client->objections, client->reach, call.began_ms);
     buffer_release(call.bytes);
     return err;
 }
@@ -458,10 +469,12 @@ void client_set_terms(struct tally_client *client, struct client_terms terms)
 
 bool client_take_objection(struct tally_client *client, struct tally_diag *ret_why)
 {
-    if (client->objection.text[0] == '\0') return false;
-    tally_diag_set(ret_why, "%s", client->objection.text);
-    client->objection.text[0] = '\0';
-    return true;
+    return objections_take(&client->objections, ret_why);
+}
+
+struct objections *client_objections(struct tally_client *client)
+{
+    return &client->objections;
 }
 
 void client_demand_newest(struct tally_client *client)

@@ -39,6 +39,8 @@ TALLY_NODISCARD enum tally_err client_perform(struct tally_client *client,
 uint32_t client_attempt_ms(const struct tally_client *client);
 /* Returns the client's connections (client/reach.h), which last as long as the client. */
 struct reach *client_reach(const struct tally_client *client);
+/* Returns the client's objections (client/objection.h), which last as long as the client. */
+struct objections *client_objections(struct tally_client *client);
 /* Copies the URL of the leader, as far as the client knows it from its last append. */
 void client_leader(const struct tally_client *client, char ret_url[LIMIT_URL_SIZE + 1]);
 /* Makes later calls go to this node as soon as it is connected. "" cancels that. */

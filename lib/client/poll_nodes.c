@@ -1,9 +1,9 @@
 /* Implements client_poll_nodes(), which asks every reachable node for its own answer.
  *
  * It does not use the retry loop of client.c, which stops at the first answer and retries
- * errors until the deadline. Here the first node may lag, and an error only means that a node
- * has nothing to report. */
+ * errors until the deadline. Here the first node may lag, and an error is at most an objection. */
 #include "base/os/clock.h"
+#include "client/objection.h"
 #include "client/perform.h"
 #include "client/reach.h"
 
@@ -14,22 +14,26 @@ enum {
 };
 
 /* Returns the node's response, or NULL. */
-static struct result *ask_node(struct reach *reach, size_t node, struct bytes request)
+static struct result *ask_node(struct tally_client *client, size_t node,
+                               const struct rpc_request *request, struct bytes encoded)
 {
+    struct reach *reach = client_reach(client);
+    enum reach_result outcome = REACH_UNSENT;
     struct buffer *response = NULL;
     struct result *result = NULL;
 
-    for (int attempt = 0; attempt < ATTEMPTS && response == NULL; attempt++) {
-        if (!reach_await(reach, node, CONNECT_MS)) return NULL;
-        const uint64_t until_ms = clock_monotonic_ms() + RESPOND_MS;
-
-        if (reach_ask(reach, request, until_ms, &response) == REACH_SILENT) return NULL;
+    for (int attempt = 0; outcome != REACH_ANSWERED && outcome != REACH_GARBLED; attempt++) {
+        if (attempt == ATTEMPTS || !reach_await(reach, node, CONNECT_MS)) return NULL;
+        outcome = reach_ask(reach, encoded, clock_monotonic_ms() + RESPOND_MS, &response);
+        if (outcome == REACH_SILENT) return NULL;
     }
-    if (response == NULL) return NULL;
-    const enum tally_err err = client_result_new(buffer_bytes(response), &result, NULL);
+    const bool decoded = response != NULL &&
+                         client_result_new(buffer_bytes(response), &result, NULL) == TALLY_OK;
 
     buffer_release(response);
-    return err == TALLY_OK ? result : NULL;
+    objections_note_response(client_objections(client), reach, request,
+                             decoded ? &result->response : NULL);
+    return result;
 }
 
 bool client_poll_nodes(struct tally_client *client, const struct tally_question *question,
@@ -39,6 +43,7 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
     struct rpc_request request = {.kind = RPC_CHECK, .question = *question};
     struct reach *reach = client_reach(client);
     struct buffer *encoded = NULL;
+    const uint64_t began_ms = clock_monotonic_ms();
     bool responded = false;
 
     request.question.check.proof = false;
@@ -50,7 +55,7 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
     /* Dial all nodes first, so that those which are down share one wait. */
     for (size_t node = 0; node < reach_count(reach); node++) (void)reach_probe(reach, node);
     for (size_t node = 0; node < reach_count(reach); node++) {
-        struct result *result = ask_node(reach, node, buffer_bytes(encoded));
+        struct result *result = ask_node(client, node, &request, buffer_bytes(encoded));
 
         responded |= result != NULL;
         if (result != NULL && result->response.code == TALLY_OK &&
@@ -59,6 +64,7 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
         else
             client_result_free(result);
     }
+    objections_note_handshakes(client_objections(client), reach, began_ms);
     reach_prefer(reach, selected); /* or every later call would begin at the last node */
     buffer_release(encoded);
     return responded;

@@ -31,9 +31,11 @@ struct node {
     struct dialer *dialer;  /* NULL: never dialed */
     uint64_t head_until_ms; /* the earliest end of its head start */
     bool had_start;         /* its head start has ended, or it has connected */
-    bool connected;         /* this field and the next two are guarded by the lock */
+    bool connected;         /* this field and those below are guarded by the lock */
     unsigned losses;        /* connections that ended */
     uint64_t down_ms;       /* when it was first dialled, or last disconnected */
+    uint64_t ended_ms;      /* when an established connection last ended, or 0 */
+    bool garbled;           /* that connection ended because of invalid data */
 };
 
 struct reach {
@@ -75,8 +77,15 @@ static void on_up(void *context, struct link *link)
 
 static void on_down(void *context, struct link *link, const char *why)
 {
-    (void)link, (void)why;
-    set_connected(context, false);
+    struct node *node = context;
+    const bool garbled = link_mismatched(link);
+
+    (void)why;
+    pthread_mutex_lock(&node->reach->lock);
+    node->garbled = garbled;
+    node->ended_ms = clock_monotonic_ms();
+    pthread_mutex_unlock(&node->reach->lock);
+    set_connected(node, false);
 }
 
 static void on_message(void *context, struct link *link, uint32_t number,
@@ -229,6 +238,24 @@ bool reach_rejected(struct reach *reach)
     return dialer != NULL && dialer_rejected(dialer);
 }
 
+void reach_describe_mismatch(struct reach *reach, struct tally_diag *why)
+{
+    for (size_t i = 0; i < reach->count; i++)
+        if (reach->nodes[i].dialer != NULL && dialer_mismatch(reach->nodes[i].dialer, why))
+            return;
+}
+
+bool reach_connected_since(struct reach *reach, uint64_t since_ms)
+{
+    bool found = false;
+
+    pthread_mutex_lock(&reach->lock);
+    for (size_t i = 0; i < reach->count; i++)
+        found |= reach->nodes[i].connected || reach->nodes[i].ended_ms > since_ms;
+    pthread_mutex_unlock(&reach->lock);
+    return found;
+}
+
 static void close_dialer(struct node *node)
 {
     dialer_close(node->dialer);
@@ -270,7 +297,7 @@ void reach_redial(struct reach *reach)
 
     if (node->dialer == NULL) return;
     pthread_mutex_lock(&reach->lock);
-    if (node->connected) node->down_ms = clock_monotonic_ms();
+    if (node->connected) node->ended_ms = node->down_ms = clock_monotonic_ms();
     node->connected = false; /* the link closes asynchronously */
     pthread_mutex_unlock(&reach->lock);
     dialer_again(node->dialer);
@@ -494,8 +521,9 @@ enum reach_result reach_ask(struct reach *reach, struct bytes request, uint64_t 
     while (reach->answer == NULL && node->losses == losses && !reach_interrupted(reach))
         if (pthread_cond_timedwait(&reach->changed, &reach->lock, &until) != 0) break;
     const enum reach_result result = reach->answer != NULL    ? REACH_ANSWERED
-                                     : node->losses != losses ? REACH_LOST
-                                                              : REACH_SILENT;
+                                     : node->losses == losses ? REACH_SILENT
+                                     : node->garbled          ? REACH_GARBLED
+                                                              : REACH_LOST;
     *ret_answer = reach->answer;
     reach->answer = NULL;
     pthread_mutex_unlock(&reach->lock);

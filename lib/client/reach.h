@@ -39,6 +39,10 @@ const char *reach_trouble(struct reach *reach);
 void reach_select_rejected(struct reach *reach);
 /* Returns true if the last handshake with the selected node failed. */
 bool reach_rejected(struct reach *reach);
+/* Sets `why` if dialer_mismatch() holds for any node, and otherwise leaves it unchanged. */
+void reach_describe_mismatch(struct reach *reach, struct tally_diag *why);
+/* Returns true if any node is connected, or was after `since_ms` (monotonic). */
+bool reach_connected_since(struct reach *reach, uint64_t since_ms);
 /* Closes all connections, and uses `ca` (a path or PEM text) for the next ones. Takes ownership
  * of it. Returns false, and does nothing, if `ca` is NULL. */
 bool reach_trust(struct reach *reach, char *ca);
@@ -88,9 +92,10 @@ bool reach_await(struct reach *reach, size_t node, uint32_t ms);
 
 enum reach_result {
     REACH_ANSWERED,
-    REACH_UNSENT, /* the connection was already closed, so the request was not sent */
-    REACH_LOST,   /* the connection closed before a response arrived */
-    REACH_SILENT, /* no response arrived in time, so the connection was closed */
+    REACH_UNSENT,  /* the connection was already closed, so the request was not sent */
+    REACH_LOST,    /* the connection closed before a response arrived */
+    REACH_GARBLED, /* the same, because the node sent invalid data */
+    REACH_SILENT,  /* no response arrived in time, so the connection was closed */
 };
 
 /* Sends a request to the selected node and waits for the response until `until_ms`. With

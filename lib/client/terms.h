@@ -30,7 +30,7 @@ bool client_poll_nodes(struct tally_client *client, const struct tally_question 
                        void *context);
 /* TALLY_E_TIMEOUT can hide a failure that is not an outage, such as an untrusted key or a node
  * that is busy. Returns true, with the cause, if the client has met one since the last call of
- * this function. `ret_why` may be NULL. */
+ * this function, and no retry has overcome it. `ret_why` may be NULL. */
 bool client_take_objection(struct tally_client *client, struct tally_diag *ret_why);
 /* The checkpoint and the links that a status proof must have. An older node ignores them. */
 struct proof_terms {

@@ -137,7 +137,8 @@ enum {
     REST_MS_MIN = 20,
     REST_MS_MAX = 250,
     CONNECTORS = 2,
-    HASTE = 4, /* divides the timeout while other addresses remain to be tried */
+    MISMATCH_MS = 10000, /* see dialer_mismatch() */
+    HASTE = 4,           /* divides the timeout while other addresses remain to be tried */
 };
 
 enum phase {
@@ -176,6 +177,8 @@ struct dialer {
     bool dials; /* `dialing` is in progress */
     bool closing;
     char why[WIRE_REASON_SIZE]; /* why there is no link */
+    char mismatch[WIRE_REASON_SIZE];
+    uint64_t mismatch_until_ms;
 };
 
 /* ---- phases, under the lock ------------------------------------------------------------ */
@@ -349,6 +352,7 @@ static void on_up(void *context, struct link *link)
     pthread_mutex_lock(&dialer->lock);
     dialer->phase = UP;
     dialer->rejected = false;
+    dialer->mismatch_until_ms = 0;
     dialer->rest_ms = REST_MS_MIN;
     dialer->patience_ms = dialer->config.patience_ms;
     pthread_mutex_unlock(&dialer->lock);
@@ -363,7 +367,7 @@ static void on_message(void *context, struct link *link, uint32_t number,
     dialer->config.events->message(dialer->config.context, link, number, message);
 }
 
-/* A node closes the connection without a message if the client uses the wrong protocol. */
+/* An older node may close the connection without a message if the protocol is wrong. */
 static const char *handshake_failure(const char *why)
 {
     if (why[0] != '\0' && strcmp(why, nng_strerror(NNG_ECONNRESET)) != 0) return why;
@@ -378,6 +382,10 @@ static void on_down(void *context, struct link *link, const char *why)
     pthread_mutex_lock(&dialer->lock);
     const bool was_up = dialer->phase == UP;
     dialer->phase = ENDS;
+    if (!was_up && link_mismatched(link)) {
+        (void)snprintf(dialer->mismatch, sizeof dialer->mismatch, "%s", why);
+        dialer->mismatch_until_ms = clock_monotonic_ms() + MISMATCH_MS;
+    }
     pthread_mutex_unlock(&dialer->lock);
     if (was_up) dialer->config.events->down(dialer->config.context, link, why);
     pthread_mutex_lock(&dialer->lock);
@@ -550,6 +558,20 @@ void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE])
     (void)snprintf(ret_text, DIALER_TROUBLE_SIZE, "no connection%s%s",
                    strncmp(why, "to ", 3) == 0 ? " " : ": ", why);
     pthread_mutex_unlock(&dialer->lock);
+}
+
+bool dialer_mismatch(struct dialer *dialer, struct tally_diag *ret_why)
+{
+    pthread_mutex_lock(&dialer->lock);
+    const bool found = clock_monotonic_ms() < dialer->mismatch_until_ms;
+
+    if (found && strncmp(dialer->mismatch, "to ", 3) == 0)
+        tally_diag_set(ret_why, "no connection %s", dialer->mismatch);
+    else if (found)
+        tally_diag_set(ret_why, "no connection to %.70s: %s", dialer->address,
+                       dialer->mismatch);
+    pthread_mutex_unlock(&dialer->lock);
+    return found;
 }
 
 bool dialer_rejected(struct dialer *dialer)

@@ -51,5 +51,9 @@ enum { DIALER_TROUBLE_SIZE = WIRE_REASON_SIZE + 32 };
 void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE]);
 /* Return true if dialer_trouble() describes a failed handshake. */
 bool dialer_rejected(struct dialer *dialer);
+/* Return true, and set `ret_why`, if a handshake of the last 10 seconds ended with
+ * link_mismatched() and none has succeeded since. The last attempt alone would not show it,
+ * because the address can lead to several hosts, of which some are down. */
+bool dialer_mismatch(struct dialer *dialer, struct tally_diag *ret_why);
 
 #endif

@@ -40,6 +40,7 @@ struct link {
     pthread_mutex_t lock; /* guards all fields below */
     unsigned flows;
     bool secure, up, over;
+    bool foreign; /* the other side sent an invalid greeting or frame */
     char why[WIRE_REASON_SIZE];
     struct tls_session *tls; /* NULL: none */
     /* receiving */
@@ -84,6 +85,12 @@ static void mark_closed(struct link *link, const char *why)
     link->over = true;
     (void)snprintf(link->why, sizeof link->why, "%s", why);
     nng_stream_close(link->stream);
+}
+
+static void mark_foreign(struct link *link, const char *why)
+{
+    link->foreign = true;
+    mark_closed(link, why);
 }
 
 /* Send queued bytes until the kernel accepts no more. */
@@ -210,12 +217,12 @@ static bool begin_message(struct link *link)
     const uint64_t size = bytes_get_u64(&reader);
     if (size < HEAD_SIZE - SIZE_SIZE ||
         size - (HEAD_SIZE - SIZE_SIZE) > link->config.message_max) {
-        mark_closed(link, "the other side sent a message with an invalid size");
+        mark_foreign(link, "the other side sent a message with an invalid size");
         return false;
     }
     if (!read_head(link, HEAD_SIZE)) return false;
     if ((bytes_get_u32(&reader) & NUMBER_BIT) == 0) {
-        mark_closed(link, "the other side sent a message without a request number");
+        mark_foreign(link, "the other side sent a message without a request number");
         return false;
     }
     link->message = buffer_new((size_t)size - (HEAD_SIZE - SIZE_SIZE));
@@ -232,11 +239,17 @@ static enum link_event next_event(struct link *link, uint32_t *ret_number,
 
     if (link->over || !advance_handshake(link)) return LINK_NOTHING;
     if (!link->up) {
-        if (!read_head(link, GREETING_SIZE)) return LINK_NOTHING;
-        link->up = memcmp(link->head, greetings[!link->config.dialed], GREETING_SIZE) == 0;
+        const bool whole = read_head(link, GREETING_SIZE);
+
+        /* A part is compared too, because a TLS alert is shorter than a greeting. */
+        if (memcmp(link->head, greetings[!link->config.dialed], link->head_size) != 0)
+            mark_foreign(
+                link,
+                "the other side uses a different protocol, so check the URL's scheme and port");
+        if (!whole || link->foreign) return LINK_NOTHING;
+        link->up = true;
         link->head_size = 0;
-        if (!link->up) mark_closed(link, "the other side uses a different protocol");
-        return link->up ? LINK_GREETED : LINK_NOTHING;
+        return LINK_GREETED;
     }
     if (!begin_message(link)) return LINK_NOTHING;
     link->message_size += read_bytes(link, link->message->data + link->message_size,
@@ -558,6 +571,15 @@ size_t link_waiting(struct link *link)
     const size_t size = link->waiting.size + link->leaving.size - link->left;
     pthread_mutex_unlock(&link->lock);
     return size;
+}
+
+bool link_mismatched(struct link *link)
+{
+    pthread_mutex_lock(&link->lock);
+    const bool mismatched =
+        link->foreign || (link->tls != NULL && tls_session_mismatched(link->tls));
+    pthread_mutex_unlock(&link->lock);
+    return mismatched;
 }
 
 void link_end(struct link *link, const char *why)

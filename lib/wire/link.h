@@ -68,6 +68,9 @@ void link_attach(struct link *link, void *data, void (*release)(void *data));
 void *link_attached(const struct link *link); /* NULL: nothing */
 /* Return the number of queued bytes that have not been sent. */
 size_t link_waiting(struct link *link);
+/* Return true if the link ended because of what the other side sent: another protocol, an
+ * untrusted key or a refusal of our certificate. Silence and a closed socket do not count. */
+bool link_mismatched(struct link *link);
 /* Close the link. The `down` callback follows with `why`, unless the link was never started. */
 void link_end(struct link *link, const char *why);
 

@@ -151,6 +151,7 @@ struct tls_session {
     struct bytes received; /* not read yet */
     struct byte_buffer *out;
     bool over;
+    bool expired; /* `fault` is the expiry of the peer's own, trusted certificate */
     char peer[PEER_SIZE];
     char fault[TLS_REASON_SIZE]; /* error in the peer's certificate; "": none */
     char why[WIRE_REASON_SIZE];
@@ -199,11 +200,25 @@ static int tls_session_verify(int good, X509_STORE_CTX *store)
     SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_session *session = SSL_get_app_data(ssl);
 
-    if (good == 0 && session->fault[0] == '\0')
-        describe_fault(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
-                       X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0),
-                       text_begin(session->fault, sizeof session->fault));
+    if (good != 0 || session->fault[0] != '\0') return good;
+    /* OpenSSL checks these dates after the issuer, the name and the signatures. */
+    session->expired = X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_HAS_EXPIRED &&
+                       X509_STORE_CTX_get_error_depth(store) == 0;
+    describe_fault(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
+                   X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0),
+                   text_begin(session->fault, sizeof session->fault));
     return good;
+}
+
+/* OpenSSL may send nothing to a client that does not use TLS. That client could then not tell
+ * its wrong scheme from a load balancer whose nodes are down. */
+static void alert_plain_client(struct tls_session *session)
+{
+    static const uint8_t alert[] = {SSL3_RT_ALERT,          3, 3, 0, 2, SSL3_AL_FATAL,
+                                    SSL_AD_PROTOCOL_VERSION};
+
+    if (BIO_number_written(SSL_get_wbio(session->ssl)) == 0)
+        byte_buffer_put(session->out, alert, sizeof alert);
 }
 
 static void fail_session(struct tls_session *session)
@@ -215,6 +230,7 @@ static void fail_session(struct tls_session *session)
     char text[TLS_REASON_SIZE];
 
     session->over = true;
+    if (SSL_is_server(session->ssl)) alert_plain_client(session);
     if (session->fault[0] == '\0' && error == 0) return;
     struct text why = text_begin(session->why, sizeof session->why);
 
@@ -238,6 +254,11 @@ static void fail_session(struct tls_session *session)
 const char *tls_session_why(const struct tls_session *session)
 {
     return session->why;
+}
+
+bool tls_session_mismatched(const struct tls_session *session)
+{
+    return session->why[0] != '\0' && !(session->expired && session->fault[0] != '\0');
 }
 
 /* End the session at the first refused renegotiation. Each refusal queues an alert, so a

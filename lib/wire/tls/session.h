@@ -71,6 +71,9 @@ bool tls_session_write(struct tls_session *session, const uint8_t *data, size_t 
 void tls_session_end(struct tls_session *session);
 /* Return why the session ended, or "" if the other side closed it normally. */
 const char *tls_session_why(const struct tls_session *session);
+/* Return true if TLS itself failed, as with an untrusted key or another protocol. The expiry of
+ * the other side's trusted certificate does not count, because that is its own fault. */
+bool tls_session_mismatched(const struct tls_session *session);
 
 /* Return the other side's certificates after the handshake, its own first, or NULL if it
  * presented none or memory ran out. The caller frees them with sk_X509_pop_free(). */
