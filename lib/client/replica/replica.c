@@ -233,6 +233,13 @@ static bool takes_over(const struct plan *plan)
            (plan->replica->roots_count > 0 || !plan->memory->served);
 }
 
+/* Must the artifacts that are already observed be recorded again? */
+static bool renews(const struct plan *plan)
+{
+    return takes_over(plan) ||
+           (plan->memory != NULL && plan->memory->tolerated && !plan->tolerated);
+}
+
 /* Did this process record the observation? */
 static bool is_remembered(const struct tally_replica_memory *memory,
                           const struct tally_serving *item)
@@ -246,9 +253,9 @@ static bool is_remembered(const struct tally_replica_memory *memory,
 static void remember(const struct plan *plan, const struct tally_append_result *appended)
 {
     const struct tally_replica *replica = plan->replica;
-    struct tally_replica_memory next = {.began = true};
+    struct tally_replica_memory next = {.began = true, .tolerated = plan->tolerated};
 
-    for (size_t i = 0; i < plan->recorded->items_count && !takes_over(plan); i++) {
+    for (size_t i = 0; i < plan->recorded->items_count && !renews(plan); i++) {
         const struct tally_serving *item = &plan->recorded->items[i];
 
         if (is_own(plan, item) && is_remembered(plan->memory, item) &&
@@ -308,9 +315,8 @@ static enum tally_err add_differences(struct plan *plan)
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
         /* Running servers would otherwise displace each other's observations without end. */
-        if (plan->memory != NULL && !takes_over(plan) && is_displaced(plan, root)) continue;
-        if ((takes_over(plan) || !is_recorded(plan, root)) &&
-            !hash_among(root, replica->roots, i))
+        if (plan->memory != NULL && !renews(plan) && is_displaced(plan, root)) continue;
+        if ((renews(plan) || !is_recorded(plan, root)) && !hash_among(root, replica->roots, i))
             add_event(plan, root->bytes, false);
     }
     return plan->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;

@@ -90,6 +90,8 @@ struct tally_replica_memory {
     bool began;
     /* Private. Until then, whether a call has named an artifact. */
     bool served;
+    /* Private. Whether the last set included a tolerated artifact. */
+    bool tolerated;
     /* Private. The first record that a failed call may have appended, or 0. */
     uint64_t unsure_from;
     /* Private. The number of `records`. */
@@ -113,7 +115,8 @@ tally_replica_record_own(struct tally_client *client, const struct tally_replica
 /* Works like tally_replica_record_own(), for a set that includes an artifact that a gate
  * tolerates (tally/enforcement.h). Such an artifact must be observed with a replica, so below
  * feature level 5 the function records nothing and sets `note`. A process may pass the same
- * `memory` to both functions. */
+ * `memory` to both functions. The next tally_replica_record_own() then records its artifacts
+ * again, because an observation counts as serving only if the artifact may run at that time. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_replica_record_tolerated(
     struct tally_client *client, const struct tally_replica *replica,
     struct tally_replica_memory *memory, struct tally_replica_result *ret_result,

@@ -3,10 +3,12 @@
 
 import os
 import pathlib
+import re
 import secrets
 import socket
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from support import SOURCE, Cluster, Result, check, digest, good, run
@@ -48,6 +50,9 @@ class Ledger:
         check(result.out.startswith(f"{started} {stopped} "), f"{name} {roots[:3]}: {result.text}")
         check(self.events() == before + started + stopped, f"{name}: other records were appended")
         return result.out.split(" ", 2)[2].strip()
+
+    def tolerates(self, name: str, *roots: str, how: str = "always") -> str:
+        return str(good("env", "TOLERATED=" + how, "replica", self.cluster.key(self.signer), "e", name, *roots).out)
 
     def events(self) -> int:
         return len(good("tally", "log", "--json", "--type=deployment.observed").out.splitlines())
@@ -145,9 +150,45 @@ def mismatch(ledger: Ledger) -> None:
     check(result.status == WARNING and "not deployed there" in result.out, result.text)
 
 
+def tolerated(ledger: Ledger) -> None:
+    """Tolerated artifacts are shown, but only an observation with a yes earns a grace period."""
+    pathlib.Path(ledger.cluster.path("open.yaml")).write_text(POLICY)
+    ledger.by("admin+admin2", "policy publish --policy=open --file=open.yaml")
+    ledger.by("author", "base register --base=b " + digest("base"))
+    ledger.by("author", "dataset register --dataset=d open.yaml")
+    ledger.by("author", "model create --model=m --owner=author --risk-tier=low")
+
+    def answer(n: int) -> Result:
+        return run("tally", "check", "--json", "--environment=production", f"--version=m/{n}")
+
+    for n in (1, 2, 3):
+        good(SOURCE + "/cluster/sample-adapter", ledger.cluster.path(f"v{n}"), n)
+        ledger.by("author", f"register m/{n} --base=base/b --trained-on=d v{n}")
+    roots = [answer(n).json()["manifest_root"] for n in (1, 2, 3)]
+    ledger.by("admin+admin2", "revoke m/3 --cause=safety")
+    began_ms = int(time.time() * 1000)
+    ledger.tolerates("one", A, *roots)
+    ledger.expect(*(("one", root) for root in (A, *roots)))
+    shown = run("tally", "status", "--json").out
+    check(all(f'"{reason}"' in shown for reason in ("unknown", "not_approved", "revoked")), shown)
+    log = good("tally", "log", "--json", "--type=deployment.observed").out
+    times = [int(ms) for ms in re.findall(r'"observed_ms": ?"?(\d+)', log)]
+    check(len(times) == 4 and min(times) >= began_ms, f"an observation is back-dated: {log}")
+    for n in (1, 2):
+        ledger.by("author", f"request m/{n} --environment=production")
+        ledger.by("approver", f"approve m/{n}")
+        ledger.by("deployer", f"promote m/{n} --environment=production")
+    ledger.tolerates("two", roots[1], how="first")
+    check(ledger.events() == 6, "the yes is not observed exactly once")
+    ledger.by("admin+admin2", "dataset withdraw --dataset=d --scope=all")
+    ledger.tolerates("three", roots[0])
+    check("there is no grace period" in answer(1).out and answer(2).status == 0, answer(1).text + answer(2).text)
+
+
 def older_level(level: int) -> None:
     with Cluster(nodes=1, options=[PEOPLE, f"--feature-level={level}"]) as cluster:
         ledger = Ledger(cluster, "deployer")
+        check("tolerated" in ledger.tolerates("one", A) and ledger.events() == 0, "it is observed without a replica")
         check(f"feature level {level}" in ledger.serves("one", [A], 1, 0), "no note about the level")
         ledger.serves("two", [A, B], 1 if level == 4 else 0, 0)
         ledger.serves("one", [], 0, 0)
@@ -187,6 +228,8 @@ def default_names() -> None:
 
 def main() -> None:
     default_names()
+    with Cluster(nodes=1, options=[PEOPLE]) as cluster:
+        tolerated(Ledger(cluster, "deployer"))
     for policy in ("default", "small", "pipeline"):
         with Cluster(nodes=1, options=[PEOPLE, f"--policy={SOURCE}/tools/policies/{policy}.yaml"]) as cluster:
             ledger = Ledger(cluster, "server")

@@ -5,6 +5,7 @@
  *
  * With $UNSTARTED, the first form is a server whose start is not recorded, and which stops.
  * With $RUNNING, it is a server that restores its observations.
+ * With $TOLERATED, the set is tolerated; with the value "first", it then gets a yes.
  * TALLY_CLUSTER and TALLY_CA select the nodes. The exit status is the function's error. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,6 +40,7 @@ static enum tally_err record(char **words, size_t roots_count, struct tally_diag
                                           .signer = &signer};
     struct tally_replica_result result = {0};
     struct tally_client *client = NULL;
+    const char *tolerated = getenv("TOLERATED");
 
     for (size_t i = 0; i < roots_count; i++)
         if (i > TALLY_REPLICA_ROOTS_MAX ||
@@ -60,6 +62,12 @@ static enum tally_err record(char **words, size_t roots_count, struct tally_diag
         static struct tally_replica_memory memory = {.began = true};
 
         err = tally_replica_record_own(client, &replica, &memory, &result, diag);
+    } else if (err == TALLY_OK && tolerated != NULL) {
+        static struct tally_replica_memory memory;
+
+        err = tally_replica_record_tolerated(client, &replica, &memory, &result, diag);
+        for (int i = 0; i < 2 && err == TALLY_OK && strcmp(tolerated, "first") == 0; i++)
+            err = tally_replica_record_own(client, &replica, &memory, &result, diag);
     } else if (err == TALLY_OK) {
         err = tally_replica_record(client, &replica, &result, diag);
     }
