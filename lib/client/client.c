@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/members.h"
 #include "client/objection.h"
 #include "client/perform.h"
@@ -76,6 +77,7 @@ struct call {
     size_t troubled;        /* responses that reported a fault of the node itself */
     enum tally_err refusal; /* the last refusal that did not end the call, or TALLY_OK */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
+    struct tally_diag unchecked;          /* the last response with RPC_UNCHECKED, or "" */
 };
 
 /* ---- forked processes ---- */
@@ -279,7 +281,12 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         return true;
     case TALLY_E_NOT_LEADER:
         call->unknown = unknown_before;
-        follow(call, response->leader_url);
+        if (text_begins(response->message, RPC_UNCHECKED)) {
+            tally_diag_set(&call->unchecked, "%.70s: %s", reach_url(reach), response->message);
+            move_on(call);
+        } else {
+            follow(call, response->leader_url);
+        }
         return false;
     case TALLY_E_BUSY:
         /* Another node may be less busy, or may redirect to the leader again. */
@@ -406,6 +413,8 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "
                "each other";
+    } else if (call->unchecked.text[0] != '\0') {
+        return fail(diag, TALLY_E_TIMEOUT, "%s (%s)", what, call->unchecked.text);
     } else if (call->cause != NULL) {
         what = call->cause;
     }

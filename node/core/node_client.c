@@ -43,6 +43,8 @@ static const char *busy_why(const struct node *node)
 static const char *cause_of(const struct node *node, enum tally_err code)
 {
     if (code != TALLY_E_NOT_LEADER) return code == TALLY_E_BUSY ? busy_why(node) : NULL;
+    if (not_leading_error(node) == TALLY_E_BUSY)
+        return "this node has no leader, and is out of disk space";
     const char *obstacle = node_forward_obstacle(node);
 
     return obstacle != NULL ? obstacle : "this node is not the leader";
@@ -468,7 +470,9 @@ void node_client_wait(struct node *node, const struct node_event *event)
     const bool follows = !leads && (waiting.kind == NODE_WAIT_READ || event->wait.needs_leader);
 
     if (follows && node_forward_obstacle(node) != NULL) {
-        answer_wait(node, &waiting, not_leading_error(node), NULL);
+        /* To a check, a missing leader is an outage, even if full disks have caused it. */
+        answer_wait(node, &waiting,
+                    waiting.store_only ? TALLY_E_NOT_LEADER : not_leading_error(node), NULL);
         return;
     }
     if (node->boundary.time_ms < event->wait.since_ms && (leads || follows)) {

@@ -206,15 +206,47 @@ static bool reader_rule_names(const struct node_config_reader *config, const X50
     return found;
 }
 
-/* The configuration trusts the last certificate of a chain, so it needs no list of its own
- * issuer. Every other missing list is an error. */
+/* Returns NULL unless the error is about the node's revocation lists. */
+static const char *list_fault(int error)
+{
+    switch (error) {
+    case X509_V_ERR_CRL_HAS_EXPIRED:
+        return "its revocation list has expired";
+    case X509_V_ERR_CRL_NOT_YET_VALID:
+        return "its revocation list is not valid yet";
+    case X509_V_ERR_UNABLE_TO_GET_CRL:
+    case X509_V_ERR_DIFFERENT_CRL_SCOPE:
+        return "it lacks an issuer's revocation list";
+    case X509_V_ERR_CRL_SIGNATURE_FAILURE:
+    case X509_V_ERR_CRL_PATH_VALIDATION_ERROR:
+    case X509_V_ERR_ERROR_IN_CRL_LAST_UPDATE_FIELD:
+    case X509_V_ERR_ERROR_IN_CRL_NEXT_UPDATE_FIELD:
+    case X509_V_ERR_KEYUSAGE_NO_CRL_SIGN:
+    case X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER:
+    case X509_V_ERR_UNHANDLED_CRITICAL_CRL_EXTENSION:
+        return "its revocation list is unusable";
+    default:
+        return NULL;
+    }
+}
+
+/* Verification continues after a fault of a list, so that it still finds an entry in that list
+ * and every defect of the chain. The first such fault is kept in the context's data.
+ *
+ * The configuration trusts the last certificate of a chain, so it needs no list of its own
+ * issuer. */
 static int on_error(int good, X509_STORE_CTX *context)
 {
     const int depth = X509_STORE_CTX_get_error_depth(context);
+    const int error = X509_STORE_CTX_get_error(context);
+    int *list_error = X509_STORE_CTX_get_app_data(context);
 
-    return good != 0 ||
-           (X509_STORE_CTX_get_error(context) == X509_V_ERR_UNABLE_TO_GET_CRL && depth > 0 &&
-            depth == sk_X509_num(X509_STORE_CTX_get0_chain(context)) - 1);
+    if (good != 0 || list_fault(error) == NULL) return good;
+    const bool needless = error == X509_V_ERR_UNABLE_TO_GET_CRL && depth > 0 &&
+                          depth == sk_X509_num(X509_STORE_CTX_get0_chain(context)) - 1;
+
+    if (!needless && *list_error == X509_V_OK) *list_error = error;
+    return 1;
 }
 
 static uint64_t end_of(STACK_OF(X509) * chain)
@@ -247,19 +279,21 @@ static int verify_chain(const struct reader_rule *rule, X509_STORE_CTX *context,
 /* Return X509_V_OK if the rule admits `chain`, whose first certificate is the client's, at
  * `now_s` (seconds since 1970). *ret_end_s is then the earliest expiry in the verified chain.
  * Otherwise return OpenSSL's error, which is X509_V_ERR_HOSTNAME_MISMATCH if the certificate is
- * valid but has none of the rule's names. */
+ * valid but has none of the rule's names. It is a list_fault() only if nothing else is wrong. */
 static int reader_rule_match(const struct reader_rule *rule, STACK_OF(X509) * chain,
                              uint64_t now_s, uint64_t *ret_end_s)
 {
     if (rule->store == NULL) return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT;
     X509_STORE_CTX *context = X509_STORE_CTX_new();
     X509 *cert = sk_X509_value(chain, 0);
-    int error = X509_V_ERR_OUT_OF_MEM;
+    int error = X509_V_ERR_OUT_OF_MEM, list_error = X509_V_OK;
 
-    if (context != NULL && X509_STORE_CTX_init(context, rule->store, cert, chain) == 1)
+    if (context != NULL && X509_STORE_CTX_init(context, rule->store, cert, chain) == 1 &&
+        X509_STORE_CTX_set_app_data(context, &list_error) == 1)
         error = verify_chain(rule, context, now_s);
     if (error == X509_V_OK && !reader_rule_names(rule->config, cert))
         error = X509_V_ERR_HOSTNAME_MISMATCH;
+    if (error == X509_V_OK) error = list_error;
     if (error == X509_V_OK) *ret_end_s = end_of(X509_STORE_CTX_get0_chain(context));
     X509_STORE_CTX_free(context);
     ERR_clear_error();
@@ -281,7 +315,7 @@ static bool lists_more(X509_CRL *crl, STACK_OF(X509) * issuers, reader_revoked *
         uint64_t serial = 0;
 
         if (ASN1_INTEGER_get_uint64(&serial, X509_REVOKED_get0_serialNumber(entry)) != 1 ||
-            !revoked(context, serial))
+            revoked(context, serial) == TALLY_OK)
             return true;
     }
     return false;
@@ -608,6 +642,8 @@ struct readers_summary readers_summary(struct readers *readers)
 /* Returns NULL if the error only means that the rule is for other issuers. */
 static const char *reason_of(int error)
 {
+    if (list_fault(error) != NULL)
+        return "cannot be checked, because the node has no current revocation list for it";
     switch (error) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
@@ -625,10 +661,6 @@ static const char *reason_of(int error)
         return "has no name that the node lists";
     case X509_V_ERR_INVALID_PURPOSE:
         return "is not for client authentication";
-    case X509_V_ERR_UNABLE_TO_GET_CRL:
-    case X509_V_ERR_CRL_HAS_EXPIRED:
-    case X509_V_ERR_CRL_NOT_YET_VALID:
-        return "cannot be checked, because the node has no current revocation list for it";
     default:
         return "is invalid, or its key or signature is too weak";
     }
@@ -655,6 +687,10 @@ static void apply_rule(struct readers *readers, const struct reader_rule *shared
     const int error = reader_rule_match(&rule, reader->chain, now_s, &end_s);
 
     finding->revoked |= error == X509_V_ERR_CERT_REVOKED;
+    if (list_fault(error) != NULL && access > finding->verdict.withheld) {
+        finding->verdict.withheld = access;
+        finding->verdict.fault = list_fault(error);
+    }
     if (error == X509_V_OK && access > finding->verdict.access) {
         finding->verdict.access = access;
         finding->end_s = end_s;
@@ -668,17 +704,18 @@ static void apply_rule(struct readers *readers, const struct reader_rule *shared
 }
 
 /* A revocation stays in force on a node with `readers` after the ledger has been opened. */
-static bool is_revoked(struct readers *readers, const X509 *cert)
+static enum tally_err ask_ledger(struct readers *readers, const X509 *cert)
 {
     uint64_t serial = 0;
 
     /* The ledger could never revoke a longer serial number. */
     if (ASN1_INTEGER_get_uint64(&serial, X509_get0_serialNumber(cert)) != 1)
-        return atomic_load(&readers->recorded);
+        return atomic_load(&readers->recorded) ? TALLY_E_REVOKED : TALLY_OK;
     pthread_mutex_lock(&readers->lock);
-    const bool revoked = readers->revoked != NULL && readers->revoked(readers->context, serial);
+    const enum tally_err err =
+        readers->revoked == NULL ? TALLY_OK : readers->revoked(readers->context, serial);
     pthread_mutex_unlock(&readers->lock);
-    return revoked;
+    return err;
 }
 
 /* Under the reader's lock. */
@@ -697,9 +734,16 @@ static void renew_verdict(struct readers *readers, struct reader *reader, uint64
             apply_rule(readers, &readers->ledger[i], reader, now_s, &ledger);
         if (ledger.verdict.access == READER_NONE || !found.known) found = ledger;
     }
-    if (found.verdict.access != READER_NONE &&
-        (found.revoked || (named && is_revoked(readers, cert))))
-        found.verdict = (struct reader_verdict){READER_NONE, "is revoked"};
+    const enum reader_access level = reader_verdict_level(found.verdict);
+    const enum tally_err err =
+        level != READER_NONE && named ? ask_ledger(readers, cert) : TALLY_OK;
+
+    if (level != READER_NONE && (found.revoked || err == TALLY_E_REVOKED))
+        found.verdict = (struct reader_verdict){.why = "is revoked"};
+    else if (err != TALLY_OK)
+        found.verdict = (struct reader_verdict){.why = "cannot be checked",
+                                                .withheld = level,
+                                                .fault = "it cannot read the ledger's state"};
     reader->verdict = found.verdict;
     reader->from_s = now_s;
     reader->until_s = now_s + (found.verdict.access == READER_NONE ? REFUSED_S : ADMITTED_S);
@@ -710,7 +754,7 @@ static void renew_verdict(struct readers *readers, struct reader *reader, uint64
 struct reader_verdict readers_judge(struct readers *readers, struct reader *reader,
                                     uint64_t now_s)
 {
-    if (reader->chain == NULL) return (struct reader_verdict){READER_NONE, "is missing"};
+    if (reader->chain == NULL) return (struct reader_verdict){.why = "is missing"};
     pthread_mutex_lock(&reader->lock);
     /* Read first, so that a reload during the verification invalidates its result. */
     const uint64_t generation = atomic_load(&readers->generation);

@@ -27,8 +27,9 @@
 #include "config/node_config.h"
 #include "crypto/x509/expiry.h"
 
-/* Returns true if the ledger has revoked the certificate with this serial number. */
-typedef bool reader_revoked(void *context, uint64_t serial);
+/* Returns TALLY_E_REVOKED if the ledger has revoked the certificate with this serial number,
+ * TALLY_OK if it has not, or the error of reading its state. */
+typedef enum tally_err reader_revoked(void *context, uint64_t serial);
 
 /* Each level includes the lower ones. */
 enum reader_access { READER_NONE, READER_GATE, READER_FULL };
@@ -36,7 +37,17 @@ enum reader_access { READER_NONE, READER_GATE, READER_FULL };
 struct reader_verdict {
     enum reader_access access;
     const char *why; /* with READER_NONE: static text that continues "the certificate ..." */
+    /* The level that only a fault of the node withholds, and that fault as a static clause. The
+     * certificate is valid in every other way, and no list that the node has revokes it. */
+    enum reader_access withheld;
+    const char *fault;
 };
+
+/* Returns the level that the reader would have at a node without a fault. */
+static inline enum reader_access reader_verdict_level(struct reader_verdict verdict)
+{
+    return verdict.withheld > verdict.access ? verdict.withheld : verdict.access;
+}
 
 /* The client of one connection. */
 struct reader {

@@ -58,7 +58,7 @@ enum {
 
 /* A request from its arrival to its answer; its address is the node's handle. */
 struct served_request {
-    struct access *access; /* of the node */
+    struct run *run;
     struct client_request *client;
     struct region *region;
     struct rpc_request rpc; /* decoded; borrows from the client's bytes and the region */
@@ -241,6 +241,7 @@ struct run {
     struct {
         atomic_uint_least64_t syncs[MONITOR_SYNC_BOUNDS + 1], syncs_us; /* of the log */
         atomic_uint_least64_t verdicts[MONITOR_VERDICTS];
+        atomic_uint_least64_t checks[MONITOR_CHECK_SERIES], unchecked;
     } counted;                 /* since the start */
     struct run_monitor *watch; /* owned by the loop; NULL if there is no endpoint */
     bool read_only;            /* too little space to open the database for writing */

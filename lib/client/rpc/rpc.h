@@ -173,4 +173,8 @@ struct buffer *rpc_error_encode(enum tally_err code, const char *message,
  * or "unknown". The text is static. */
 const char *rpc_kind_name(unsigned kind);
 
+/* Begins the message of a TALLY_E_NOT_LEADER that is not about the leader. A client needs it
+ * only to word its own error. */
+#define RPC_UNCHECKED "this node cannot check the certificate, because "
+
 #endif

@@ -131,6 +131,8 @@ enum reason {
     REASON_WARNING,
     REASON_NONE,
 };
+/* The identifier of a reason in an answer, such as "revoked"; "" for REASON_NONE. */
+const char *reason_word(enum reason reason);
 /* Sets of reasons are bits. */
 #define REASON(name) (UINT32_C(1) << REASON_##name)
 /* The reason of a set that takes precedence; REASON_NONE if the set is empty. */

@@ -234,6 +234,11 @@ static const struct {
     [REASON_NONE] = {"", TALLY_OK},
 };
 
+const char *reason_word(enum reason reason)
+{
+    return outcomes[reason].word;
+}
+
 /* ---- one version ----------------------------------------------------------------------- */
 
 /* The first input of a version is its base, or the weights that its prompts are for. NULL if it

@@ -89,6 +89,9 @@ static void gather(struct run *run, const struct watch *watch, struct monitor_va
         metrics->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
     for (size_t i = 0; i < MONITOR_FAULTS; i++)
         metrics->faults[i] = atomic_load(&run->faults.counts[i]);
+    for (size_t i = 0; i < MONITOR_CHECK_SERIES; i++)
+        metrics->checks[i] = atomic_load(&run->counted.checks[i]);
+    metrics->unchecked = atomic_load(&run->counted.unchecked);
     run_expiries(run, metrics->expiries);
     store_rocksdb_memory(run->store, &metrics->block_cache_size, &metrics->write_buffers_size);
     if (disk_available(run->config->data, &metrics->free_size, NULL) != TALLY_OK)

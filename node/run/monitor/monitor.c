@@ -1,7 +1,10 @@
 #include "run/monitor/monitor.h"
 
+#include <string.h>
+
 #include "base/count.h"
 #include "formats/receipt/sites.h"
+#include "governance/eligibility/concerns.h"
 
 void monitor_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
                   uint64_t wall_ms)
@@ -75,6 +78,16 @@ size_t monitor_sync_bucket(uint64_t us)
 
     while (bucket < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << bucket) bucket++;
     return bucket;
+}
+
+_Static_assert(MONITOR_CHECK_SERIES == REASON_NONE + 1, "each reason has a series");
+
+size_t monitor_check_series(const struct tally_answer *answer)
+{
+    if (answer->check.answer == TALLY_OK) return REASON_NONE;
+    for (enum reason reason = 0; reason < REASON_NONE; reason++)
+        if (strcmp(answer->reason, reason_word(reason)) == 0) return reason;
+    return REASON_UNKNOWN;
 }
 
 /* ---- the text format: prometheus.io/docs/instrumenting/exposition_formats ---- */
@@ -215,6 +228,23 @@ static void put_faults(struct text *to, const struct monitor_values *metrics)
     put_labelled(to, name, "request", "query", metrics->faults[MONITOR_FAULT_QUERY]);
 }
 
+/* Every series exists from the start, or Prometheus would miss its first increase. */
+static void put_checks(struct text *to, const struct monitor_values *metrics)
+{
+    static const char name[] = "tally_server_checks_total";
+
+    put_head(
+        to, name, "counter",
+        "Number of checks that this node has answered since it started, by answer and reason.");
+    for (size_t i = 0; i < MONITOR_CHECK_SERIES; i++)
+        text_put(to, "%s{answer=\"%s\",reason=\"%s\"} %llu\n", name,
+                 i == REASON_NONE ? "yes" : "no", reason_word((enum reason)i),
+                 (unsigned long long)metrics->checks[i]);
+    put_one(to, "tally_server_access_faults_total", "counter", metrics->unchecked,
+            "Number of requests that this node has not served since it started, because it "
+            "could not tell whether a valid reader certificate is revoked.");
+}
+
 static void put_memory(struct text *to, const struct monitor_values *metrics)
 {
     static const char used[] = "tally_memory_used_bytes";
@@ -323,5 +353,6 @@ void monitor_metrics(const struct watch *watch, const struct monitor_values *met
     put_syncs(to, metrics);
     put_machine(to, watch, metrics);
     put_faults(to, metrics);
+    put_checks(to, metrics);
     put_memory(to, metrics);
 }

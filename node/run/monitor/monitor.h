@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/eligibility.h>
 
 #include "base/limits.h"
 #include "base/text/text.h"
@@ -16,10 +17,11 @@
 #include "formats/event/ledger_config.h"
 
 enum {
-    MONITOR_DEAD_MS = 5000,   /* the loop is dead if it stalls for this long */
-    MONITOR_BEHIND_MS = 5000, /* how long a ready node may lag behind the leader */
-    MONITOR_SETTLE_MS = 2500, /* time for a starting node to learn the leader's size */
-    MONITOR_SYNC_BOUNDS = 14, /* histogram buckets, doubling from 1 ms */
+    MONITOR_DEAD_MS = 5000,    /* the loop is dead if it stalls for this long */
+    MONITOR_BEHIND_MS = 5000,  /* how long a ready node may lag behind the leader */
+    MONITOR_SETTLE_MS = 2500,  /* time for a starting node to learn the leader's size */
+    MONITOR_SYNC_BOUNDS = 14,  /* histogram buckets, doubling from 1 ms */
+    MONITOR_CHECK_SERIES = 17, /* each reason of a no, and then the yes */
 };
 
 /* The event loop's latest status snapshot. */
@@ -72,6 +74,8 @@ struct monitor_values {
     uint64_t syncs[MONITOR_SYNC_BOUNDS + 1], syncs_us;
     uint64_t verdicts[MONITOR_VERDICTS];
     uint64_t faults[MONITOR_FAULTS];
+    uint64_t checks[MONITOR_CHECK_SERIES];
+    uint64_t unchecked; /* requests whose reader the node could not check */
     uint64_t requests, queues[MONITOR_QUEUES];
     uint64_t checkpoint_age_s, scrub_age_s;
     uint64_t free_size, memory_size;                                             /* bytes */
@@ -81,6 +85,8 @@ struct monitor_values {
 };
 /* Return the histogram bucket in `syncs` for a duration in microseconds. */
 size_t monitor_sync_bucket(uint64_t us);
+/* Return the index in `checks` for an answer. */
+size_t monitor_check_series(const struct tally_answer *answer);
 void monitor_metrics(const struct watch *watch, const struct monitor_values *metrics,
                      struct text *to);
 

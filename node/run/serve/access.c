@@ -174,14 +174,14 @@ static void reload(void *context)
     timer_set(access->reloading, RELOAD_MS);
 }
 
-/* A state that cannot be read admits nobody. */
-static bool is_revoked(void *context, uint64_t serial)
+static enum tally_err find_revocation(void *context, uint64_t serial)
 {
     const struct access *access = context;
     bool revoked = false;
+    const enum tally_err err =
+        ledger_read_reader_revoked(access->run->store, serial, &revoked, NULL);
 
-    return ledger_read_reader_revoked(access->run->store, serial, &revoked, NULL) != TALLY_OK ||
-           revoked;
+    return err == TALLY_OK && revoked ? TALLY_E_REVOKED : err;
 }
 
 static enum tally_err take_rules(struct access *access, struct tally_diag *diag)
@@ -197,7 +197,7 @@ static enum tally_err take_rules(struct access *access, struct tally_diag *diag)
     /* The node of a drill admits only the reader that its configuration names. */
     if (err == TALLY_OK && reading.changes != access->changes && !drill_is_running()) {
         access->changes = reading.changes;
-        readers_record(access->readers, reading.authorities, is_revoked, access);
+        readers_record(access->readers, reading.authorities, find_revocation, access);
         run_log(run, RUN_LOG_INFO, "readers_recorded", "reading=%s",
                 reading.authorities.size > 0 ? "restricted" : "open");
     }
@@ -337,6 +337,20 @@ static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
     return (atomic_fetch_or(kinds, bit) & bit) == 0;
 }
 
+/* After TALLY_E_NOT_LEADER, a client of any release knows that nothing was recorded, tries the
+ * other nodes, and then times out as in an outage. */
+static enum tally_err report_own_fault(struct access *access, struct reader *reader,
+                                       enum rpc_kind kind, const char *fault,
+                                       struct tally_diag *diag)
+{
+    atomic_fetch_add(&access->run->counted.unchecked, 1);
+    if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
+        run_log(access->run, RUN_LOG_WARNING, "reader_refused",
+                "reader=%s from=\"%s\" request=%s why=\"" RPC_UNCHECKED "%s\"", reader->name,
+                reader->address, rpc_kind_name(kind), fault);
+    return fail(diag, TALLY_E_NOT_LEADER, RPC_UNCHECKED "%s; tell the node's operator", fault);
+}
+
 enum tally_err access_check(struct access *access, const struct client_request *client,
                             enum rpc_kind kind, struct tally_diag *diag)
 {
@@ -355,16 +369,20 @@ enum tally_err access_check(struct access *access, const struct client_request *
                     rpc_kind_name(kind));
         return TALLY_OK;
     }
+    const enum reader_access level = reader_verdict_level(verdict);
+
+    if (level >= access_needed(kind))
+        return report_own_fault(access, reader, kind, verdict.fault, diag);
     if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
         run_log(access->run, RUN_LOG_WARNING, "reader_refused",
                 "reader=%s from=\"%s\" request=%s why=\"the certificate %s\"", reader->name,
                 reader->address, rpc_kind_name(kind),
-                verdict.access == READER_NONE ? verdict.why : "has the access level gate");
+                level == READER_NONE ? verdict.why : "has the access level gate");
     if (reader->chain == NULL)
         return fail(diag, TALLY_E_ACCESS,
                     "access refused: this ledger requires a reader certificate; get "
                     "one from its operator and set TALLY_CERT to the file");
-    if (verdict.access == READER_NONE)
+    if (level == READER_NONE)
         return fail(diag, TALLY_E_ACCESS,
                     "access refused: the certificate of '%.40s' %s; set TALLY_CERT to a "
                     "valid reader certificate",
@@ -396,7 +414,8 @@ enum tally_err access_check_caught_up(struct access *access, enum rpc_kind kind,
     if (!atomic_load(&access->behind) || kind == RPC_STATUS || kind == RPC_CONFIGS ||
         kind == RPC_APPEND || kind == RPC_TRANSFER)
         return TALLY_OK;
-    return fail(diag, TALLY_E_BUSY,
+    /* Without a quorum this lasts, and a gate must not take it for an overload. */
+    return fail(diag, kind == RPC_CHECK ? TALLY_E_NOT_LEADER : TALLY_E_BUSY,
                 "this node is new, rebuilt or rolled back, and serves no records until "
                 "it has caught up; use another node, or wait");
 }

@@ -89,8 +89,12 @@ void serve_answer(struct served_request *request, const struct rpc_response *res
     enum tally_err err = TALLY_OK;
 
     if (response->code == TALLY_OK)
-        err = access_check_answer(request->access, request->client, request->rpc.kind, &diag);
+        err = access_check_answer(request->run->access, request->client, request->rpc.kind,
+                                  &diag);
     if (err == TALLY_OK) err = rpc_response_encode(response, &bytes, &diag);
+    if (err == TALLY_OK && response->code == TALLY_OK && response->kind == RPC_CHECK)
+        atomic_fetch_add(&request->run->counted.checks[monitor_check_series(&response->answer)],
+                         1);
     if (err != TALLY_OK) bytes = rpc_error_encode(err, diag.text, NULL);
     client_net_reply(request->client, bytes == NULL ? (struct bytes){0} : buffer_bytes(bytes));
     buffer_release(bytes);
@@ -691,7 +695,7 @@ void serve_request(struct run *run, struct client_request *client)
     struct tally_diag diag = {{0}};
 
     request->client = client;
-    request->access = run->access;
+    request->run = run;
     request->arrived_ms = clock_monotonic_ms();
     request->region = region_open();
     enum tally_err err = rpc_request_decode(
@@ -701,7 +705,9 @@ void serve_request(struct run *run, struct client_request *client)
     request->reading = err == TALLY_OK && (request->rpc.fresh || request->rpc.hold_ms > 0);
     if (err == TALLY_OK && !request->reading)
         err = access_check_caught_up(run->access, kind, &diag);
-    if (access_check(run->access, client, kind, &diag) != TALLY_OK) err = TALLY_E_ACCESS;
+    const enum tally_err refusal = access_check(run->access, client, kind, &diag);
+
+    if (refusal != TALLY_OK) err = refusal;
     if (serve_if_error(run, request, err, &diag)) return;
     if (stuck_refuses(run, request))
         stuck_refuse(run, request);
@@ -737,10 +743,13 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
     struct tally_diag diag = {{0}};
 
     /* The client may have lost its access while it waited. An append has already happened. */
-    if (request->rpc.kind != RPC_APPEND &&
-        access_check(run->access, request->client, request->rpc.kind, &diag) != TALLY_OK) {
-        (void)serve_if_error(run, request, TALLY_E_ACCESS, &diag);
-    } else if (request->reading) {
+    const enum tally_err refusal =
+        request->rpc.kind == RPC_APPEND
+            ? TALLY_OK
+            : access_check(run->access, request->client, request->rpc.kind, &diag);
+
+    if (serve_if_error(run, request, refusal, &diag)) return;
+    if (request->reading) {
         request->reading = false;
         if (action->answer_wait.code != TALLY_OK)
             answer_not_now(run, request, action);

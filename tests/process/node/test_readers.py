@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from machines import Machines, commands
 from support import SOURCE, check, until
 
-ACCESS = 32
+NOT_LEADER, ACCESS = 8, 32
 GATE_KINDS = {"check", "status", "configs"}
 CHECK = "tally check --environment=production adapter"
 BOTH = "--key=alice --with=bob"
@@ -299,6 +299,8 @@ def second_node(machines):
     bob = Connection(machines, "bob.pem", 2)
     bob.send(field(KINDS["get"], BODIES["get"]))
     check(b"until it has caught up" in bob.response(), "a member without the log serves records")
+    bob.send(field(KINDS["check"], BODIES["check"]))
+    check(bob.response().startswith(field(1, NOT_LEADER)), "to a check, that is not an outage")
     check(not Connection(machines, None, 2).served(), "a member without the log serves anyone")
     machines.type("n1", "tallyd run --config=n1.yaml")
     check(not reading(machines, "restricted")["reading_do"], "something is not recorded")

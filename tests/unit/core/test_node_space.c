@@ -219,6 +219,10 @@ START_TEST(read_only_node_only_answers)
     ck_assert_int_eq(lone.kept[1].answer_wait.code, TALLY_OK);
     ck_assert_int_eq(lone.kept[2].answer_wait.code, TALLY_E_BUSY);
     ck_assert_int_eq(lone.kept[3].answer_wait.code, TALLY_E_TIMEOUT);
+    wait.wait.store_only = true; /* to a check, this is an outage */
+    lone_node_step(&lone, &wait);
+    ck_assert_int_eq(lone.kept[4].answer_wait.code, TALLY_E_NOT_LEADER);
+    ck_assert_ptr_nonnull(strstr(lone.kept[4].answer_wait.why, "out of disk space"));
     lone_node_close(&lone);
 }
 END_TEST

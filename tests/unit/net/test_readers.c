@@ -205,6 +205,53 @@ START_TEST(every_issuer_needs_a_current_list)
 }
 END_TEST
 
+/* The list of `middle` has expired, or is missing in the first case. */
+START_TEST(only_a_valid_certificate_meets_a_fault_of_the_node)
+{
+    enum { MISSING, VALID, REVOKED, ISSUER_REVOKED, EXPIRED, PURPOSE, NAME, FORGED };
+    static const struct config_text name = {.text = "someone.else"};
+
+    other = make("other", &middle, _i == PURPOSE ? "serverAuth" : "clientAuth",
+                 _i == EXPIRED ? NOW : NOW + 2 * HOUR);
+    if (_i == FORGED) ck_assert_int_gt(X509_sign(other.cert, other.key, EVP_sha256()), 0);
+    if (_i == NAME) rule.names = (struct config_texts){.count = 1, .items = &name};
+    add_list(&root, _i == ISSUER_REVOKED ? &middle : NULL);
+    if (_i != MISSING) add_list(&middle, _i == REVOKED ? &other : &leaf);
+    present(&other, &middle);
+    const struct reader_verdict found = readers_judge(readers, reader, NOW + HOUR + 1);
+
+    ck_assert_int_eq(found.access, READER_NONE);
+    ck_assert_int_eq(found.withheld, _i <= VALID ? READER_FULL : READER_NONE);
+    if (_i <= VALID)
+        ck_assert_ptr_nonnull(strstr(found.fault, _i == VALID ? "expired" : "lacks"));
+}
+END_TEST
+
+static enum tally_err ledger_says(void *context, uint64_t serial)
+{
+    (void)serial;
+    return *(const enum tally_err *)context;
+}
+
+/* In the first case the state is unreadable. In the second it revokes, and the list is stale. */
+START_TEST(the_ledger_is_asked_too)
+{
+    static enum tally_err answers[] = {TALLY_E_IO, TALLY_E_REVOKED};
+
+    other = make("other", &root, NULL, NOW + 2 * HOUR);
+    extend(other.cert, NID_subject_alt_name, "URI:tally:full");
+    ck_assert_int_gt(X509_sign(other.cert, root.key, EVP_sha256()), 0);
+    add_list(&root, NULL);
+    present(&other, &root);
+    readers_record(readers, (struct bytes){0}, ledger_says, &answers[_i]);
+    const struct reader_verdict found =
+        readers_judge(readers, reader, _i == 0 ? NOW : NOW + HOUR + 1);
+
+    ck_assert_int_eq(found.access, READER_NONE);
+    ck_assert_int_eq(found.withheld, _i == 0 ? READER_FULL : READER_NONE);
+}
+END_TEST
+
 /* Rules are reloaded one by one, so one may know a revocation that the other does not. */
 START_TEST(no_other_rule_hides_a_revocation)
 {
@@ -281,6 +328,8 @@ int main(void)
     tcase_add_test(tc, one_certificate_can_be_listed);
     tcase_add_loop_test(tc, names_are_exact, 0, 6);
     tcase_add_test(tc, every_issuer_needs_a_current_list);
+    tcase_add_loop_test(tc, only_a_valid_certificate_meets_a_fault_of_the_node, 0, 8);
+    tcase_add_loop_test(tc, the_ledger_is_asked_too, 0, 2);
     tcase_add_loop_test(tc, no_other_rule_hides_a_revocation, 0, 4);
     tcase_add_test(tc, a_revoked_issuer_admits_nobody);
     tcase_add_loop_test(tc, an_intermediate_issuer_can_be_trusted_alone, 0, 2);
