@@ -141,6 +141,19 @@ groups:
         annotations:
           summary: "The rules failed on a dry run, a check or another query at {{ $labels.instance }}"
           do: "Find query_failed in the node's log. See 'When the rules fail on a request' in docs/operations/troubleshooting.md."
+      - alert: TallyReadersUnchecked
+        expr: increase(tally_server_access_faults_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot tell whether its readers' certificates are revoked, and does not serve them"
+          do: "Find the cause in the log event reader_refused. Usually the node needs a current revocation list. If all nodes are affected, gates are in an outage."
+      # Other reasons can be routine: pipelines ask before an approval, and gates ask about unregistered base models.
+      - alert: TallyStoppedArtifactChecked
+        expr: sum by (job, reason) (increase(tally_server_checks_total{reason=~".*revoked|.*quarantined"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A client of {{ $labels.job }} asked about an artifact that must not run: {{ $labels.reason }}"
+          do: "This is expected just after a stop. Otherwise a host may still try to serve the artifact. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
       # Only the leader counts, because a node that catches up applies old denials.
       - alert: TallyManyDenials
         expr: >
@@ -293,6 +306,89 @@ groups:
         annotations:
           summary: "The witness {{ $labels.witness }} no longer cosigns for {{ $labels.instance }}"
           do: "Read the witness's last answer in the tile server's log, and contact its operator."
+  # The names of these scrape jobs must begin with "gates".
+  - name: tally-gates
+    rules:
+      - alert: TallyGateBlocks
+        expr: tally_gate_action{action="block"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gate {{ $labels.instance }} blocks its model"
+          do: "Find the cause in tally_gate_answer and in the gate's log. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
+      - alert: TallyGateToleratesNo
+        expr: >
+          tally_gate_answer{answer="no"}
+          and ignoring (answer, reason, action) tally_gate_action{action="tolerate"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The gate {{ $labels.instance }} runs a model after a no: {{ $labels.reason }}"
+          do: "Get the model approved or replace it before the gate enforces. If it is revoked or in quarantine, stop it yourself."
+      - alert: TallyGatesWithoutAnswer
+        expr: >
+          count by (job) (tally_gate_answer{answer=~"outage|failure"}
+                          and ignoring (answer, reason, action) tally_gate_action{action="tolerate"} == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} gates of {{ $labels.job }} run their models without an answer, and may miss a revocation"
+          do: "Run 'tally cluster status', and read a gate's log. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
+      # A healthy gate with a large status proof renews its yes only at half of the maximum age.
+      - alert: TallyGatesUnconfirmed
+        expr: >
+          count by (job) (tally_gate_yes_age_seconds > 0.6 * tally_gate_max_age_seconds
+                          and ignoring (action) tally_gate_action{action="run"} == 1)
+        labels: {severity: critical}
+        annotations:
+          summary: "The yes of {{ $value }} gates of {{ $labels.job }} will soon reach its maximum age"
+          do: "Gates that enforce will then block. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
+      - alert: TallyGateModeEnds
+        expr: >
+          min by (job) (tally_gate_enforcement_end_timestamp_seconds - time() < 1800
+                        and ignoring (action) tally_gate_action{action="tolerate"} == 1)
+        labels: {severity: critical}
+        annotations:
+          summary: "The temporary mode of {{ $labels.job }} ends in {{ $value | humanizeDuration }}, while models still run without a yes"
+          do: "Remove the cause, or extend the time in the enforcement file. See docs/guides/enforcement.md."
+      - alert: TallyGatesRelaxed
+        expr: >
+          count by (job) (tally_gate_enforcement{mode="enforce"} < max_over_time(tally_gate_enforcement[1d])
+                          or ignoring (mode)
+                          tally_gate_enforcement{mode="report"} > min_over_time(tally_gate_enforcement[1d]))
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} gates of {{ $labels.job }} have changed to a more tolerant mode"
+          do: "Confirm that the change was authorised, and undo it after the emergency. The alert ends after a day."
+      - alert: TallyGateFileUnusable
+        expr: tally_gate_enforcement_file_unusable == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The gate {{ $labels.instance }} cannot use its enforcement file"
+          do: "Correct the file or its permissions; the gate's log has the cause. Until then, the stricter of the starting and the last mode applies."
+      - alert: TallyGateApprovalEnds
+        expr: >
+          tally_gate_approval_expiry_timestamp_seconds - time() < 7 * 86400
+          and ignoring (action) tally_gate_action{action="run"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The yes for the model at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          do: "Run 'tally check' on the model for the cause. Renew its approval, or replace it."
+      - alert: TallyGateTrustFilesDiffer
+        expr: count by (job) (count by (job, trust_fingerprint) (tally_gate_info)) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The gates of {{ $labels.job }} use {{ $value }} different trust files"
+          do: "Find the gates by the label trust_fingerprint of tally_gate_info, and give them the current trust file."
+      - alert: TallyGateDown
+        expr: up{job=~"gates.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The gate {{ $labels.instance }} is down"
+          do: "Read its log. Without --wait, 'tally exec' exits when it blocks."
   # These rules apply to every kind of process.
   - name: tally-common
     rules:
@@ -305,7 +401,7 @@ groups:
       # Service discovery removes a target that has gone, so `up` is then absent and not 0.
       - alert: TallyMetricsAbsent
         expr: >
-          max by (job) (last_over_time(up{job=~"(tally|server|notif|tiles|witness).*"}[1d])) unless max by (job) (up)
+          max by (job) (last_over_time(up{job=~"(tally|server|notif|tiles|gates|witness).*"}[1d])) unless max by (job) (up)
         for: 5m
         labels: {severity: warning}
         annotations:
