@@ -306,7 +306,7 @@ groups:
         annotations:
           summary: "The witness {{ $labels.witness }} no longer cosigns for {{ $labels.instance }}"
           do: "Read the witness's last answer in the tile server's log, and contact its operator."
-  # The names of these scrape jobs must begin with "gates".
+  # The names of these scrape jobs must begin with "gates" or "gate-".
   - name: tally-gates
     rules:
       - alert: TallyGateBlocks
@@ -383,7 +383,7 @@ groups:
           summary: "The gates of {{ $labels.job }} use {{ $value }} different trust files"
           do: "Find the gates by the label trust_fingerprint of tally_gate_info, and give them the current trust file."
       - alert: TallyGateDown
-        expr: up{job=~"gates.*"} == 0
+        expr: up{job=~"gate[s-].*"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -401,7 +401,7 @@ groups:
       # Service discovery removes a target that has gone, so `up` is then absent and not 0.
       - alert: TallyMetricsAbsent
         expr: >
-          max by (job) (last_over_time(up{job=~"(tally|server|notif|tiles|gates|witness).*"}[1d])) unless max by (job) (up)
+          max by (job) (last_over_time(up{job=~"(tally|server|notif|tiles|gate[s-]|witness).*"}[1d])) unless max by (job) (up)
         for: 5m
         labels: {severity: warning}
         annotations:

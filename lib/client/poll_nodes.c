@@ -1,7 +1,8 @@
 /* Implements client_poll_nodes(), which asks every reachable node for its own answer.
  *
  * It does not use the retry loop of client.c, which stops at the first answer and retries
- * errors until the deadline. Here the first node may lag, and an error is at most an objection. */
+ * errors until the deadline. Here the first node may lag, and an error is at most an
+ * objection. */
 #include "base/os/clock.h"
 #include "client/objection.h"
 #include "client/perform.h"

@@ -279,7 +279,7 @@ static int verify_chain(const struct reader_rule *rule, X509_STORE_CTX *context,
 /* Return X509_V_OK if the rule admits `chain`, whose first certificate is the client's, at
  * `now_s` (seconds since 1970). *ret_end_s is then the earliest expiry in the verified chain.
  * Otherwise return OpenSSL's error, which is X509_V_ERR_HOSTNAME_MISMATCH if the certificate is
- * valid but has none of the rule's names. It is a list_fault() only if nothing else is wrong. */
+ * valid but has none of the rule's names. It is a list_fault() only if all else is right. */
 static int reader_rule_match(const struct reader_rule *rule, STACK_OF(X509) * chain,
                              uint64_t now_s, uint64_t *ret_end_s)
 {

@@ -35,12 +35,12 @@ TALLY_NODISCARD enum tally_err access_applied(struct access *access, struct tall
  * rebuilt or rolled back has not applied all that the ledger says about its readers. */
 void access_look(struct access *access);
 /* Call it before serving a request that has not waited for a read index. Errors: TALLY_E_BUSY,
- * or TALLY_E_NOT_LEADER for a check, with a message for the client, until the node has caught up. */
+ * or TALLY_E_NOT_LEADER for a check, with a message, until the node has caught up. */
 TALLY_NODISCARD enum tally_err access_check_caught_up(struct access *access, enum rpc_kind kind,
                                                       struct tally_diag *diag);
 
-/* Errors, with a message for the client: TALLY_E_ACCESS, or TALLY_E_NOT_LEADER if only a fault of
- * this node, such as an expired revocation list, prevents the request. */
+/* Errors, with a message for the client: TALLY_E_ACCESS, or TALLY_E_NOT_LEADER if only a fault
+ * of this node, such as an expired revocation list, prevents the request. */
 TALLY_NODISCARD enum tally_err access_check(struct access *access,
                                             const struct client_request *client,
                                             enum rpc_kind kind, struct tally_diag *diag);

@@ -74,7 +74,8 @@ def set_up() -> None:
     good(*f"{CA} -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200102000000Z -out expired".split())
     lines = [good("tallyd", "setup", f"--name={name}", f"--address={NET}.{name[1]}").out.strip() for name in NODES]
     roles = "admin+author+approver+deployer+evaluator"
-    good(*f"tally setup --name=acme --policy=small --restrict-reading --people=alice:{roles},bob:{roles}".split(), *lines)
+    people = f"--people=alice:{roles},bob:{roles}"
+    good("tally", "setup", "--name=acme", "--policy=small", "--restrict-reading", people, *lines)
     for name in NODES:
         Path(f"{name}.crl").write_bytes(Path("current").read_bytes())
         rule = f"{{ca: ca.pem, crl: {name}.crl, access: {'gate' if name == 'n3' else 'full'}}}"
@@ -112,7 +113,7 @@ def watch(*names: str) -> None:
 def the_lists_expire() -> None:
     watch("gate")
     install_list("n1", "expired")
-    tally(f"{CHECK} --cert=gate.pem --cache=cache")
+    tally(f"{CHECK} --cert=gate.pem --cache=cache --max-age=1h")
     install_list("n2", "expired")
     install_list("n3", "expired")
     answered, cause = metric("checks_total"), "its revocation list has expired"

@@ -174,7 +174,7 @@ static void *accept_all(void *context)
     return NULL;
 }
 
-/* The hosts are a dead node, a stopped one, a load balancer without nodes, and another program. */
+/* These are a dead node, a stopped one, a load balancer without nodes, and another program. */
 START_TEST(a_socket)
 {
     struct host host = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), (enum manner)(_i / 2)};

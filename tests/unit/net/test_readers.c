@@ -233,7 +233,7 @@ static enum tally_err ledger_says(void *context, uint64_t serial)
     return *(const enum tally_err *)context;
 }
 
-/* In the first case the state is unreadable. In the second it revokes, and the list is stale. */
+/* First the state is unreadable. In the second case it revokes, and the list is stale. */
 START_TEST(the_ledger_is_asked_too)
 {
     static enum tally_err answers[] = {TALLY_E_IO, TALLY_E_REVOKED};
