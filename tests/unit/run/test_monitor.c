@@ -82,7 +82,7 @@ START_TEST(every_name_is_explained_before_its_values)
             ck_assert_msg(strncmp(line, name, strlen(name)) == 0, "%s", line);
         }
     }
-    ck_assert_uint_eq(names, 30);
+    ck_assert_uint_eq(names, 32);
 }
 END_TEST
 
@@ -98,7 +98,7 @@ START_TEST(names_of_members_are_escaped)
     ck_assert_double_eq(
         value(text, "tally_network_member_reachable{member=\"a\\\"b\\\\c\\nd\"}"), 1);
     ck_assert_double_eq(value(text, "tally_network_member_reachable{member=\"n2\"}"), 0);
-    ck_assert_ptr_null(strstr(text, "certificate")); /* none ends */
+    ck_assert_ptr_null(strstr(text, "certificate_expiry")); /* none ends */
 }
 END_TEST
 
