@@ -103,7 +103,7 @@ def unchecked():
 def no_type_warnings():
     """The API server checks the types in each policy, which `helm lint` does not."""
     path = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
-    for name in "gate", "gate-changes", "gate-label", "gate-trust", "gate-volumes":
+    for name in "gate", "gate-changes", "gate-enforcement", "gate-label", "gate-trust", "gate-volumes":
 
         def checked(name=name):
             policy = get(f"{path}/{name}")
@@ -237,7 +237,7 @@ def unchecked_volumes():
     check(dry_run(deployment).status == 0, "the label denies a Deployment, which then could not be scaled down")
 
 
-def plugin_pods(release):
+def plugin_pod(release):
     document = unchecked()
     settings = {"ENVIRONMENT": "production", "CLUSTER": release.values["cluster"], "TRUST": "/tally/trust/ledger.trust"}
     settings["REQUIRE_APPROVED_MODEL"] = "1"
@@ -247,6 +247,11 @@ def plugin_pods(release):
         "env": [{"name": f"TALLY_{name}", "value": value} for name, value in settings.items()],
         "volumeMounts": [mount("tally-trust", "/tally/trust", readOnly=True)],
     }
+    return document
+
+
+def plugin_pods(release):
+    document = plugin_pod(release)
     admitted(dry_run(document), "a Pod with the plugin")
     changes = {"args": None, "env/0/value": "staging", "env/1": None, "env/3": None, "volumeMounts": []}
     for path, value in changes.items():

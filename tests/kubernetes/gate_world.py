@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import signal
 from pathlib import Path
 
 from runner.installation import ADMINS, PEOPLE, Installation, tally
@@ -76,8 +77,12 @@ def enrol_observer():
     tally(f"key enrol {ADMINS} --ack=committed --principal=observer --public-key=observer.pub")
     tally(f"role grant {ADMINS} --ack=committed --principal=observer --role=deployer")
     record("alice", "principal update --principal=observer --responsible=alice")
-    record("alice", "endpoint register --endpoint=serving --environment=production --kind=online")
-    scope = "--scope=endpoint/serving --events=deployment.observed"
+    add_endpoint("serving")
+
+
+def add_endpoint(name):
+    record("alice", f"endpoint register --endpoint={name} --environment=production --kind=online")
+    scope = f"--scope=endpoint/{name} --events=deployment.observed"
     record("alice", f"delegation grant --principal=observer {scope} --expires=90d")
 
 
@@ -105,6 +110,16 @@ def ledger():
         failed = False
     finally:
         system.close(failed=failed)
+
+
+@contextlib.contextmanager
+def silent(system):
+    for process in system.processes.values():
+        process.send_signal(signal.SIGSTOP)
+    yield
+    for process in system.processes.values():
+        process.send_signal(signal.SIGCONT)
+    system.wait_for_voters()
 
 
 # ---- the chart
@@ -138,9 +153,9 @@ class Release:
         options = "--namespace=tally", "--values=values.json", "--set-file=trust=ledger.trust"
         return good("helm", *command, "gate", CHARTS / "tally-gate", *options)
 
-    def upgrade(self, **values):
+    def upgrade(self, *options, **values):
         self.values |= values
-        self.helm("upgrade", "--install")
+        self.helm("upgrade", "--install", *options)
 
     def observe(self):
         """Run the observer once, and return whether it succeeded, and its log."""
@@ -154,10 +169,10 @@ class Release:
 
         return eventually(phase, "the observer ends") == "Succeeded", kubectl("logs", f"job/{name}", "-n", "tally").out
 
-    def template(self, **values):
+    def template(self, source=CHARTS / "tally-gate/templates/_pod.tpl", **values):
         """Render _pod.tpl as a user's chart does, and return the containers and the volumes."""
         Path("user/templates").mkdir(parents=True, exist_ok=True)
-        shutil.copy(CHARTS / "tally-gate/templates/_pod.tpl", "user/templates")
+        shutil.copy(source, "user/templates/_pod.tpl")
         Path("user/Chart.yaml").write_text("{apiVersion: v2, name: user, version: 1.0.0}", encoding="ascii")
         parts = (f'"{one}" (include "tally-gate.{one}" .Values | fromYamlArray)' for one in ("containers", "volumes"))
         Path("user/templates/parts.yaml").write_text("{{ dict " + " ".join(parts) + " | toJson }}", encoding="ascii")

@@ -7,12 +7,10 @@ that the test prints are measurements, and do not decide whether it passes.
 test_gate_chart.py [--all]: --all adds an outage, the replacement of a member, and `tally exec`.
 """
 
-import contextlib
 import hashlib
 import json
 import os
 import shutil
-import signal
 import sys
 import time
 from pathlib import Path
@@ -26,6 +24,7 @@ from support import check, good
 
 import admission
 import gate_world as world
+import modes
 from gate_world import NAMESPACE, PODS, create, dry_run, end_of, is_ready, pod, ready, refusal, status_of
 from kube import eventually, get, kubectl
 
@@ -44,6 +43,7 @@ def install(release):
     several = admission.several_models(release)
     admission.plugin_pods(release)
     admission.trust_file()
+    modes.without_modes(release)
     release.upgrade(mutate=True)
     eventually(lambda: dry_run(pod("mutated", "good")).status == 0, "the policy mutates")
     admission.admitted(dry_run(several), "two models without the template")
@@ -156,16 +156,6 @@ def in_service(name):
     return [endpoint["targetRef"]["name"] for endpoint in endpoints if endpoint["conditions"]["ready"]]
 
 
-@contextlib.contextmanager
-def silent(system):
-    for process in system.processes.values():
-        process.send_signal(signal.SIGSTOP)
-    yield
-    for process in system.processes.values():
-        process.send_signal(signal.SIGCONT)
-    system.wait_for_voters()
-
-
 def revocation(release):
     world.approve("doomed")
     document = world.with_volume(pod("", "good"), "second", "doomed")
@@ -179,7 +169,7 @@ def revocation(release):
     began = time.monotonic()
     eventually(lambda: not in_service("doomed"), "the Pod leaves its Service")
     print(f"The Pod left its Service {time.monotonic() - began:.1f} s after the revocation.")
-    with silent(release.system):
+    with world.silent(release.system):
         since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
         def gave_up():
@@ -210,7 +200,7 @@ def outage(release):
     eventually(lambda: f"--max-age={MAX_AGE_S}s" in dry_run(document).out, "the new age is in force")
     create(document)
     eventually(lambda: ready("impatient"), "the Pod is ready")
-    with silent(release.system):
+    with world.silent(release.system):
         began = time.monotonic()
         eventually(lambda: not ready("impatient"), "the Pod becomes unready")
         check(time.monotonic() - began > MAX_AGE_S / 2, "the Pod became unready long before its maximum age")
@@ -270,17 +260,19 @@ def under_exec(release):
     end = eventually(lambda: end_of(get(f"{PODS}/{name}"), "server"), "the server ends")
     print(f"Under tally exec, the server's end showed {time.monotonic() - began:.1f} s after the revocation.")
     check(end["exitCode"] == REVOKED, json.dumps(end))
+    kubectl("delete", "deployment/wrapped", f"pod/{name}", "-n", NAMESPACE, "--ignore-not-found")
 
 
 def main():
     check(sys.argv[1:] in ([], ["--all"]), __doc__)
     kube.enter_lab()
     steps = [install, only_approved_models_start, kept_digests, revocation]
+    steps += [outage, member_replacement, under_exec] if sys.argv[1:] else []
     with world.ledger() as system:
         world.approve("good")
         release = world.Release()
         release.system = system
-        for step in steps + ([outage, member_replacement, under_exec] if sys.argv[1:] else []):
+        for step in *steps, modes.choice_of_mode, modes.modes:
             began = time.monotonic()
             step(release)
             print(f"{step.__name__}: passed in {time.monotonic() - began:.0f} s")

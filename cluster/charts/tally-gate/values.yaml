@@ -16,6 +16,14 @@ digests: {}
 readerSecret: ""
 # How long a Pod stays ready while no node confirms the yes.
 maxAge: 1h
+# The URLs of further tile servers, if the trust file requires outside witnesses.
+tileServers: []
+
+# What a gate does without a yes: "enforce", "fail-open" or "report". Running Pods follow a change. Any of these needs
+# images of 0.7.0 or later. If no mode is set anywhere, gates enforce, and cannot be switched while they run.
+enforcement: ""
+# The emergency switch, such as "fail-open until 2030-01-31T18:00:00Z". A namespace in "report" ignores it.
+temporaryEnforcement: ""
 
 # "deny" refuses a Pod that breaks the rules. "warn" admits it with a warning, for a rollout.
 mode: deny
@@ -38,7 +46,17 @@ agents:
 #   serving:
 #     endpoint: serving      # where the observer records what runs; omit it to record nothing
 #     exempt: [monitoring]   # service accounts whose Pods need no gate
+#     enforcement: report    # replaces the value above; so does temporaryEnforcement
 namespaces: {}
+
+monitoring:
+  # Whether watchers serve metrics. This needs images of 0.7.0 or later.
+  enabled: false
+  # The port for a Pod's first model. Each further model takes the next one.
+  port: 7780
+  # Whether to create a scrape job for the Prometheus Operator, and the labels by which your Prometheus selects it.
+  podMonitor: false
+  labels: {}
 
 observer:
   # The target "observer" of the Containerfile.
@@ -47,6 +65,8 @@ observer:
   keySecret: ""
   # The observer's name at its endpoints. Clusters that share an endpoint need different names.
   replica: kubernetes
+  # Whether to record also the models that run without a yes. An observed version becomes a baseline.
+  observeTolerated: false
   schedule: "* * * * *"
   imagePullSecrets: []
   nodeSelector: {}

@@ -18,6 +18,15 @@ relative paths, repeated slashes and dots. A path with ".." can be anywhere.
 ('..' in ({{ join " + '/' + " . }}).split('/') || {{ printf $folder (first .) }}.startsWith({{ printf $folder (last .) }}))
 {{- end }}
 
+{{/*
+A CEL condition for a list of two commands: are they the same, apart from the options that an image of 0.6.0 lacks? A gate
+without some of these is never more tolerant than its namespace.
+*/}}
+{{- define "tally-gate.sameCommand" -}}
+{{- $required := "%s.filter(a, !(a in variables.modeArguments || a.startsWith('--monitoring=')))" -}}
+({{ printf $required (first .) }} == {{ printf $required (last .) }} && {{ first . }}[1] == 'check')
+{{- end }}
+
 {{/* The API version of MutatingAdmissionPolicy, or nothing if the chart does not mutate. */}}
 {{- define "tally-gate.mutationVersion" -}}
 {{- if not .Values.mutate -}}
@@ -37,7 +46,15 @@ expression that replaces `object`, such as the template of a workload.
 {{- define "tally-gate.variables" -}}
 {{- $reader := .Values.readerSecret }}
 {{- $pod := .Pod | default "object" }}
+{{- $exempt := dict }}
+{{- range $name, $settings := .Values.namespaces }}
+{{- $_ := set $exempt $name ($settings.exempt | default list) }}
+{{- end }}
 - {name: pod, expression: "dyn({{ $pod }}.spec)"}
+- {name: exempt, expression: {{ printf "dyn(%s)" (toJson $exempt) | quote }}}
+- {name: isListed, expression: request.namespace in variables.exempt}
+- name: isExempt
+  expression: variables.pod.?serviceAccountName.orValue('default') in variables.exempt[?request.namespace].orValue([])
 - {name: notes, expression: "{{ $pod }}.metadata.?annotations.orValue({})"}
 - {name: inits, expression: "variables.pod.?initContainers.orValue([])"}
 - {name: volumes, expression: "variables.pod.?volumes.orValue([])"}
@@ -71,11 +88,26 @@ expression that replaces `object`, such as the template of a workload.
         'source': string(i[3])})
 - {name: checked, expression: "variables.inputs.map(i, i.volume)"}
 - {name: copied, expression: "variables.inputs.filter(i, i.source != '')"}
+# In a namespace that is not listed, the ConfigMap tally-trust is not the chart's.
+- name: modeArguments
+  expression: "['--gate', '--enforcement=enforce', '--enforcement-file=/tally/trust/enforcement'].filter(a, variables.isListed)"
+# For each watcher, a list of at most one port. On the node's network, two Pods cannot both have the default one.
+- name: ports
+  expression: >-
+    variables.positions.map(n,
+      [string(variables.notes[?'tally/metrics-port'].orValue(
+         variables.pod.?hostNetwork.orValue(false) ? '' : '{{ (.Values.monitoring).port | default 7780 }}'))]
+      .filter(text, {{ (.Values.monitoring).enabled | default false }} && variables.isListed &&
+        text.matches('^[0-9]{4,5}$') && int(text) >= 1024 && int(text) <= 65528).map(text, int(text) + n))
+- name: tileEnv
+  expression: >-
+    [{'name': 'TALLY_TILE_SERVERS', 'value': '{{ join "," .Values.tileServers }}'}].filter(e, e.value != '')
 - name: common
   expression: >-
     ['tally', 'check', '--environment=' + variables.environment, '--cluster={{ .Values.cluster }}',
      '--trust=/tally/trust/ledger.trust', {{ if $reader }}'--cert=/tally/reader/reader.pem', {{ end }}
      '--cache=/tally/state/cache', '--max-age={{ .Values.maxAge }}']
+    {{- if include "tally-gate.hasModes" . }} + variables.modeArguments{{ end }}
 - name: mounts
   expression: >-
     [{'name': dyn('tally-state'), 'mountPath': dyn('/tally/state')},
@@ -115,7 +147,9 @@ expression that replaces `object`, such as the template of a workload.
     {'name': dyn('tally-gate' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
      'resources': dyn(variables.resources), 'command': dyn(variables.common + variables.inputArguments[n]),
      {{- if .Values.digests }}
-     'env': dyn([{'name': 'TALLY_DIGESTS', 'value': '/tally/trust'}]),
+     'env': dyn([{'name': 'TALLY_DIGESTS', 'value': '/tally/trust'}] + variables.tileEnv),
+     {{- else }}
+     ?'env': optional.ofNonZeroValue(dyn(variables.tileEnv)),
      {{- end }}
      'volumeMounts': dyn(variables.mounts + variables.inputMounts[n]), 'securityContext': dyn(variables.rights),
      'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
@@ -128,7 +162,10 @@ expression that replaces `object`, such as the template of a workload.
     variables.positions.map(n,
     {'name': dyn('tally-watcher' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
      'resources': dyn(variables.resources),
-     'command': dyn(variables.questions[n] + ['--watch']), 'restartPolicy': dyn('Always'),
+     'command': dyn(variables.questions[n] + ['--watch'] + variables.ports[n].map(p, '--monitoring=0.0.0.0:' + string(p))),
+     ?'ports': optional.ofNonZeroValue(dyn(variables.ports[n].map(p,
+       {'name': dyn('tally-metrics' + variables.suffixes[n]), 'containerPort': dyn(p)}))),
+     ?'env': optional.ofNonZeroValue(dyn(variables.tileEnv)), 'restartPolicy': dyn('Always'),
      {{- if semverCompare ">=1.36.0-0" .Capabilities.KubeVersion.Version }}
      'restartPolicyRules': dyn([{'action': dyn('RestartAllContainers'),
        'exitCodes': dyn({'operator': dyn('In'), 'values': dyn([20, 21, 22, 23, 27, 28, 29, 30])})}]),

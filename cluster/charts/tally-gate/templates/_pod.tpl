@@ -2,13 +2,17 @@
 The gate and the watcher, for a cluster without MutatingAdmissionPolicy. Copy this file into the templates of your own
 chart. docs/reference/kubernetes.md ("Without the mutating policy") shows its use.
 
-Both templates take a map with the values image, cluster, maxAge and readerSecret of the release tally-gate, and with:
+Both templates take a map with the values image, cluster, maxAge, readerSecret and tileServers of the release tally-gate,
+and with:
   environment   the value of the namespace's label
   model, base   each a map of volume, subPath and copyFrom, as in the Pod's annotations and mounts; base is optional
   more          optional: a list with a map of model and base for each further volume in the annotation tally/volume
   resources     optional
   digests       optional: true if the gates are to use the value digests of that release
   kubeVersion   optional: .Capabilities.KubeVersion.Version
+These need an image of 0.7.0 or later, and are optional:
+  followNamespace   true if the gates are to follow the enforcement mode of the namespace; otherwise they always enforce
+  metricsPort       the port for the first watcher's metrics, such as 7780; it implies followNamespace
 */}}
 {{- define "tally-gate.containers" -}}
 {{- $common := list "tally" "check" (print "--environment=" .environment) (print "--cluster=" .cluster) }}
@@ -20,6 +24,13 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
 {{- end }}
 {{- $common = concat $common (list "--cache=/tally/state/cache" (print "--max-age=" (.maxAge | default "1h"))) }}
 {{- $mounts = append $mounts (dict "name" "tally-trust" "mountPath" "/tally/trust" "readOnly" true) }}
+{{- if or .followNamespace .metricsPort }}
+{{- $common = concat $common (list "--gate" "--enforcement=enforce" "--enforcement-file=/tally/trust/enforcement") }}
+{{- end }}
+{{- $env := list }}
+{{- with .tileServers }}
+{{- $env = append $env (dict "name" "TALLY_TILE_SERVERS" "value" (join "," .)) }}
+{{- end }}
 {{- $suffixes := list }}
 {{- range $position, $inputs := prepend (.more | default list) (pick . "model" "base") }}
 {{- $suffix := ternary "" (print "-" (add1 $position)) (eq $position 0) }}
@@ -48,15 +59,25 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
 - name: tally-gate{{ $suffix }}
   command: {{ concat $command $copies | toJson }}
   {{- if $.digests }}
-  env: [{name: TALLY_DIGESTS, value: /tally/trust}]
+  env: {{ prepend $env (dict "name" "TALLY_DIGESTS" "value" "/tally/trust") | toJson }}
+  {{- else if $env }}
+  env: {{ toJson $env }}
   {{- end }}
   volumeMounts: {{ concat $gateMounts $sourceMounts | toJson }}
   {{- include "tally-gate.shared" $ | nindent 2 }}
 {{- end }}
-{{- range $suffix := $suffixes }}
+{{- range $position, $suffix := $suffixes }}
 {{- $question := append $common (print "--roots=/tally/state/roots" $suffix) }}
 - name: tally-watcher{{ $suffix }}
-  command: {{ append $question "--watch" | toJson }}
+  {{- $command := append $question "--watch" }}
+  {{- with $.metricsPort }}
+  {{- $command = append $command (print "--monitoring=0.0.0.0:" (add . $position)) }}
+  ports: [{name: tally-metrics{{ $suffix }}, containerPort: {{ add . $position }}}]
+  {{- end }}
+  command: {{ toJson $command }}
+  {{- with $env }}
+  env: {{ toJson . }}
+  {{- end }}
   restartPolicy: Always
   {{- if semverCompare ">=1.36.0-0" ($.kubeVersion | default "1.34.0") }}
   restartPolicyRules: [{action: RestartAllContainers, exitCodes: {operator: In, values: [20, 21, 22, 23, 27, 28, 29, 30]}}]

@@ -1,11 +1,7 @@
-{{- $exempt := dict }}
-{{- range $name, $settings := .Values.namespaces }}
-{{- $_ := set $exempt $name ($settings.exempt | default list) }}
-{{- end }}
 {{- $agents := .Values.agents | default dict }}
 {{- $prefixes := concat (list "AWS_" "AZURE_" "DD_" "NEW_RELIC_" "OTEL_") ($agents.env | default list) }}
 {{- $folders := concat (list "/var/run/secrets" "/var/run/datadog") ($agents.mounts | default list) }}
-# What a new Pod must have. Each rule after the second applies only to a Pod that names its volume.
+# What a new Pod must have. No rule depends on the enforcement mode, which can change while the Pod runs.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: {{ .Release.Name }}}
@@ -16,7 +12,7 @@ spec:
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
   variables:
     {{- include "tally-gate.variables" . | nindent 4 }}
-    - {name: exempt, expression: {{ printf "dyn(%s)" (toJson $exempt) | quote }}}
+    {{- include "tally-gate.pluginVariables" . | nindent 4 }}
     - {name: gated, expression: "'tally/volume' in variables.notes"}
     - name: downloaders
       expression: >-
@@ -30,45 +26,56 @@ spec:
         variables.ownVolumes.all(own, variables.volumes.all(v, v.name != own.name || dyn(v) == dyn(own)))
     - name: hasPlugin
       expression: >-
-        variables.hasOwnVolumes && variables.pod.containers.exists(c,
+        variables.hasOwnVolumes && variables.trusting.exists(c,
           (c.?command.orValue([]) + c.?args.orValue([])).filter(a, a.matches('^--worker.extension.cls')) ==
             ['--worker-extension-cls=tally_ledger.vllm.Required'] &&
           [['TALLY_ENVIRONMENT', variables.environment], ['TALLY_CLUSTER', '{{ .Values.cluster }}'],
            ['TALLY_TRUST', '/tally/trust/ledger.trust'], ['TALLY_REQUIRE_APPROVED_MODEL', '1']].all(wanted,
-            c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]) &&
-          dyn(c.?volumeMounts.orValue([]).filter(m,
-            {{ include "tally-gate.mayBeInside" (list "m.mountPath" "'/tally/trust'") }})) ==
-            dyn(variables.mounts.filter(m, m.name == 'tally-trust')))
+            c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]))
     # The fields in which the gates and the watchers differ from the required ones. Older API servers drop
     # restartPolicyRules. Other admission plugins add variables and mounts to every container. These must not reach
     # anything that the check reads. A mount inside another one could, because the outer volume can have a symbolic link.
     - name: differences
       expression: >-
         variables.own.map(own, variables.inits.filter(c, c.name == own.name).map(c,
-          (own.filter(k, !(k in c) && !(k in ['resources', 'restartPolicyRules', 'env'])) +
+          (own.filter(k, !(k in c) && !(k in ['resources', 'restartPolicyRules', 'env', 'ports'])) +
            c.filter(k, !(
-             k in ['resources', 'resizePolicy', 'imagePullPolicy'] ||
+             k in ['resources', 'resizePolicy', 'imagePullPolicy', 'ports'] || (k in own && c[k] == own[k]) ||
+             (k == 'command' && {{ include "tally-gate.sameCommand" (list "c.command" "own.command") }}) ||
+             (k in ['startupProbe', 'readinessProbe'] && k in own && own[k].all(field, field in c[k]) &&
+               c[k].all(field, field == 'exec' || (field in own[k] && c[k][field] == own[k][field])) &&
+               {{ include "tally-gate.sameCommand" (list "c[k].exec.command" "own[k].exec.command") }}) ||
              (k == 'image' && c.image == '{{ .Values.previousImage | default .Values.image }}') ||
              (k == 'env' && c.env.all(e, (e.name == 'TALLY_DIGESTS' && e.?value.orValue('') == '/tally/trust') ||
+               (e.name == 'TALLY_TILE_SERVERS' &&
+                 e.?value.orValue('').split(',').all(url, url in {{ .Values.tileServers | default list | toJson }})) ||
                e.name.matches('^({{ join "|" $prefixes }})') &&
                !e.name.matches('^(TALLY_|LD_|GLIBC_|GCONV_|OPENSSL_|SSL_|PATH$|HOME$|XDG_DATA_HOME$)'))) ||
              (k == 'volumeMounts' &&
                own.volumeMounts == c.volumeMounts.filter(m, m.name in variables.checked ||
                  !m.mountPath.matches('^({{ join "|" $folders }})(/[a-z][a-z0-9._-]*)*$')) &&
-               c.volumeMounts.all(m, c.volumeMounts.all(outer, !m.mountPath.startsWith(outer.mountPath + '/')))) ||
-             (k in own && c[k] == own[k])))).map(k, own.name + '.' + k).join(', ')).join(', '))
+               c.volumeMounts.all(m, c.volumeMounts.all(outer, !m.mountPath.startsWith(outer.mountPath + '/')))))))
+            .map(k, own.name + '.' + k).join(', ')).join(', '))
           .filter(text, text != '')
   validations:
-    - expression: request.namespace in variables.exempt
+    - expression: variables.isListed
       messageExpression: >-
         'the namespace ' + request.namespace + ' has the label tally/environment, but no trust file; add it to the value
         "namespaces" of the Helm release {{ .Release.Name }}'
-    - expression: >-
-        variables.gated || variables.hasPlugin ||
-        variables.pod.?serviceAccountName.orValue('default') in variables.exempt[?request.namespace].orValue([])
+    - expression: variables.gated || variables.hasPlugin || variables.isExempt
       message: >-
         models in this namespace must be checked; name the model's volume in the Pod's annotation tally/volume, use
         Tally's vLLM plugin, or use an exempt service account
+    - expression: >-
+        variables.isExempt || (variables.others + variables.pod.containers).all(c, c.?env.orValue([]).all(e,
+          variables.modeEnv.all(wanted, e.name != wanted.name || e.?value.orValue('') == wanted.value) &&
+          (e.name != 'TALLY_ENFORCEMENT_FILE' || variables.trusting.exists(other, other.name == c.name))))
+      message: >-
+        a Pod may not choose its enforcement mode; TALLY_ENFORCEMENT can only be enforce, and TALLY_ENFORCEMENT_FILE only
+        /tally/trust/enforcement, in an ordinary container that mounts all of tally-trust at /tally/trust with readOnly
+    {{- if include "tally-gate.hasModes" . }}
+    - {{ include "tally-gate.envFromRule" . | indent 6 | trim }}
+    {{- end }}
     - expression: size(variables.names) == size(variables.positions)
       message: the annotation tally/volume names more than 8 volumes; use several Pods, or Tally's vLLM plugin
     - expression: >-

@@ -14,6 +14,7 @@ metadata: {name: {{ $name }}, namespace: {{ $namespace | quote }}}
 rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
   - {apiGroups: [""], resources: [namespaces], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [tally-trust], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -54,12 +55,21 @@ spec:
                 {{- if $observer.keySecret }}
                 - --key=/tally/key/observer.key
                 {{- end }}
+                {{- if include "tally-gate.hasModes" . }}
+                - --follow-modes # an observer of 0.6.0 fails here, instead of deleting tolerated Pods
+                {{- end }}
+                {{- if $observer.observeTolerated }}
+                - --observe-tolerated
+                {{- end }}
                 {{- range $namespace, $settings := .Values.namespaces }}
                 - {{ list $namespace $settings.endpoint | compact | join "=" | quote }}
                 {{- end }}
               env:
                 - {name: TALLY_CLUSTER, value: {{ .Values.cluster | quote }}}
                 - {name: TALLY_TRUST, value: /tally/trust/ledger.trust}
+                {{- with .Values.tileServers }}
+                - {name: TALLY_TILE_SERVERS, value: {{ join "," . | quote }}}
+                {{- end }}
                 {{- if .Values.readerSecret }}
                 - {name: TALLY_CERT, value: /tally/reader/reader.pem}
                 {{- end }}

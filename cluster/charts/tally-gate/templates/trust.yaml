@@ -23,30 +23,52 @@ kind: ConfigMap
 metadata: {name: tally-trust, namespace: {{ $name | quote }}}
 data:
   ledger.trust: {{ $.Values.trust | quote }}
+  {{- if hasKey $.Values.namespaces $name }}
+  enforcement: {{ include "tally-gate.enforcementFile" (list $.Values (get $.Values.namespaces $name)) | quote }}
+  {{- end }}
   {{- range $file, $text := $.Values.digests }}
   {{ $file }}: {{ quote $text }}
   {{- end }}
 ---
 {{- end }}
-# Only someone who could remove the policies may write a trust file. A comparison with the chart's value would not work,
-# because Helm updates the ConfigMaps before the policy. Without its ConfigMap, a Pod does not start.
+# Only someone who could remove the policies may write a trust file or an enforcement file. A comparison with the chart's
+# value would not work, because Helm updates the ConfigMaps before the policy. Without its ConfigMap, a Pod does not start.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: {{ .Release.Name }}-trust}
 spec:
   failurePolicy: Fail
   matchConstraints:
-    namespaceSelector:
-      matchExpressions:
-        - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson $names }}}
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [configmaps]}]
   # resourceNames would not match the creation of an object whose request has no name.
   matchConditions: [{name: trust, expression: "object.metadata.name == 'tally-trust'"}]
+  variables:
+    # A namespace that has left the list can still have Pods that follow its enforcement file.
+    - name: isProtected
+      expression: >-
+        request.namespace in {{ toJson $names }} ||
+        ('tally/environment' in namespaceObject.metadata.?labels.orValue({}) &&
+         ('enforcement' in object.?data.orValue({}) || 'enforcement' in object.?binaryData.orValue({})))
+    - name: lines
+      expression: >-
+        object.?data[?'enforcement'].orValue('enforce').split('\n').map(line, line.split('#')[0].trim())
+          .filter(line, line != '').map(line, line.split(' until ', 2))
   validations:
     - expression: >-
+        !variables.isProtected ||
         authorizer.group('admissionregistration.k8s.io').resource('validatingadmissionpolicies')
           .name('{{ .Release.Name }}').check('update').allowed()
-      message: only an upgrade of the Helm release {{ .Release.Name }} may change the trust file
+      message: >-
+        only an administrator of the Helm release {{ .Release.Name }} may change the trust file or the enforcement mode
+    # Gates take an invalid file for "enforce", so a typing error would stop the models that they tolerate.
+    - expression: >-
+        !variables.isProtected || (variables.lines.map(line, size(line)) in [[1], [2], [1, 2], [2, 1]] &&
+          variables.lines.all(line, line[0] in ['enforce', 'fail-open', 'report'] && (size(line) == 1 ||
+            (line[1].matches('^2[0-9-]{9}T[0-9:]{8}(Z|[+-][01][0-9]:[0-5][0-9])$') &&
+             !format.datetime().validate(line[1]).hasValue()))))
+      message: >-
+        the key enforcement needs a line MODE, a line "MODE until TIME", or one of each; MODE is enforce, fail-open or
+        report, and TIME has the form 2030-01-31T18:00:00Z
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
