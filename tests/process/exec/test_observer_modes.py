@@ -40,7 +40,7 @@ class Api(CODE["Kubernetes"]):
 
 
 def pod(root: str, *, tolerated: bool = False, refused: bool = False, server: str = "running") -> Document:
-    gate = {"terminated": {"exitCode": 0, "message": f"root {root}\n" + "tolerated\n" * tolerated}}
+    gate = {"terminated": {"exitCode": 0, "message": f"root {root}\n" * bool(root) + "tolerated\n" * tolerated}}
     watcher = {"terminated": {"exitCode": 21}} if refused else {"running": {}}
     inits = [{"name": "tally-gate", "state": gate}, {"name": "tally-watcher", "state": watcher}]
     status = {"initContainerStatuses": inits, "containerStatuses": [{"state": {server: {}}}]}
@@ -69,7 +69,7 @@ def deletions(approved: str) -> None:
         404: "deleted",
         403: "tally-observer:",
     }.items():
-        for refused in pod(UNKNOWN), pod(approved, refused=True):
+        for refused in pod(UNKNOWN), pod(approved, refused=True), pod("", tolerated=True):
             log = visit(mode, pod(approved), refused)
             check([line.split()[0] for line in log.splitlines()] == [action], f"{mode}: {log}")
 
