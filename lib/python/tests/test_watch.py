@@ -8,6 +8,7 @@ import subprocess
 import sys
 import weakref
 from datetime import timedelta
+from pathlib import Path
 
 import pytest
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
@@ -38,7 +39,8 @@ first, left_open = watch(), watch(on_stop=lambda _: os._exit(4))
 signal.signal(signal.SIGINT, signal.default_int_handler)
 raises(KeyboardInterrupt, lambda: wait_for_signal(signal.SIGINT))
 if os.fork() == 0:
-    raises(errors.ForkedError, first.wait)
+    assert first.wait(0).approved
+    raises(errors.ForkedError, watch)
     first.close()
     sys.exit(0)
 assert os.wait()[1] == 0
@@ -105,3 +107,20 @@ def test_a_dropped_watch_is_closed(adapter, ledger):
 
 def test_signals_a_fork_and_the_exit(adapter):
     subprocess.run([sys.executable, "-c", PROGRAM, adapter.folder], check=True, timeout=120)
+
+
+@pytest.mark.parametrize("story", ["no", "death", "close", "suspension", "helpers", "descriptors"])
+def test_a_forked_process_inherits_the_watch(story, adapter, people, cluster, tmp_path):  # noqa: F811
+    folder = approved_version(people, "forked", tmp_path) if story == "no" else adapter.folder
+    program = Path(__file__).with_name("forking_server.py")
+    words = [sys.executable, "-Wignore", program, story, folder, cluster.key("approver")]
+    done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
+    assert (done.stdout, done.stderr) == ("passed\n", "")
+
+
+def test_a_fault_and_an_exit_in_on_stop_are_not_silent(adapter, ledger, caplog):
+    with ledger.watch(adapter.folder, **PRODUCTION, on_stop=sys.exit) as watch:
+        watch._next = sys.exit
+        watch._stopper.join(60)
+    assert "does not end the process" in caplog.text
+    assert "the watch has failed" in caplog.text

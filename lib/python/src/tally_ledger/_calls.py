@@ -114,6 +114,9 @@ class _Network:
     lock = threading.Lock()
 
 
+os.register_at_fork(after_in_child=lambda: setattr(_Network, "lock", threading.Lock()))
+
+
 def enter_network() -> None:
     with _Network.lock:
         if _Network.process == 0:

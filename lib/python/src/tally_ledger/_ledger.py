@@ -218,7 +218,8 @@ class Ledger:
             max_age: How long the yes lasts while no node confirms it; by default ten minutes. It
                 needs no `cache`, but a `cache` requires it.
             on_stop: A function that is called once, in a thread of its own, when the artifact must
-                stop. It receives the error that `Watch.wait()` raises.
+                stop. It receives the error that `Watch.wait()` raises. It is also called in each
+                forked process.
 
         Example:
             with ledger.watch("adapter", environment="production") as watch:
@@ -240,8 +241,7 @@ class Ledger:
             question.copy(copy, copy_base)
             watch.wait(0)  # a copy can take minutes
             watch.folder = source.to_load() if copy is None else copy
-            if on_stop is not None:
-                watch._call_at_end(on_stop)
+            watch._hand_over(on_stop)
             on_error.pop_all()
         return watch
 

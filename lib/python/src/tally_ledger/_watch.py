@@ -7,6 +7,7 @@ import contextlib
 import logging
 import math
 import os
+import sys
 import threading
 import time
 import weakref
@@ -17,6 +18,7 @@ from ._calls import call, chars, closing, enter_network, error, text
 from ._files import rereadable
 from ._gate import milliseconds, warn_unverified
 from ._present import refusal
+from ._relay import BEAT_S, Relay, orphaned
 from ._tally import ffi, lib
 from .errors import InvalidError, TallyError
 
@@ -39,7 +41,11 @@ class Watch:
 
     A node reports a no as soon as it knows it, and the yes is verified again every few seconds at
     another node. A watch has its own thread and connections, and outlives its `Ledger`. It never
-    resumes after a no, and does not survive a fork.
+    resumes after a no.
+
+    A forked process inherits the watch: `wait()`, a condition and `on_stop` work there too. The
+    process that started the watch keeps following the yes. If it ends or closes the watch, the
+    inherited ones end with `ForkedError`.
 
     All threads may share a watch. As a context manager, it closes itself on exit. In a condition,
     it is true while `wait(0)` would return a yes, and false once it has ended or is closed.
@@ -63,6 +69,11 @@ class Watch:
         self._lock = threading.RLock()  # held during a call of tally_watch_next()
         self._looked = -math.inf  # when such a call last returned
         self._process = os.getpid()
+        self._max_age_s = max_age.total_seconds() if max_age else lib.TALLY_WATCH_MAX_AGE_MS / 1000
+        self._on_stop: Callable[[TallyError], object] | None = None
+        self._stopper: threading.Thread | None = None  # it calls on_stop
+        self._relay: Relay | None = None  # from the first fork on
+        self._inheritable = self._inherited = False
         keep: list[Any] = []
         options, opened = ffi.new("struct tally_watch_options *"), ffi.new("struct tally_watch **")
         options.nodes = ledger._options(keep, fresh=True)[0]
@@ -75,7 +86,8 @@ class Watch:
         call(lib.tally_watch_open, options, yes.result, opened)
         # The last reference closes it, so close() needs no lock and a signal handler may call it.
         self._handle = ffi.gc(opened[0], closing(lib.tally_watch_close))
-        _open.add(self)
+        with _Forks.lock:
+            _open.add(self)
 
     def __bool__(self) -> bool:
         try:
@@ -90,8 +102,12 @@ class Watch:
         self.close()
 
     def close(self) -> None:
-        """Stop watching. `on_stop` is not called, and `wait()` raises `InvalidError`."""
-        self._handle = None
+        """Stop watching. In this process, `on_stop` is not called, and `wait()` raises an error.
+
+        That is `InvalidError`, unless the watch has already ended.
+        """
+        self._handle, self._inheritable = None, False
+        _with_callback.discard(self)
 
     def wait(self, timeout: float | None = None) -> Answer:
         """Wait until the artifact must stop, and raise the reason. Ctrl-C interrupts the wait.
@@ -105,8 +121,10 @@ class Watch:
             DeadlineError: No node has confirmed the yes for `max_age`.
             AccessError: The nodes refuse the reader certificate.
             StaleError: The approval has expired, and no node has answered.
+            ForkedError: The watch is inherited, and its process has ended or closed it.
         """
-        enter_network()
+        if not self._inherited:
+            enter_network()
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         while True:
             left = max(0.0, min(SLICE_S, deadline - time.monotonic()))
@@ -135,6 +153,9 @@ class Watch:
         handle = self._handle
         if handle is None:
             return []
+        if self._inherited:
+            self._next_inherited(seconds)
+            return []
         try:
             code = lib.tally_watch_next(handle, math.ceil(seconds * 1000), found, diag)
         finally:
@@ -145,9 +166,16 @@ class Watch:
         elif found[0]:
             notes += self._take(ffi.gc(found[0], lib.tally_gate_result_free))
         if self._end is not None:
-            self.close()
+            self._handle = None
         self._looked = time.monotonic()
         return notes
+
+    def _next_inherited(self, seconds: float) -> None:
+        relay = self._relay
+        end = relay.wait(seconds) if relay else orphaned(self._name, "it has inherited no pipe")
+        if end is not None and self._handle is not None:
+            self._end, self._handle = end, None
+        self._looked = time.monotonic()
 
     def _take(self, result: Any) -> list[str]:
         before = self._answer
@@ -161,31 +189,108 @@ class Watch:
             warn_unverified(answer.unverified)
         return [one.text for one in answer.warnings if one not in before.warnings]
 
-    def _call_at_end(self, on_stop: Callable[[TallyError], object]) -> None:
-        """The thread keeps the watch alive, so the callback needs no other reference to it."""
+    def _hand_over(self, on_stop: Callable[[TallyError], object] | None) -> None:
+        """Make this the watch of an application, which forked processes inherit."""
+        self._on_stop, self._inheritable = on_stop, True
+        self._start_stopper()
 
-        def work() -> None:
-            try:
-                self.wait()
-            except TallyError:
-                if self._end is None:
-                    return
-            except Exception as problem:
+    def _start_stopper(self) -> None:
+        if self._on_stop is not None:
+            _with_callback.add(self)
+            self._stopper = threading.Thread(target=self._stop, name="tally-watch", daemon=True)
+            self._stopper.start()
+
+    def _lasts(self, timeout: float | None) -> bool:
+        """Wait like `wait()`, but raise nothing. A fault ends the watch."""
+        try:
+            return self.wait(timeout).approved
+        except BaseException as problem:
+            if self._handle is not None and self._end is None:
                 self._end = TallyError(f"{self._name}: the watch has failed: {problem!r}")
-                self.close()
-            assert self._end is not None
-            on_stop(self._end)
+                self._handle = None
+            return False
 
-        threading.Thread(target=work, name="tally-watch", daemon=True).start()
+    def _stop(self) -> None:
+        self._lasts(None)
+        if self._end is not None and self._on_stop is not None:
+            try:
+                self._on_stop(self._end)
+            except SystemExit:  # Python reports every other exception of a thread
+                log.error("sys.exit() in on_stop does not end the process: %s", self._end)
+
+    def _before_fork(self) -> None:
+        if self._relay is None and self._handle is not None and not self._inherited:
+            relay = Relay(self._name, self._max_age_s)
+            threading.Thread(target=self._tell, args=[relay], name="tally-relay", daemon=True).start()
+            self._relay = relay
+
+    def _tell(self, relay: Relay) -> None:
+        """Follow the watch for the forked processes, even if this one never looks at it."""
+        while self._lasts(BEAT_S):
+            relay.beat()
+        relay.announce(self._end or orphaned(self._name, "the process that started it closed it"))
+
+    def _after_fork(self) -> None:
+        self._lock, self._looked = threading.RLock(), -math.inf
+        if self._relay is not None:
+            self._relay.close_writer()
+        if self._inheritable:
+            self._inherited = True
+            if self._stopper is not threading.current_thread():  # or on_stop would fork for ever
+                self._start_stopper()
 
 
 _open: weakref.WeakSet[Watch] = weakref.WeakSet()
+# These stay until close(), so that a worker that is forked after the end is stopped too.
+_with_callback: set[Watch] = set()
+
+
+class _Forks:
+    """The handlers of a fork. The lock protects `_open`, and is held during the fork."""
+
+    lock = threading.RLock()
+    executes = False  # the child is about to execute another program
+
+    @classmethod
+    def before(cls) -> None:
+        cls.lock.acquire()
+        caller = sys._getframe().f_back
+        cls.executes = caller is not None and caller.f_globals.get("__name__") == "subprocess"
+        for watch in list(_open):
+            if watch._inheritable and not cls.executes:
+                with contextlib.suppress(OSError, RuntimeError):  # the child's watch then ends
+                    watch._before_fork()
+
+    @classmethod
+    def in_parent(cls) -> None:
+        cls.executes = False
+        cls.lock.release()
+
+    @classmethod
+    def in_child(cls) -> None:
+        cls.lock = threading.RLock()
+        for watch in [] if cls.executes else list(_open):
+            try:
+                watch._after_fork()
+            except RuntimeError as problem:  # noqa: PERF203
+                watch._end = orphaned(watch._name, f"its thread cannot start ({problem})")
+                watch._stop()
+
+
+os.register_at_fork(
+    before=_Forks.before, after_in_parent=_Forks.in_parent, after_in_child=_Forks.in_child
+)
 
 
 @atexit.register
 def _close_all() -> None:
     """End the library's threads before the process frees what they use."""
-    watches = [watch for watch in _open if watch._process == os.getpid()]
+    with _Forks.lock:
+        watches = [watch for watch in _open if watch._process == os.getpid()]
+    util = sys.modules.get("multiprocessing.util")
+    if util and not util.is_exiting() and any(watch._relay for watch in watches):
+        util.Finalize(None, _close_all, exitpriority=-1)  # after it has waited for its children
+        return
     for watch in watches:
         watch.close()
     for watch in watches:
