@@ -64,7 +64,7 @@ def setting(name: str) -> str | None:
     value = os.environ.get(name, "").rstrip("\r\n")
     if len(value) > 1 and value[0] == value[-1] and value[0] in "\"'":
         value = value[1:-1]
-    paths = "CA", "CACHE", "CERT", "CERT_KEY", "DOCUMENTS", "KEY", "TRUST"
+    paths = "CA", "CACHE", "CERT", "CERT_KEY", "DOCUMENTS", "ENFORCEMENT_FILE", "KEY", "TRUST"
     if name.removeprefix("TALLY_") in paths:
         value = os.path.expanduser(value)  # noqa: PTH111
     return value or None

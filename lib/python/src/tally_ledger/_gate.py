@@ -5,10 +5,11 @@ from __future__ import annotations
 import logging
 import re
 import time
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
+from ._assessment import Assessment
 from ._calls import call, chars, setting, text
 from ._files import rereadable
 from ._present import answer_of
@@ -62,6 +63,8 @@ class Decision:
     answer: Answer
     result: Any
     gate: Gate
+    # Only from Enforcement.gate(). For a cached answer, it is what holds once that is too old.
+    assessment: Assessment = field(default_factory=Assessment)
 
 
 def warn_unverified(why: str) -> None:
@@ -102,11 +105,6 @@ class Gate:
             self._keep.append(ffi.new("char[]", content))
             self.struct.trust, self.struct.trust_size = self._keep[-1], len(content)
 
-    def offline(self) -> Gate:
-        """Let the gate answer from its cache, without asking a node."""
-        self.struct.source = lib.TALLY_CACHE_OFFLINE
-        return self
-
     def in_outage(self) -> bool:
         return self.struct.source not in (lib.TALLY_CACHE_FALLBACK, lib.TALLY_CACHE_ONLINE)
 
@@ -128,19 +126,24 @@ class Gate:
             if not doubtful or not self.struct.trust or (number > 0 and not needs_proof):
                 break
         if doubtful and needs_proof:
-            raise ProofError(
+            unproven = ProofError(
                 f"the answer '{answer.reason}' must be verified, but {answer.unverified}",
                 "check the nodes with `tally cluster status`, and this machine's clock",
             )
+            # Nodes lack cosignatures as an outage ends. A false proof has raised its own error.
+            raise Assessment().changed(code=lib.TALLY_E_QUORUM).mark(unproven)
         if not answer.verified and (answer.approved or doubtful):
             warn_unverified(answer.unverified)
         return decision
 
-    def _ask(self, client: Any, question: Question) -> Decision:
+    def _call(self, client: Any, question: Question) -> Any:
         found = ffi.new("struct tally_gate_result **")
         with question.files_in(self.struct):
             call(lib.tally_gate_check, client, self.struct, question.struct, found)
-        result = ffi.gc(found[0], lib.tally_gate_result_free)
+        return ffi.gc(found[0], lib.tally_gate_result_free)
+
+    def _ask(self, client: Any, question: Question) -> Decision:
+        result = self._call(client, question)
         question.learn(result)
         answer = self.answer_of(result, question.struct.check.proof)
         if self.struct.cache:

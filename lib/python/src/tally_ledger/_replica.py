@@ -37,20 +37,22 @@ class Replica:
         self._memory = ffi.new("struct tally_replica_memory *")
         self._changed = threading.Condition()
         self._wanted: frozenset[str] | None = None
+        self._tolerated: frozenset[str] = frozenset()  # a part of it
         self._closed, self._process = False, os.getpid()
         self._thread = threading.Thread(target=self._work, name="tally-replica", daemon=True)
         self._logged = ""
 
-    def serves(self, roots: Iterable[str]) -> None:
-        """State the manifest roots of everything that is served now. The method never waits."""
-        wanted = frozenset(roots)
+    def serves(self, roots: Iterable[str], tolerated: Iterable[str] = ()) -> None:
+        """State the manifest roots of what is served now with and without a yes. It never waits."""
+        approved = frozenset(roots)
+        wanted = approved.union(tolerated)
         with self._changed:
-            if self._closed or wanted == self._wanted:
+            if self._closed or (wanted, wanted - approved) == (self._wanted, self._tolerated):
                 return
             if self._wanted is None:
                 self._thread.start()
                 atexit.register(self.close)
-            self._wanted = wanted
+            self._wanted, self._tolerated = wanted, wanted - approved
             self._changed.notify()
 
     def close(self) -> None:
@@ -67,17 +69,20 @@ class Replica:
 
     def _work(self) -> None:
         settled: frozenset[str] | None = None  # None while the ledger's state is unknown
-        pause = RETRY_S
+        pause, tolerated = RETRY_S, self._tolerated
         while True:
             with self._changed:
                 # Another server with this name may end the observations, so they are stated again.
                 repeats = bool(settled) and not self._logged
                 while self._wanted == settled and not self._closed:
-                    if not self._changed.wait(REPEAT_S if repeats else None):
+                    if tolerated != self._tolerated or not self._changed.wait(
+                        REPEAT_S if repeats else None
+                    ):
                         settled = None
                 wanted, last = self._wanted or frozenset(), self._closed
+                tolerated = self._tolerated
             if wanted != settled:
-                settled = wanted if self._attempt(wanted) else None
+                settled = wanted if self._attempt(wanted, wanted & tolerated) else None
             if last:
                 break
             if settled is None:
@@ -87,10 +92,12 @@ class Replica:
         lib.tally_replica_name_release(self._claim)
         self._ledger.close()
 
-    def _attempt(self, roots: frozenset[str]) -> bool:
+    def _attempt(self, roots: frozenset[str], tolerated: frozenset[str]) -> bool:
         """Return False if the same set should be tried again."""
         try:
-            note, settled = self._record(roots), True
+            note, settled = self._record(roots, tolerates=bool(tolerated)), True
+            if note and tolerated:  # the feature level is too low, so nothing was recorded
+                self._record(roots - tolerated, tolerates=False)
         except Exception as problem:
             note = f"cannot record what this server serves: {problem}"
             # A repetition cannot help, and the ledger records every denial.
@@ -100,7 +107,7 @@ class Replica:
         self._logged = note
         return settled
 
-    def _record(self, roots: frozenset[str]) -> str:
+    def _record(self, roots: frozenset[str], *, tolerates: bool) -> str:
         keep: list[Any] = []
         replica = ffi.new("struct tally_replica *")
         replica.endpoint = chars(self._endpoint, keep)
@@ -113,6 +120,7 @@ class Replica:
         replica.roots, replica.roots_count = hashes, len(roots)
         replica.trust, replica.trust_size = gate.struct.trust, gate.struct.trust_size
         result = ffi.new("struct tally_replica_result *")
+        record = lib.tally_replica_record_tolerated if tolerates else lib.tally_replica_record_own
         with self._ledger._client() as client:
-            call(lib.tally_replica_record_own, client, replica, self._memory, result)
+            call(record, client, replica, self._memory, result)
         return text(result.note)

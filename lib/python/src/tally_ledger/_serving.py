@@ -3,11 +3,11 @@
 Every answer is a lease that expires by itself, so neither an outage nor a fault in a thread can
 keep a revoked artifact in service. A watch extends the lease of a yes, and ends it at the first no.
 A thread repeats the questions that no watch follows, and begins each round at another node.
+An artifact without a valid lease is served only while the enforcement mode tolerates that.
 """
 
 from __future__ import annotations
 
-import contextlib
 import logging
 import math
 import os
@@ -20,10 +20,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import _gate, _scratch
+from ._assessment import Assessment
 from ._calls import setting, waits
+from ._enforcement import FAILURE, Enforcement, explained, first_match
 from ._folder import Files, manifests
 from ._ledger import connect
 from ._present import Question, is_root, refusal
+from ._tally import lib
 from ._watch import Watch
 from .errors import (
     AbsentError,
@@ -32,6 +35,7 @@ from .errors import (
     DeadlineError,
     InvalidError,
     MismatchError,
+    RefusedError,
     TallyError,
 )
 
@@ -50,6 +54,7 @@ REPLAY_S = 15 * 60  # how long a node can repeat a proof: its maximum age, and t
 LOOK_S = 0.25  # how soon an idle server logs and records the end of a watch
 WATCHES_MAX = 64  # each has a thread and connections
 TIMEOUT_S = 5.0
+OUTAGE_S = 15.0  # how long further questions rely on one that has waited for an outage
 UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 EXPIRED = (
     "the last positive answer has expired and the ledger has not renewed it; restore the "
@@ -74,6 +79,23 @@ def seconds(name: str) -> float | None:
     return number
 
 
+def cache_settings() -> tuple[str | None, float | None]:
+    """Read the folder of the proof cache, and its maximum age."""
+    cache, max_age = setting("TALLY_CACHE"), seconds("TALLY_MAX_AGE")
+    if (cache is None) != (max_age is None):
+        raise InvalidError(
+            "only one of TALLY_CACHE and TALLY_MAX_AGE is set", "set both, or neither"
+        )
+    return cache, max_age
+
+
+def _flag(name: str) -> bool:
+    value = setting(name) or "0"
+    if value not in ("0", "1"):
+        raise InvalidError(f"{name} is '{value}'", "set it to 0 or 1")
+    return value == "1"
+
+
 @dataclass(frozen=True)
 class Settings:
     """The settings of a gate. Durations are in seconds."""
@@ -85,20 +107,14 @@ class Settings:
     require_approved_model: bool = False
     endpoint: str | None = None
     replica: str | None = None
+    observe_tolerated: bool = False
 
     @classmethod
     def read(cls, environment: str) -> Settings:
-        cache, max_age = setting("TALLY_CACHE"), seconds("TALLY_MAX_AGE")
-        if (cache is None) != (max_age is None):
-            raise InvalidError(
-                "only one of TALLY_CACHE and TALLY_MAX_AGE is set", "set both, or neither"
-            )
-        required = setting("TALLY_REQUIRE_APPROVED_MODEL") or "0"
-        if required not in ("0", "1"):
-            raise InvalidError(f"TALLY_REQUIRE_APPROVED_MODEL is '{required}'", "set it to 0 or 1")
+        required, observe = _flag("TALLY_REQUIRE_APPROVED_MODEL"), _flag("TALLY_OBSERVE_TOLERATED")
         stop_within = seconds("TALLY_STOP_WITHIN") or cls.stop_within
         place = setting("TALLY_ENDPOINT"), setting("TALLY_REPLICA")
-        return cls(environment, stop_within, cache, max_age, required == "1", *place)
+        return cls(environment, stop_within, *cache_settings(), required, *place, observe)
 
 
 @dataclass(frozen=True)
@@ -131,6 +147,16 @@ class Lease:
     root: str = ""
     size: int = 0  # the number of records that the answer reflects
     watch: Watch | None = None
+    assessment: Assessment = FAILURE  # it applies to a refusal, and after the end of a yes
+
+
+def lease_length(answer: Answer, asked: Moment, length: float, max_age: float | None) -> float:
+    """Shorten a lease to the expiry of the yes, and to the maximum age of a cached answer."""
+    if answer.valid_until is not None:
+        length = min(length, answer.valid_until.timestamp() - asked.wall)
+    if answer.cached and answer.age is not None:
+        length = min(length, (max_age or 0) - answer.age.total_seconds())
+    return length
 
 
 @dataclass(eq=False)
@@ -140,9 +166,13 @@ class Artifact:
     path: str
     candidates: Sequence[Files]
     lease: Lease
-    ended: Callable[[Artifact, Lease, TallyError], None]  # replaces a lease whose watch has ended
+    gate: Gate
     loaded: bool = True
     newest_no: Lease | None = None
+    known: Assessment = FAILURE  # from the lease, and from the failed questions since
+    trouble: Exception | None = None  # the error of the last of those
+    root: str = ""  # of the candidate that the ledger knows, if any
+    source: str = ""  # the folder that was copied
 
     def is_outdated(self, lease: Lease) -> bool:
         """Return True if a recent no reflects more records than this answer."""
@@ -151,13 +181,26 @@ class Artifact:
 
     def refusal(self) -> str | None:
         """Return why the artifact may not be served at this moment, or None. It asks no node."""
+        why, fault, enforcement = self.objection(), self.gate.fault, self.gate.enforcement
+        if fault is not None:
+            return None if enforcement.tolerates(str(fault), fault) else str(fault)
+        if why is None:
+            enforcement.settle(self)
+            return None
+        cause = explained(self.source or self.path, self.trouble or why, self.known)
+        if enforcement.tolerates(self, cause, self.known):
+            return None
+        return cause if self.trouble and self.known.is_no else why
+
+    def objection(self) -> str | None:
+        """Return why the lease does not hold, whatever the mode."""
         lease = self.lease
         if lease.watch is not None:
             try:
                 until = lease.watch.wait(0).valid_until
             except TallyError as end:
-                self.ended(self, lease, end)
-                return str(end) if self.lease is lease else self.refusal()
+                self.gate._ended(self, lease, end)
+                return str(end) if self.lease is lease else self.objection()
             return EXPIRED if until and until.timestamp() <= Moment.now().wall else None
         if lease.refused is not None:
             return str(lease.refused)
@@ -183,13 +226,17 @@ def file_states(folder: str) -> dict[str, tuple[int, ...]]:
     return {path: (s.st_ino, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for path, s in states.items()}
 
 
+def is_copy(path: str) -> bool:
+    return Path(path).parent.name.startswith(COPIES)
+
+
 def verify_copy(path: str) -> None:
     """Raise an error unless the folder is an unchanged copy from `Gate.admit()`.
 
     The function does not use the network, so a forked process may call it.
     """
     copy = Path(path)
-    if not copy.parent.name.startswith(COPIES):
+    if not is_copy(path):
         raise InvalidError(
             f"the adapter {path} was not checked against the ledger",
             "load it through the engine, and set the TALLY_ variables in every process",
@@ -210,6 +257,10 @@ def _is_unknown(answer: Answer) -> bool:
     return answer.code == AbsentError.code
 
 
+def _as_error(problem: Exception) -> TallyError:
+    return problem if isinstance(problem, TallyError) else TallyError(str(problem))
+
+
 class Gate:
     """Admits approved adapters for one base model, and keeps their leases.
 
@@ -220,7 +271,14 @@ class Gate:
         """The adapters must be approved on one of `bases`, or on any base if it is empty."""
         self.settings, self._bases = settings, bases
         self._ledger = connect(timeout=min(TIMEOUT_S, settings.stop_within / RENEWALS))
-        self._new_gate()  # reports a missing trust file at start-up
+        self.enforcement = Enforcement(settings.cache, settings.max_age)
+        self.fault: Exception | None = None  # why no answer covers the weights that are loaded
+        self._outage_until = -math.inf  # a question has just waited for an outage that is tolerated
+        self._observed: set[str] = set()
+        try:
+            self._new_gate()  # reports a missing trust file at start-up
+        except (TallyError, OSError) as problem:
+            self.enforcement.demand(problem)
         self._copies, lock = _scratch.new_folder(COPIES)
         self._remove_copies = weakref.finalize(
             self, _scratch.remove, self._copies, lock, os.getpid()
@@ -249,40 +307,65 @@ class Gate:
     def _artifacts(self) -> list[Artifact]:
         return [*self._adapters.copy().values(), *filter(None, [self._model])]
 
-    def _new_gate(self) -> _gate.Gate:
-        max_age = self.settings.max_age
-        return _gate.Gate(None, self.settings.cache, timedelta(0, max_age) if max_age else None)
+    def distrust(self, fault: Exception) -> None:
+        """Raise the fault, unless the mode tolerates it. It then applies to every later request."""
+        self.enforcement.demand(fault)
+        self.fault = fault
+
+    def _new_gate(self, *, patient: bool = True) -> _gate.Gate:
+        """Unless it is `patient`, the gate does not wait again for an outage that is tolerated."""
+        waits = patient or time.monotonic() >= self._outage_until
+        return self.enforcement.gate(
+            lib.TALLY_CACHE_FALLBACK if waits else lib.TALLY_CACHE_NO_QUORUM
+        )
 
     def _answer(self, files: Files, gate: _gate.Gate, *, is_model: bool) -> Decision:
         permits = _is_unknown if is_model and self._unregistered_model else None
         bases: Sequence[Files | None] = [None] if is_model or not self._bases else self._bases
-        for base in bases:
+
+        def ask(base: Files | None) -> Decision:
             question = Question(environment=self.settings.environment, strict=False)
-            decision = self._ledger._answer(gate, question.about(files, base), permits)
-            if decision.answer.reason != "other_base":
-                return decision
-        return self._ledger._explain_base(decision, bases[0])
+            waited, known = not gate.in_outage(), FAILURE
+            try:
+                return self._ledger._answer(gate, question.about(files, base), permits)
+            except TallyError as problem:
+                known = Assessment.of(problem).accepted()
+                raise
+            finally:
+                if waited:
+                    skips = known.is_outage and self.enforcement.would_tolerate(known)
+                    self._outage_until = time.monotonic() + OUTAGE_S if skips else -math.inf
+
+        return self._ledger._explain_base(first_match(bases, ask, "other_base"), bases[0])
 
     def _ask(
         self, name: str, candidates: Sequence[Files], gate: _gate.Gate, *, is_model: bool = False
     ) -> tuple[Lease, Decision]:
-        asked = Moment.now()
-        for files in candidates:
-            decision = self._answer(files, gate, is_model=is_model)
-            if not _is_unknown(decision.answer):
-                break
-        answer, length = decision.answer, self.settings.stop_within
-        if answer.valid_until is not None:
-            length = min(length, answer.valid_until.timestamp() - asked.wall)
-        if answer.cached and answer.age is not None:
-            length = min(length, (self.settings.max_age or 0) - answer.age.total_seconds())
+        asked, tried = Moment.now(), []
+        may_be_unknown = is_model and self._unregistered_model
+
+        def ask(files: Files) -> Decision:
+            tried.append(files)
+            return self._answer(files, gate, is_model=is_model)
+
+        try:
+            decision = first_match(candidates, ask, "unknown")
+        except TallyError as problem:
+            known = Assessment.of(problem)
+            if may_be_unknown and known.reason == "unknown" and self._stopped_base() is None:
+                known.accepted().mark(problem)
+            raise
+        answer, known = decision.answer, decision.assessment
+        length = lease_length(answer, asked, self.settings.stop_within, self.settings.max_age)
         refused = None if answer.approved else refusal(name, answer)
-        if is_model and self._unregistered_model and _is_unknown(answer):
+        if may_be_unknown and _is_unknown(answer):
             refused = self._stopped_base()
+            if refused is None and known.reason == "unknown":
+                known = known.accepted()
         if refused is not None:  # it overrules every yes that was requested before it arrived
             asked = Moment.now()
-        size = decision.result.answer.check.size
-        return Lease(asked, length, refused, answer.approved, files.root, size), decision
+        size, root = decision.result.answer.check.size, tried[0 if _is_unknown(answer) else -1].root
+        return Lease(asked, length, refused, answer.approved, root, size, None, known), decision
 
     def _update(self, artifact: Artifact, lease: Lease) -> None:
         with self._lock:  # neither a slow yes nor a repeated one may replace a later no
@@ -292,11 +375,29 @@ class Gate:
                 artifact.newest_no = lease
             if late or (lease.watch is not None and self._closed.is_set()):
                 before, lease = lease, before
+            elif lease.refused is None:
+                artifact.known, artifact.trouble = lease.assessment, None
+            else:
+                artifact.known, artifact.trouble = self._then(artifact, lease.assessment), None
+            artifact.root = lease.root or artifact.root
             artifact.lease = lease
         if before.watch is not None:
             before.watch.close()
-        if not late and lease.refused is not None and str(lease.refused) != str(before.refused):
+        is_news = (
+            not late and lease.refused is not None and str(lease.refused) != str(before.refused)
+        )
+        if is_news and not self.enforcement.would_tolerate(artifact.known):
             log.error("refusing to serve %s", lease.refused)
+
+    def _then(self, artifact: Artifact, latest: Assessment) -> Assessment:
+        return artifact.known.then(latest, self.settings.stop_within)
+
+    def _failed(self, artifact: Artifact, problem: Exception) -> None:
+        """Take note of a question without an answer. A watch makes its own assessment."""
+        with self._lock:
+            if artifact.lease.watch is None:
+                artifact.known = self._then(artifact, Assessment.of(problem))
+                artifact.trouble = problem
 
     def _follow(self, artifact: Artifact, lease: Lease, decision: Decision) -> None:
         """Update the lease, and let a watch follow it if it is a node's yes."""
@@ -321,14 +422,19 @@ class Gate:
                 return
             if isinstance(end, DeadlineError) and self.settings.cache is None:
                 end = TallyError(f"{artifact.path}: {EXPIRED}")
-            size = 0 if lease.watch is None else lease.watch._no_size
-            after = Lease(Moment.now(), 0, end, size=size)
+            assert lease.watch is not None
+            known = lease.watch._assessment
+            after = Lease(Moment.now(), 0, end, size=lease.watch._no_size, assessment=known)
             if isinstance(end, DeadlineError):
-                with contextlib.suppress(TallyError, OSError):
-                    gate, is_model = self._new_gate().offline(), artifact is self._model
+                try:
+                    gate = self.enforcement.gate(lib.TALLY_CACHE_OFFLINE)
                     after, _ = self._ask(
-                        artifact.path, artifact.candidates, gate, is_model=is_model
+                        artifact.path, artifact.candidates, gate, is_model=artifact is self._model
                     )
+                except (TallyError, OSError) as problem:
+                    after = replace(after, assessment=Assessment.of(problem))
+                if not known.may_fail_open:  # the cache cannot know that this is no outage
+                    after = replace(after, assessment=known)
             self._update(artifact, after)
         self._due.set()  # the cause may be the base, which has no watch unless it is a version
 
@@ -343,27 +449,71 @@ class Gate:
                 f"{folder} is not an adapter, because it has no adapter_config.json",
                 "name the folder that contains that file",
             )
-        found = [Files.of(one, copied=True) for one in manifests(folder, for_gate=True)]
-        lease, decision = self._ask(folder, found, self._new_gate())
-        files = next(one for one in found if one.root == lease.root)
-        known = self._adapters.get(files.root)
-        if lease.refused is not None:
-            if known is not None:
-                self._update(known, lease)
-            raise lease.refused
+        try:
+            found = [Files.of(one, copied=True) for one in manifests(folder, for_gate=True)]
+        except (TallyError, OSError) as problem:
+            return self._unchecked(folder, problem)
+        known = next(filter(None, (self._adapters.get(one.root) for one in found)), None)
+        if known and self._watching and known.trouble and known.objection() and not known.refusal():
+            known.loaded |= copy  # the thread keeps asking, so the caller need not wait again
+            return known
+        lease, decision = self._first_lease(folder, found, known)
         if not copy:
-            return Artifact(folder, [files], lease, self._ended)
-        for warning in decision.answer.warnings:
-            log.warning("%s: %s", folder, warning.text)
+            return Artifact(folder, found, lease, self)
+        if lease.approved:
+            found = [one for one in found if one.root == lease.root]
+        try:
+            adapter = known if known and not lease.approved else self._copy(folder, found, lease)
+        except (TallyError, OSError) as problem:
+            return self._unchecked(folder, problem)
+        adapter.loaded = True
+        if decision is None:
+            assert lease.refused is not None
+            self._failed(adapter, lease.refused)
+        else:
+            for warning in decision.answer.warnings:
+                log.warning("%s: %s", folder, warning.text)
+            self._follow(adapter, lease, decision)
+        if lease.refused is not None:
+            adapter.refusal()  # logs that it is tolerated
+        return adapter
+
+    def _first_lease(
+        self, folder: str, found: Sequence[Files], known: Artifact | None
+    ) -> tuple[Lease, Decision | None]:
+        """Ask about an adapter, and raise a refusal that the mode does not tolerate."""
+        try:
+            lease, decision = self._ask(folder, found, self._new_gate(patient=False))
+        except (TallyError, OSError) as problem:
+            latest = Assessment.of(problem)
+            if self.enforcement.would_tolerate(self._then(known, latest) if known else latest):
+                return Lease(Moment.now(), 0, _as_error(problem), assessment=latest), None
+            if latest.is_no:
+                raise RefusedError(explained(folder, problem, latest)) from problem
+            raise
+        if lease.refused is not None:
+            if lease.root in self._adapters:
+                self._update(self._adapters[lease.root], lease)
+            if not self.enforcement.would_tolerate(lease.assessment):
+                raise lease.refused
+        return lease, decision
+
+    def _copy(self, folder: str, candidates: Sequence[Files], lease: Lease) -> Artifact:
+        """Copy the first candidate. Each of the others includes its files."""
+        files = candidates[0]
         with self._copying:
             if files.root not in self._adapters:
                 assert files.manifest
                 files.directory = path = str(Path(self._copies, files.root))
                 files.manifest.copy(path)
-                self._adapters[files.root] = Artifact(path, [files], lease, self._ended)
-        adapter = self._adapters[files.root]
-        adapter.loaded = True
-        self._follow(adapter, lease, decision)
+                self._adapters[files.root] = Artifact(path, candidates, lease, self, source=folder)
+        return self._adapters[files.root]
+
+    def _unchecked(self, folder: str, problem: Exception) -> Artifact:
+        """Return an adapter that is loaded in place and never gets a yes, or raise the problem."""
+        adapter = Artifact(folder, [], Lease(Moment.now(), 0, _as_error(problem)), self)
+        if adapter.refusal() is not None:
+            raise problem
         return adapter
 
     @waits
@@ -378,14 +528,16 @@ class Gate:
         self._unregistered_model = as_base and not self.settings.require_approved_model
         unanswered = TallyError(f"{name}: the ledger has not answered", "check TALLY_CLUSTER")
         lease = Lease(Moment.now(), 0, unanswered)
-        self._model = Artifact(name, self._bases, lease, self._ended)
-        problem = self._renew(self._model, self._new_gate())
+        self._model = Artifact(name, self._bases, lease, self)
+        problem = self._renew(self._model)
         if problem is not None and not problem.retry:
             named = TallyError(f"{name}: {problem.why}", problem.remedy)
             self._update(self._model, replace(lease, refused=named if as_base else problem))
         refused = self._model.lease.refused
-        if refused is not None and not as_base:
-            raise refused
+        if refused is not None and (why := self._model.refusal()) and not as_base:
+            raise (
+                RefusedError(why) if refused is unanswered and self._model.known.is_no else refused
+            )
         return self._model
 
     def _stopped_base(self) -> TallyError | None:
@@ -397,18 +549,27 @@ class Gate:
             refused = adapter.lease.refused
             answer = refused.answer if isinstance(refused, BlockedError) else None
             if answer is not None and answer.reason in ("input_revoked", "input_quarantined"):
+                if answer.base and answer.base.manifest_root not in (b.root for b in self._bases):
+                    continue  # a tolerated adapter of another base
                 others = (one for one in answer.inputs if one != answer.base)
                 if all(one.subject.startswith("dataset/") for one in others):
                     return refused
         return None
 
-    def _renew(self, artifact: Artifact, gate: _gate.Gate) -> TallyError | None:
+    def _renew(
+        self, artifact: Artifact, new_gate: Callable[[], _gate.Gate] | None = None
+    ) -> TallyError | None:
         """Ask about an artifact again, and return the error if there is no answer."""
+        if not artifact.candidates:  # a model that is not identified
+            return None
         try:
-            is_model = artifact is self._model
+            gate, is_model = (new_gate or self._new_gate)(), artifact is self._model
             lease, decision = self._ask(artifact.path, artifact.candidates, gate, is_model=is_model)
-        except TallyError as problem:
-            log.warning("cannot check %s against the ledger: %s", artifact.path, problem)
+        except (TallyError, OSError) as error:
+            problem = _as_error(error)
+            self._failed(artifact, problem)
+            if not self.enforcement.would_tolerate(artifact.known):
+                log.warning("cannot check %s against the ledger: %s", artifact.path, problem)
             if isinstance(problem, AccessError):  # the rest of a lease covers only an outage
                 self._update(artifact, Lease(Moment.now(), 0, problem, size=artifact.lease.size))
             return problem
@@ -417,14 +578,19 @@ class Gate:
 
     def renew(self) -> None:
         """Ask about every artifact that has no watch. A lease that gets no answer runs out."""
-        gate = None
+        gate: _gate.Gate | None = None
+
+        def next_gate() -> _gate.Gate:
+            nonlocal gate
+            if gate is None:
+                self._ledger._next_node()
+            # After a cached answer or a tolerated outage, the rest of the round does not wait.
+            gate = gate if gate and gate.in_outage() else self._new_gate(patient=gate is None)
+            return gate
+
         for artifact in self._artifacts():
             if artifact.lease.watch is None or not artifact.loaded:
-                if gate is None:
-                    self._ledger._next_node()
-                # After a cached answer, the rest of the round does not wait again.
-                gate = gate if gate and gate.in_outage() else self._new_gate()
-                self._renew(artifact, gate)
+                self._renew(artifact, next_gate)
 
     def watch(self) -> None:
         """Follow the answers that arrive from now on, until `close()`."""
@@ -455,11 +621,31 @@ class Gate:
             threading.Thread(target=repeat, args=[step], name="tally-gate", daemon=True).start()
 
     def record_with(self, replica: Replica) -> None:
-        """Record the approved artifacts that are served, from now until `close()`."""
+        """Record the artifacts that are served, from now until `close()`."""
         self._replica = replica
 
     def _look(self) -> None:
         """Notice the ends of watches while no request does, and state what is served."""
-        served = [one for one in self._artifacts() if one.refusal() is None and one.loaded]
+        self.enforcement.mode()
+        approved, tolerated = set(), set()
+        for one in self._artifacts():
+            lease = one.lease
+            holds = one.objection() is None and self.fault is None
+            if not one.loaded or one.refusal() is not None or not one.candidates:
+                continue
+            root = one.root or one.candidates[0].root
+            if holds and lease.approved:
+                approved.add(root)
+            elif root in self._observed or (not holds and self._observes(one)):
+                tolerated.add(root)  # an observation lasts for as long as the artifact runs
         if self._replica is not None:
-            self._replica.serves(one.lease.root for one in served if one.lease.approved)
+            self._observed = approved | tolerated
+            self._replica.serves(approved, tolerated)
+
+    def _observes(self, tolerated: Artifact) -> bool:
+        """Neither unknown weights are observed, nor a base that lacks only an answer."""
+        if tolerated is self._model:
+            is_base = self._unregistered_model and not tolerated.known.is_no
+            if is_base or self.fault is not None:
+                return False
+        return self.settings.observe_tolerated

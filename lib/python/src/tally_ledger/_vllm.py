@@ -1,6 +1,7 @@
 """The hooks that put a `Gate` into vLLM.
 
-The invariant is that a request runs only on weights for which the ledger's yes holds.
+The invariant is that a request runs only on weights for which the ledger's yes holds, or while
+the enforcement mode tolerates the lack of one.
 
 - Every front end sends its adapters and requests to an EngineCore. The engine checks an adapter,
   and replaces the caller's path and id with those of a private copy. An id and a path therefore
@@ -27,8 +28,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._calls import setting
+from ._enforcement import Enforcement
 from ._replica import Replica
-from ._serving import Gate, Settings, candidates_of, file_states, roots_of, verify_copy
+from ._serving import Gate, Settings, candidates_of, file_states, is_copy, roots_of, verify_copy
 from .errors import ForkedError, InvalidError, MismatchError, RefusedError, TallyError
 
 if TYPE_CHECKING:
@@ -50,6 +52,7 @@ REPLACE_WEIGHTS = (
     "update_weights",
 )
 installed: Settings | None = None
+_enforcement: Enforcement  # for the hooks that have no gate; install() sets it
 
 
 def load() -> None:
@@ -186,25 +189,38 @@ def _start(original: Any, executor: Any, vllm_config: Any, *args: Any, **kwargs:
     EngineCore.__init__ cannot be hooked, because it is the caller of the plugins in a new process.
     """
     assert installed is not None
-    if getattr(vllm_config, "weight_transfer_config", None) is not None:
-        raise InvalidError(
-            "weight transfer would replace the checked weights", "remove --weight-transfer-config"
-        )
     model, with_lora = vllm_config.model_config, vllm_config.lora_config is not None
-    folder = _served_folder(model)
-    before = folder and file_states(folder)
-    replica = _replica(installed, vllm_config.parallel_config)
-    gate = Gate(installed, _served_files(model.model, folder))
+    folder, fault = _served_folder(model), None
     try:
+        if getattr(vllm_config, "weight_transfer_config", None) is not None:
+            raise InvalidError(
+                "weight transfer would replace the checked weights",
+                "remove --weight-transfer-config",
+            )
+        before = folder and file_states(folder)
+        bases = _served_files(model.model, folder)
+    except (TallyError, OSError) as problem:
+        if not _enforcement.would_tolerate():
+            raise
+        folder, bases, fault = None, [], problem
+    replica = _replica(installed, vllm_config.parallel_config)
+    gate = Gate(installed, bases)
+    try:
+        if fault is not None:
+            gate.distrust(fault)
         gate.watch()
         served = gate.admit_model(model.model, as_base=with_lora)
         original(executor, vllm_config, *args, **kwargs)
         if folder and (_served_folder(model) != folder or file_states(folder) != before):
-            executor.shutdown()
-            raise MismatchError(
+            changed = MismatchError(
                 f"the files of {model.model} changed between the check and the end of the load",
                 "let nothing write to that folder, and start the server again",
             )
+            try:
+                gate.distrust(changed)
+            except MismatchError:
+                executor.shutdown()
+                raise
     except BaseException:
         gate.close()
         raise
@@ -285,10 +301,11 @@ def _step(original: Any, core: Any) -> Any:
 
 def _collective_rpc(original: Any, core: Any, method: Any, *args: Any, **kwargs: Any) -> Any:
     if method in REPLACE_WEIGHTS:
-        raise InvalidError(
+        fault = InvalidError(
             f"the worker call {method} could replace the checked weights",
             "load adapters through the engine, and restart the server to change the model",
         )
+        _engine(core).gate.distrust(fault)
     return original(core, method, *args, **kwargs)
 
 
@@ -299,7 +316,12 @@ def _load_adapter(original: Any, manager: Any, lora_request: Any) -> Any:
             "checked against the ledger",
             "save it to a folder, and have that folder approved",
         )
-    verify_copy(lora_request.lora_path)
+    try:
+        verify_copy(lora_request.lora_path)
+    except InvalidError as problem:
+        if is_copy(lora_request.lora_path):  # the engine would take other files for approved ones
+            raise
+        _enforcement.demand(problem)
     return original(manager, lora_request)
 
 
@@ -337,6 +359,8 @@ async def _unload_route(original: Any, models: Any, request: Any, *args: Any, **
 
 
 def _check_early(settings: Settings, path: str) -> None:
+    if _enforcement.would_tolerate():  # no answer would change anything, and the engine logs it
+        return
     if path and Path(path).is_dir():  # otherwise a hub id, or a folder on the engine's host
         try:
             _front_gate(settings).admit(path, copy=False)
@@ -398,7 +422,8 @@ def _hooked(original: Any, hook: Callable[..., Any]) -> Any:
 
 def install(settings: Settings) -> None:
     """Install all hooks in this process, or none. It does not connect to the ledger."""
-    global installed
+    global installed, _enforcement
+    _enforcement = Enforcement(settings.cache, settings.max_age)
     if installed is None:
         kinds = [_target(*row[:4]) for row in HOOKS]
         for kind, (_, _, method, _, hook) in zip(kinds, HOOKS, strict=True):

@@ -14,6 +14,7 @@ import weakref
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ._assessment import Assessment
 from ._calls import call, chars, closing, enter_network, error, text
 from ._files import rereadable
 from ._gate import milliseconds, warn_unverified
@@ -65,6 +66,7 @@ class Watch:
         self.folder = self._name = folder
         self._answer, self._gate = yes.answer, yes.gate
         self._end: TallyError | None = None
+        self._assessment = Assessment()  # of the end
         self._no_size = 0  # the number of records that the no reflects
         self._lock = threading.RLock()  # held during a call of tally_watch_next()
         self._looked = -math.inf  # when such a call last returned
@@ -158,6 +160,10 @@ class Watch:
             return []
         try:
             code = lib.tally_watch_next(handle, math.ceil(seconds * 1000), found, diag)
+            if code != lib.TALLY_OK or found[0]:
+                assessment = Assessment().struct()
+                lib.tally_watch_assess(handle, assessment)
+                self._assessment = Assessment.copy_of(assessment)
         finally:
             del handle  # a traceback must not keep the watch open
         notes = [text(diag.text)] if text(diag.text) else []
@@ -221,7 +227,9 @@ class Watch:
     def _before_fork(self) -> None:
         if self._relay is None and self._handle is not None and not self._inherited:
             relay = Relay(self._name, self._max_age_s)
-            threading.Thread(target=self._tell, args=[relay], name="tally-relay", daemon=True).start()
+            threading.Thread(
+                target=self._tell, args=[relay], name="tally-relay", daemon=True
+            ).start()
             self._relay = relay
 
     def _tell(self, relay: Relay) -> None:

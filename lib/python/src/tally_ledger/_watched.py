@@ -1,33 +1,48 @@
 """A table of watched answers, for a proxy that calls models and loads none of them.
 
 A yes is verified once and then follows a watch, so a call costs no round trip. A no or a failure is
-repeated for a short time, after which the next call asks the ledger again.
+repeated for a short time, after which the next call asks the ledger again. With a cache, a
+thread also asks until an outage ends, so that a model without calls misses no answer.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import threading
+import time
+import weakref
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from ._gate import Gate
+from ._assessment import OWN_NO, Assessment
+from ._enforcement import FAILURE, REPEAT_S, explained, first_match
 from ._ledger import connect
 from ._present import Question, refusal
-from ._serving import RENEWALS, REPLAY_S, TIMEOUT_S, Moment, candidates_of
+from ._serving import RENEWALS, REPLAY_S, TIMEOUT_S, Moment, candidates_of, lease_length
+from ._tally import lib
 from ._watch import Watch
-from .errors import AbsentError, InvalidError, ProofError, StaleError, TallyError
+from .errors import (
+    AbsentError,
+    AccessError,
+    DeadlineError,
+    InvalidError,
+    ProofError,
+    StaleError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ._enforcement import Enforcement
     from ._folder import Files
     from ._gate import Decision
-    from ._ledger import Ledger
 
 log = logging.getLogger("tally_ledger")
-REPEAT_S = 2.0  # how long a refusal is repeated without a question
+QUESTIONS_MAX = 32  # at the same time; half of them are reserved for calls
 PATIENCE_S = 0.5  # how long a call waits for a refusal to be reconsidered
 ENTRIES_MAX = 1024  # with a wildcard, clients choose the names
 HOW_TO_REGISTER = (
@@ -54,12 +69,15 @@ class Model:
 class _Entry:
     watch: Watch | None = None
     refused: str | None = None  # why there is no watch; None until the first answer
-    since: Moment = field(default_factory=Moment.now)  # of the refusal
+    since: Moment = field(default_factory=Moment.now)  # of the refusal, or of the cached yes
     no_size: int = 0  # the number of records that the newest no reflects
     no_since: Moment = field(default_factory=Moment.now)
     was_approved: bool = False
     files: Sequence[Files] = ()  # a folder is hashed once
-    asking: asyncio.Future[None] | None = None
+    asking: Future[None] | None = None
+    cached: tuple[Moment, float] | None = None  # the start and the length of a cached yes
+    known: Assessment = FAILURE  # it applies while there is no yes
+    lock: threading.Lock = field(default_factory=threading.Lock)
 
     def note_no(self, size: int) -> None:
         if size and (size >= self.no_size or self.no_since.elapsed() >= REPLAY_S):
@@ -72,20 +90,38 @@ class Answers:
     It first uses the ledger for its first question, so a process may fork until then.
     """
 
-    def __init__(self, environment: str, stop_within: float) -> None:
-        """A yes lasts for `stop_within` seconds while no node confirms it."""
+    def __init__(self, environment: str, stop_within: float, enforcement: Enforcement) -> None:
+        """A yes lasts for `stop_within` seconds while neither a node nor the cache confirms it."""
         self._environment, self._stop_within = environment, stop_within
+        self._enforcement = enforcement
         self._entries: dict[Model, _Entry] = {}
-        self._ledger: Ledger | None = None
+        self._ledger = connect(timeout=min(TIMEOUT_S, stop_within / RENEWALS))
+        self._following = False
+        self._questions = ThreadPoolExecutor(QUESTIONS_MAX, "tally-gate")
 
     async def refusal(self, model: Model) -> str | None:
         """Return why the model may not be called at this moment, or None."""
+        if self._enforcement.cache and not self._following:
+            own, self._following = weakref.ref(self), True
+            threading.Thread(target=_follow, args=[own], name="tally-gate", daemon=True).start()
+        self._enforcement.mode()
         entry = self._entries.get(model) or self._add(model)
-        if entry.watch is None:
-            if entry.asking is None and (not entry.refused or entry.since.elapsed() >= REPEAT_S):
-                entry.asking = asyncio.ensure_future(self._renew(model, entry))
-            if entry.asking is not None:
-                await asyncio.wait([entry.asking], timeout=PATIENCE_S if entry.refused else None)
+        asking = self._ask_if_due(model, entry)
+        if asking is not None and not entry.refused:
+            await asyncio.wait([asyncio.wrap_future(asking)])
+        elif asking is not None and self._judge(model, entry) is not None:
+            await asyncio.wait([asyncio.wrap_future(asking)], timeout=PATIENCE_S)
+        return self._judge(model, entry)
+
+    def _judge(self, model: Model, entry: _Entry) -> str | None:
+        with entry.lock:
+            why, known = self._objection(model, entry), entry.known
+        if why is None:
+            self._enforcement.settle(model)
+        return None if why is None or self._enforcement.tolerates(model, why, known) else why
+
+    def _objection(self, model: Model, entry: _Entry) -> str | None:
+        """Return why there is no yes, whatever the mode. The caller holds the entry's lock."""
         if (watch := entry.watch) is not None:
             try:
                 until = watch.wait(0).valid_until
@@ -95,8 +131,42 @@ class Answers:
             except TallyError as end:
                 watch.close()
                 entry.note_no(watch._no_size)
-                self._refuse(entry, end)
+                self._ended(model, entry, watch._assessment.mark(end))
+        if entry.cached and entry.cached[0].elapsed() < entry.cached[1]:
+            return None
         return entry.refused or f"{model}: the ledger has not answered"
+
+    def _ended(self, model: Model, entry: _Entry, end: TallyError) -> None:
+        """Replace a watch with its no, or with the cache's answer in an outage."""
+        known = Assessment.of(end)
+        if not isinstance(end, DeadlineError) or not self._enforcement.cache:
+            self._refuse(model, entry, end)
+            return
+        try:
+            self._take(model, entry, self._ask(model, entry, lib.TALLY_CACHE_OFFLINE))
+        except (TallyError, OSError) as problem:
+            self._refuse(model, entry, problem if known.may_fail_open else end)
+        if not known.may_fail_open:  # the cache cannot know that this is no outage
+            entry.known = known
+
+    def _ask_if_due(self, model: Model, entry: _Entry) -> Future[None] | None:
+        """Return the question that is in progress, if any."""
+        with entry.lock:
+            due = not entry.refused or entry.since.elapsed() >= REPEAT_S
+            if entry.watch is None and entry.asking is None and due:
+                entry.asking = self._questions.submit(self._renew, model, entry)
+            return entry.asking
+
+    def look(self) -> None:
+        """Notice the ends of watches, and ask again about what lacks an answer."""
+        entries = sorted(self._entries.copy().items(), key=lambda item: item[1].since.steady)
+        busy = sum(entry.asking is not None for _, entry in entries)
+        for model, entry in entries:
+            with entry.lock:
+                self._objection(model, entry)
+            lacks_answer = entry.known.is_outage or (entry.was_approved and not entry.known.is_no)
+            if lacks_answer and entry.asking is None and busy < QUESTIONS_MAX // 2:
+                busy += self._ask_if_due(model, entry) is not None
 
     def _add(self, model: Model) -> _Entry:
         if len(self._entries) >= ENTRIES_MAX:
@@ -105,26 +175,48 @@ class Answers:
                     del self._entries[known]
         return self._entries.setdefault(model, _Entry())
 
-    def _refuse(self, entry: _Entry, problem: Exception) -> None:
-        if str(problem) != entry.refused:
-            log.error("refusing calls: %s", problem)
-        entry.watch, entry.refused, entry.since = None, str(problem), Moment.now()
+    def _refuse(self, model: Model, entry: _Entry, problem: Exception) -> None:
+        entry.known = entry.known.then(Assessment.of(problem), self._stop_within)
+        if entry.known.is_no or isinstance(problem, AccessError):
+            entry.cached = None
+        why = explained(model, problem, entry.known)
+        if why != entry.refused and not self._enforcement.would_tolerate(entry.known):
+            log.error("%s: %s", "cannot renew the yes" if entry.cached else "refusing calls", why)
+        entry.watch, entry.refused, entry.since = None, why, Moment.now()
 
-    async def _renew(self, model: Model, entry: _Entry) -> None:
+    def _renew(self, model: Model, entry: _Entry) -> None:
         try:
-            if self._ledger is None:
-                self._ledger = connect(timeout=min(TIMEOUT_S, self._stop_within / RENEWALS))
-            entry.watch = await asyncio.to_thread(self._watch, self._ledger, model, entry)
-            entry.was_approved = True
+            decision = self._ask(model, entry, lib.TALLY_CACHE_FALLBACK)
+            with entry.lock:
+                self._take(model, entry, decision)
         except Exception as problem:
-            named = str(problem).startswith(f"{model}: ")
-            self._refuse(entry, problem if named else TallyError(f"{model}: {problem}"))
+            with entry.lock:
+                self._refuse(model, entry, problem)
         finally:
             entry.asking = None
 
-    def _watch(self, ledger: Ledger, model: Model, entry: _Entry) -> Watch:
-        """Return a watch of a verified yes, or raise the refusal."""
-        decision = self._ask(ledger, model, entry)
+    def _take(self, model: Model, entry: _Entry, decision: Decision) -> None:
+        """Follow a verified yes, or raise the refusal."""
+        answer, now = decision.answer, Moment.now()
+        try:
+            self._demand(model, entry, decision)
+        except TallyError as problem:
+            (OWN_NO if answer.approved else decision.assessment).mark(problem)
+            raise
+        if answer.cached:
+            max_age = self._enforcement.max_age_s
+            # The next question can take longer than a short lease, because it also polls the nodes.
+            length = lease_length(answer, now, max(self._stop_within, 2 * TIMEOUT_S), max_age)
+            entry.watch, entry.cached, entry.since = None, (now, length), now
+            entry.refused = f"{model}: no node has answered, and the cached yes has ended"
+        else:
+            for warning in answer.warnings:
+                log.warning("%s: %s", model, warning.text)
+            span = timedelta(0, self._stop_within)
+            entry.watch, entry.cached = Watch(self._ledger, decision, str(model), span), None
+        entry.known, entry.was_approved = decision.assessment, True
+
+    def _demand(self, model: Model, entry: _Entry, decision: Decision) -> None:
         answer, size = decision.answer, decision.result.answer.check.size
         if not answer.approved:
             entry.note_no(size)
@@ -148,16 +240,14 @@ class Answers:
                 f"the endpoint {model.endpoint} is in {answer.environment}",
                 f"name an endpoint of {self._environment} in model_info.tally",
             )
-        for warning in answer.warnings:
-            log.warning("%s: %s", model, warning.text)
-        return Watch(ledger, decision, str(model), timedelta(0, self._stop_within))
 
-    def _ask(self, ledger: Ledger, model: Model, entry: _Entry) -> Decision:
+    def _ask(self, model: Model, entry: _Entry, source: int) -> Decision:
         if model.folder is not None and not entry.files:
             entry.files = candidates_of(model.folder)
-        gate = Gate(None)
+        gate = self._enforcement.gate(source)
         candidates: Sequence[Files | None] = entry.files or [None]
-        for files in candidates:
+
+        def ask(files: Files | None) -> Decision:
             question = Question(
                 environment=None if model.endpoint else self._environment,
                 endpoint=model.endpoint,
@@ -166,7 +256,16 @@ class Answers:
                 strict=False,
             )
             question.at_provider(model.hosted, any_prompt=model.hosted is not None)
-            decision = ledger._answer(gate, question.about(files))
-            if decision.answer.code != AbsentError.code:
-                break
-        return decision
+            return self._ledger._answer(gate, question.about(files))
+
+        return first_match(candidates, ask, "unknown")
+
+
+def _follow(reference: weakref.ref[Answers]) -> None:
+    while (answers := reference()) is not None and threading.main_thread().is_alive():
+        try:
+            answers.look()
+        except Exception:
+            log.exception("cannot renew the ledger's answers")
+        del answers
+        time.sleep(REPEAT_S / 2)

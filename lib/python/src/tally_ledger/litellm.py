@@ -3,7 +3,7 @@
 Name `tally_ledger.litellm.gate` last in the proxy's `litellm_settings.callbacks`, and set
 TALLY_ENVIRONMENT, TALLY_CLUSTER and TALLY_TRUST. The hook judges the deployment that LiteLLM has
 selected for each attempt, from a verified answer that a watch keeps current. It refuses with HTTP
-status 403, also if it cannot tell.
+status 403, also if it cannot tell. TALLY_ENFORCEMENT can let such calls pass.
 """
 
 from __future__ import annotations
@@ -21,8 +21,9 @@ import litellm
 from litellm.integrations.custom_logger import CustomLogger
 
 from ._calls import setting
+from ._enforcement import Enforcement
 from ._litellm import models_of
-from ._serving import Settings, seconds
+from ._serving import Settings, cache_settings, seconds
 from ._watched import Answers
 from .errors import InvalidError, TallyError
 
@@ -70,7 +71,8 @@ class _Hook(CustomLogger):  # type: ignore[misc]
             )
         _warn_if_untested()
         stop_within = seconds("TALLY_STOP_WITHIN") or Settings.stop_within
-        self._answers = Answers(str(setting("TALLY_ENVIRONMENT")), stop_within)
+        self._enforcement = Enforcement(*cache_settings())
+        self._answers = Answers(str(setting("TALLY_ENVIRONMENT")), stop_within, self._enforcement)
         listed = (setting("TALLY_UNGATED_CALLS") or "").replace(",", " ").split()
         if judged := _JUDGED.intersection(listed):
             raise InvalidError(
@@ -83,7 +85,7 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         """Refuse a request, before it is routed, if no later hook would see its model."""
         name = getattr(call_type, "value", call_type)
         if name not in _JUDGED and name not in self._ungated:
-            raise _unknown(name)
+            self._refuse_type(name)
 
     async def async_filter_deployments(self, healthy_deployments: Any, **_: Any) -> Any:
         """Route around refused deployments. If all are refused, the attempt reports why."""
@@ -109,7 +111,8 @@ class _Hook(CustomLogger):  # type: ignore[misc]
             # LiteLLM has no call type for some attempts, or another one than for their request.
             request = getattr(kwargs.get("litellm_logging_obj"), "call_type", None)
             if request not in self._ungated:
-                raise _unknown(name or request)
+                self._refuse_type(name or request)
+                return
             if not kwargs.get("model"):
                 return
         if (why := await self._refusal(kwargs, name)) is not None:
@@ -121,11 +124,22 @@ class _Hook(CustomLogger):  # type: ignore[misc]
                 if (why := await self._answers.refusal(model)) is not None:
                     return why
         except TallyError as problem:
-            return str(problem)
+            return self._own_refusal(str(problem))
         except Exception as problem:  # its text may quote the deployment's secrets
             _log.exception("the gate has failed")
-            return f"the gate has failed with {type(problem).__name__}: see the proxy's log"
+            kind = type(problem).__name__
+            return self._own_refusal(f"the gate has failed with {kind}: see the proxy's log")
         return None
+
+    def _own_refusal(self, why: str) -> str | None:
+        return None if self._enforcement.tolerates(why, why) else why
+
+    def _refuse_type(self, call_type: object) -> None:
+        if why := self._own_refusal(
+            f"the gate cannot tell which model a call of the type {call_type} runs: use another "
+            "route, or add the type to TALLY_UNGATED_CALLS"
+        ):
+            raise _denial(why)
 
 
 def _warn_if_untested() -> None:
@@ -145,13 +159,6 @@ def _deployments() -> list[Params]:
     from litellm.proxy.proxy_server import llm_router  # it is replaced while the proxy runs
 
     return [] if llm_router is None else llm_router.get_model_list() or []
-
-
-def _unknown(call_type: object) -> Exception:
-    return _denial(
-        f"the gate cannot tell which model a call of the type {call_type} runs: use another "
-        "route, or add the type to TALLY_UNGATED_CALLS"
-    )
 
 
 def _denial(why: str) -> Exception:

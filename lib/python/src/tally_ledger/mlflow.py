@@ -6,7 +6,7 @@ resolves or lists an alias, a stage or the latest version.
 
 MLflow assigns version numbers, so a new version is first created with the status
 PENDING_REGISTRATION, and MLflow's clients wait until it is READY. Aliases and deletions take effect
-only after the ledger has allowed them.
+only after the ledger has allowed them. TALLY_ENFORCEMENT and TALLY_CACHE apply only to resolutions.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from ._calls import background
 from ._mlflow.gate import PROMPT_SOURCES, BannedError, Refused, Unavailable
 from ._mlflow.names import environments, segment, stages
 from ._mlflow.outbox import Outbox, log
+from ._mlflow.resolver import Resolver
 from ._mlflow.tables import CHANGES, MODELS
 from ._mlflow.tags import BASE_TAG, ERROR_TAG, RECORD_TAG, TIER_TAG
 from .errors import TallyError
@@ -47,6 +48,7 @@ class Store(Outbox):
 
     def __init__(self, store_uri: str) -> None:
         super().__init__(store_uri)
+        self._resolver = Resolver(self._files, self._memory)
         self._create_tables()
         threading.Thread(target=self._finish_all, name="tally-mlflow", daemon=True).start()
 
@@ -197,9 +199,16 @@ class Store(Outbox):
     def _problem(
         self, version: Any, environment: str | None, *, again: bool = False
     ) -> Refused | Unavailable | None:
-        """Return the reason why a name of the environment, if any, may not point to the version."""
+        """Return the reason why a name of the environment, if any, may not point to the version.
+
+        `again` is for a change, which no enforcement mode relaxes.
+        """
         try:
-            self._demand(version, environment, again=again)
+            if again:
+                self._demand(version, environment, again=True)
+            else:
+                uri = self.get_model_version_download_uri(version.name, version.version)
+                self._resolver.resolve(version, self._subject(version.name), uri, environment)
         except TallyError as error:
             if not error.retry:
                 return Refused(error)

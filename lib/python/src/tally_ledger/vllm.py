@@ -4,7 +4,7 @@ vLLM loads the plugin through an entry point, and TALLY_ENVIRONMENT switches it 
 checks every adapter that the engine loads against the ledger and the served base model, loads a
 private copy of the checked files, and stops serving an adapter when its approval ends. With
 TALLY_ENDPOINT and TALLY_KEY, it records what it serves. If VLLM_LORA_RESOLVER_CACHE_DIR is set, it
-also finds adapters by name in that folder.
+also finds adapters by name in that folder. TALLY_ENFORCEMENT can let it serve without a yes.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from vllm.plugins.lora_resolvers.filesystem_resolver import FilesystemResolver
 
 from . import _vllm
 from ._calls import setting
+from ._enforcement import Enforcement
 from ._serving import Gate, Settings, candidates_of
 from .errors import InvalidError, TallyError
 
@@ -29,11 +30,12 @@ log = logging.getLogger(__name__)
 
 
 class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
-    """vLLM's filesystem resolver, restricted to the approved adapters in `folder`."""
+    """vLLM's filesystem resolver, restricted to the adapters in `folder` that may be served."""
 
     def __init__(self, folder: str, environment: str) -> None:
         super().__init__(folder)
         self._settings, self._base = Settings.read(environment), setting("TALLY_BASE")
+        self._enforcement = Enforcement(self._settings.cache, self._settings.max_age)
         self._gate: Gate | None = None  # every process has a resolver, but few of them use it
 
     async def resolve_lora(self, base_model_name: str, lora_name: str) -> LoRARequest | None:
@@ -46,6 +48,8 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
                 self._gate = self._gate or Gate(self._settings, bases)
             found.lora_path = (await asyncio.to_thread(self._gate.admit, found.lora_path)).path
         except (TallyError, OSError) as refusal:
+            if self._enforcement.tolerates(lora_name, f"{found.lora_path}: {refusal}"):
+                return found
             log.error("refusing to serve the adapter: %s", refusal)
             return None
         return found

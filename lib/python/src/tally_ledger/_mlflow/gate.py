@@ -2,7 +2,7 @@
 
 A name that belongs to an environment resolves only if the ledger approves the version there and
 the version's files are the registered ones. Any other name resolves unless the ledger has stopped
-the version, for example by a revocation. Without an answer from the ledger, nothing resolves.
+the version, for example by a revocation. resolver.py decides what happens without an answer.
 Every answer that lets a name resolve is verified like a yes, even if it is a no.
 """
 
@@ -15,14 +15,16 @@ from mlflow.exceptions import MlflowException
 from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
 from mlflow.protos.databricks_pb2 import PERMISSION_DENIED, TEMPORARILY_UNAVAILABLE
 
+from .._assessment import Assessment
 from .._calls import chars, digest, setting, text
+from .._enforcement import Enforcement
 from .._folder import Files as Known
 from .._folder import manifests
-from .._gate import Gate as LedgerGate
 from .._ledger import connect
 from .._present import Question
 from .._present import subject as subject_of
 from .._receipt import denied, failed, ledger_id, trusted
+from .._serving import cache_settings
 from .._signers import SharedKey
 from .._tally import ffi, lib
 from ..errors import (
@@ -45,9 +47,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from .._gate import Decision
+    from .._gate import Gate as LedgerGate
     from .._ledger import Ledger
     from .._present import Answer
     from .files import Files
+    from .memory import Memory
 
 PROMPT_SOURCES = _PROMPT_SOURCE_PLACEHOLDERS
 TIMEOUT_S = 5  # of one question
@@ -122,12 +126,13 @@ UNREGISTERED = Verdict("", "")
 
 
 class Gate:
-    """Asks the ledger about versions. It caches no answers. Thread-safe."""
+    """Asks the ledger about versions. It fills a proof cache, but uses none. Thread-safe."""
 
-    def __init__(self, files: Files) -> None:
-        self._files = files
+    def __init__(self, files: Files, memory: Memory) -> None:
+        self._files, self._memory = files, memory
+        self._enforcement = Enforcement(*cache_settings())
         self._ledger: Ledger = connect(key=SharedKey(setting("TALLY_KEY")), timeout=TIMEOUT_S)
-        self._failure = (0.0, "")  # the end of the pause, and the cause
+        self._failure = (0.0, TallyError(""))  # the end of the pause, and the cause
         self._weights: dict[str, bytes] = {}  # the digests that registrations lack, by root
         self._behaviours: dict[str, bytes] = {}  # the behaviour keys of files, by root
 
@@ -156,18 +161,33 @@ class Gate:
         if not registered and (root := self._files.last_root(uri)):  # its import was refused
             verdict = self._verdict(None, None, Known(root))
         if registered and (again or (environment and not verdict.refusal)):
-            root = self._files.root(uri, again=again)
-            if root != registered:
-                raise MismatchError(
-                    f"the files of {title} differ from those that were registered (manifest root "
-                    f"{root[:16]} instead of {registered[:16]})",
-                    "restore the files, or create a new version",
-                )
+            self._keep(subject, environment, registered, None)
+            self._compare(title, uri, registered, again=again)
+            root = registered
             if verdict.undigested and self._weights.get(root) != b"":  # b"": it has no weights
                 verdict = self._with_weights(environment, subject, root, uri)
             if verdict.behaviour and verdict.behaviour != self._behaviour(root, uri):
-                raise IneligibleError(f"{title}: {WRONG_BEHAVIOUR}")
+                verdict = Verdict(root, WRONG_BEHAVIOUR)
+            self._keep(subject, environment, root, verdict.refusal)
         verdict.demand(title)
+
+    def _keep(
+        self, version: str | None, environment: str | None, root: str, refusal: str | None
+    ) -> None:
+        """Remember what an outage would hide. None leaves the last refusal."""
+        if version and environment and self._enforcement.cache:
+            if refusal is None:
+                refusal = self._memory.recall(version, environment)[1]
+            self._memory.keep(version, environment, root, refusal)
+
+    def _compare(self, title: str, uri: str, registered: str, *, again: bool) -> None:
+        root = self._files.root(uri, again=again)
+        if root != registered:
+            raise MismatchError(
+                f"the files of {title} differ from those that were registered (manifest root "
+                f"{root[:16]} instead of {registered[:16]})",
+                "restore the files, or create a new version",
+            )
 
     def _behaviour(self, root: str, uri: str) -> bytes:
         """Return the behaviour key of the files, which are read once in each process."""
@@ -208,27 +228,36 @@ class Gate:
     ) -> Verdict:
         until, cause = self._failure
         if time.monotonic() < until:
-            raise NoAnswerError(cause)
+            raise Assessment().changed(code=max(cause.code, 0)).mark(NoAnswerError(str(cause)))
         try:
             if not environment:
                 return self._ungoverned(version, files)
             decision = self._ask(environment, version, files, None)
         except TallyError as error:
-            if error.retry:
-                self._failure = (time.monotonic() + PAUSE_S, str(error))
+            if self._pauses(error):
+                self._failure = (time.monotonic() + PAUSE_S, error)
             raise
         if decision is None:
             return UNREGISTERED
         return _yes(decision) if decision.answer.approved else _refusal(decision.answer)
 
+    def _pauses(self, error: TallyError) -> bool:
+        return error.retry
+
     def _ungoverned(self, version: str | None, files: Known | None) -> Verdict:
         """Ask in each environment, because only an approval outweighs a non-binding finding."""
         verdict = None
+        unanswered: list[TallyError] = []
         for place in sorted({*environments().values(), *stages().values()} or {"production"}):
             try:
                 decision = self._ask(place, version, files, lambda no: not _stops(no))
             except NotFoundError:
                 continue  # the environment is not registered
+            except TallyError as error:
+                if self._pauses(error) or not Assessment.of(error).may_fail_open:
+                    raise
+                unanswered.append(error)  # the cache may know more about another environment
+                continue
             if decision is None:
                 return UNREGISTERED
             answer = decision.answer
@@ -236,6 +265,8 @@ class Gate:
                 return _yes(decision)
             if not verdict or not verdict.refusal:
                 verdict = _refusal(answer) if _stops(answer) else Verdict(answer.manifest_root, "")
+        if unanswered and not (verdict and verdict.refusal):
+            raise max(unanswered, key=lambda error: Assessment.of(error).is_no)
         return verdict or (self._dry_run(version) if version else UNREGISTERED)
 
     def _ask(
@@ -246,26 +277,38 @@ class Gate:
         permits: Callable[[Answer], bool] | None,
     ) -> Decision | None:
         """Return None for an unregistered version, and raise for an unregistered environment."""
-        question = Question(strict=False, environment=environment, version=version).about(files)
         try:
-            gate = LedgerGate(None)
-        except OSError as error:
-            raise InvalidError(
-                f"cannot read the trust file: {error}", "check TALLY_TRUST"
-            ) from None
-        try:
-            return self._ledger._answer(gate, question, permits)
+            return self._decide(environment, version, files, permits)
         except NotFoundError as error:
             self._demand_ledger()
             if f"{subject_of('version', version)} is not registered" in error.why:
                 return None
             raise
 
+    def _decide(
+        self,
+        environment: str,
+        version: str | None,
+        files: Known | None,
+        permits: Callable[[Answer], bool] | None,
+    ) -> Decision:
+        question = Question(strict=False, environment=environment, version=version).about(files)
+        return self._ledger._answer(self._new_gate(lib.TALLY_CACHE_ONLINE), question, permits)
+
+    def _new_gate(self, source: int) -> LedgerGate:
+        try:
+            return self._enforcement.gate(source)
+        except OSError as error:
+            raise InvalidError(
+                f"cannot read the trust file: {error}", "check TALLY_TRUST"
+            ) from None
+
     def _demand_ledger(self) -> None:
         """No proof shows that a name is unregistered, but another ledger's claim must not count."""
         ours = ledger_id(None)
         theirs = self._ledger._ask(lambda s: digest(s.ledger_id), lib.tally_client_status)
         if ours not in (None, theirs):
+            self._enforcement.other_ledger = True
             raise WrongLedgerError(
                 "the node belongs to another ledger than the trust file",
                 "check TALLY_CLUSTER and TALLY_TRUST",

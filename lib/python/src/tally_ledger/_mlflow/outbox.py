@@ -47,6 +47,7 @@ from ..errors import (
 from .events import behalf, draft_version, recorded_as, root_of
 from .files import Files
 from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable, only_ban
+from .memory import Memory
 from .names import environments, model_segment, segment, stages
 from .tables import CHANGES, MODELS, TABLES
 from .tags import ERROR_TAG, RECORD_TAG
@@ -95,7 +96,8 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         self.ManagedSessionMaker = self._session
         self._thread = threading.local()
         self._files = Files(self._sessions, self.db_uri)
-        self._gate = Gate(self._files)
+        self._memory = Memory(self._sessions, self.db_uri)
+        self._gate = Gate(self._files, self._memory)
 
     def _create_tables(self) -> None:
         with self.engine.begin() as connection:

@@ -29,3 +29,11 @@ HASHES = Table(  # a cache
     Column("listing", String(64), nullable=False),  # changes when the files change
     Column("root", String(64), nullable=False),  # their manifest root
 )
+VERDICTS = Table(  # it is used only with a proof cache
+    "tally_verdicts",
+    TABLES,
+    Column("version", String(128), primary_key=True),  # its name in the ledger
+    Column("environment", String(256), primary_key=True),
+    Column("root", String(64), nullable=False),  # the registered manifest root
+    Column("refusal", Text, nullable=False),  # why the store refused the ledger's yes, or ""
+)

@@ -1,0 +1,72 @@
+"""The cache and the enforcement modes in the MLflow store, beyond the table of test_modes.py."""
+# ruff: noqa: F811
+
+import time
+from pathlib import Path
+
+import pytest
+from mlflow.entities.model_registry import RegisteredModelTag
+from mlflow.exceptions import MlflowException
+from support import until
+from test_eligibility import PRODUCTION, people, promote  # noqa: F401
+from test_enforcement import link, switch, unregistered  # noqa: F401
+
+from tally_ledger.errors import BusyError
+from tally_ledger.mlflow import Store
+
+
+@pytest.mark.parametrize(("mode", "max_age"), [("enforce", "1h"), ("fail-open", "1s")])
+def test_an_outage(mode, max_age, link, switch, adapter, people, cluster, tmp_path, monkeypatch):
+    def resolved(alias: str) -> int | None:
+        try:
+            return int(store.get_model_version_by_alias(name, alias).version)
+        except MlflowException:
+            return None
+
+    def names() -> list[int | None]:
+        return [resolved(alias) for alias in ("champion", "changed", "free", "latest")]
+
+    monkeypatch.setenv("TALLY_ENFORCEMENT", mode)
+    monkeypatch.setenv("TALLY_MAX_AGE", max_age)
+    monkeypatch.setenv("TALLY_KEY", cluster.key("author"))
+    monkeypatch.setenv("TALLY_ALIASES", "champion=production,changed=production")
+    monkeypatch.setattr(Store, "_finish_all", lambda _: None)
+    name, uri = f"outage-{mode}", f"tally+sqlite:///{tmp_path.parent}/modes.db"
+    store = Store(uri)
+    store.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
+    for number, alias in enumerate(("champion", "changed", "free", "retired"), 1):
+        store.create_model_version(name, unregistered(adapter.folder, tmp_path / alias).lora_path)
+        if number <= 2:
+            people.author.request(f"{name}/{number}", **PRODUCTION)
+            promote(people, f"{name}/{number}")
+        if number <= 3:
+            store.set_registered_model_alias(name, alias, number)
+    people.author.command("retire", version=f"{name}/4", cause="age")
+    Path(tmp_path, "changed/README.md").write_text("changed")
+    assert names() == [1, None, 3, 3]
+
+    link.state = "down"
+    monkeypatch.setattr("tally_ledger._mlflow.gate.TIMEOUT_S", 2)
+    store = Store(uri)
+    assert names() == [1, None, 3, 3]
+    began = time.monotonic()
+    assert all(names() == [1, None, 3, 3] for _ in range(5))
+    assert time.monotonic() - began < 8
+    switch("report")
+    until(lambda: names() == [1, 2, 3, 4], "everything resolves")
+    with pytest.raises(MlflowException, match="cannot ask the ledger"):
+        store.transition_model_version_stage(name, 1, "Production", False)
+    switch(mode)
+    until(lambda: names() == [1, None, 3, 3], "the mode is back")
+
+    assert not store._resolver._pauses(BusyError("as the outage ends"))
+
+    people.approver.withdraw_approval(f"{name}/1", **PRODUCTION)
+    link.state = "up"
+    until(lambda: not store._resolver._unanswered._open, "every question is answered")
+    assert names() == [None, None, 3, 3]
+    switch("report")
+    until(lambda: resolved("champion"), "the no is tolerated")
+    with pytest.raises(MlflowException):
+        store.set_registered_model_alias(name, "champion", 3)
+    assert resolved("champion") == 1
