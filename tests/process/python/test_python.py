@@ -22,12 +22,12 @@ from python_environments import BUILD, PACKAGE, TESTS, install, isolation, tools
 from support import SOURCE, check, good
 
 MAIN_PARTS = ["test_%s.py" % name for name in (
-    "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "once", "transformers", "truth", "vllm", "watch")]
-WITH_OWN_PACKAGES = ["test_mlflow.py", "test_reports.py", "test_trainer.py"]
+    "files", "gate", "import_plan", "import_registry", "ledger", "litellm", "modes", "once", "transformers", "truth", "vllm", "watch")]
+WITH_OWN_PACKAGES = ["test_mlflow.py", "test_mlflow_modes.py", "test_reports.py", "test_trainer.py"]
 FILES = {"package": MAIN_PARTS, "litellm": ["real_litellm/check_proxy.py"]}
 FILES["rest"] = sorted({path.name for path in TESTS.glob("test_*.py")} - {*MAIN_PARTS, *WITH_OWN_PACKAGES})
 FILES["sdist"] = MAIN_PARTS + FILES["rest"]
-FILES["mlflow"] = ["test_mlflow.py", "test_reports.py", "real_mlflow/check_registries.py"]
+FILES["mlflow"] = ["test_modes.py", "test_mlflow_modes.py", "test_mlflow.py", "test_reports.py", "real_mlflow/check_registries.py"]
 LOCATIONS = {"locations": ["real_locations/check_servers.py"], "hub": ["real_locations/check_hub.py"]}
 
 
