@@ -109,6 +109,14 @@ def test_the_file_acts_in_both_directions(vllm, proxy, switch, adapter, tmp_path
     vllm.WorkerLoRAManager()._load_adapter(core.add_lora(lora))
 
 
+def test_a_slow_first_yes_is_not_reported(vllm, switch, adapter, monkeypatch, caplog):
+    switch("report")
+    ask = _serving.Gate._ask
+    monkeypatch.setattr(_serving.Gate, "_ask", lambda *a, **k: a[0]._look() or ask(*a, **k))
+    assert serves(vllm.start(adapter.folder, lora=False))
+    assert "tolerated" not in caplog.text
+
+
 def test_report_runs_what_vllm_cannot_check(vllm, switch, adapter, tmp_path, monkeypatch):
     switch("report")
     base = shutil.copytree(adapter.folder.parent / "base", tmp_path / "base")

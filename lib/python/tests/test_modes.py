@@ -190,6 +190,17 @@ def paused(cluster: Cluster) -> Iterator[None]:
         yield
 
 
+@contextlib.contextmanager
+def patient() -> Iterator[None]:
+    """Give new Python gates a long timeout, so that a slow machine is not an outage."""
+    with pytest.MonkeyPatch.context() as patch:
+        for module in ["_mlflow.gate"] if WITH_MLFLOW else ["_serving", "_watched"]:
+            patch.setattr(
+                f"tally_ledger.{module}.connect", lambda **k: connect(**k | {"timeout": 60})
+            )
+        yield
+
+
 def forged(answer: Message) -> Message:
     """Change a bit of the inclusion proof."""
     if Answer.PROOF not in answer:
@@ -217,6 +228,7 @@ def together(work: Callable, situations: dict[str, list[Setup]]) -> None:
 def test_every_gate_in_every_mode(request, cluster, people, tmp_path, monkeypatch):  # noqa: F811
     monkeypatch.setenv("TALLY_KEY", cluster.key("author"))
     monkeypatch.setenv("TALLY_ALIASES", "champion=production")
+    monkeypatch.setattr("socketserver.TCPServer.request_queue_size", 128)  # of the lying node
     running: dict[Setup, State] = {}
     forging, never = threading.Event(), threading.Event()
 
@@ -253,12 +265,15 @@ def test_every_gate_in_every_mode(request, cluster, people, tmp_path, monkeypatc
         stopper = stack.enter_context(connect(key=[cluster.key("approver"), cluster.key("admin")]))
         good, stopped = fleet("modes-good", nodes), fleet("modes-stopped", nodes)
         deceived = fleet("modes-deceived", liar)
-        for setups in (good, stopped, deceived):
-            together(new_gate, {"a yes": setups})
+        with patient():
+            together(new_gate, {"a yes": deceived})
+        for setup in good + stopped:  # one at a time, because they have the usual short timeout
+            together(new_gate, {"a yes": [setup]})
         stopper.command("revoke", version="modes-stopped/1", cause="safety", skip_effects=True)
         forging.set()
-        for work in (running_gate, new_gate):
-            together(work, {"a no": stopped, "a forged proof": deceived})
+        together(running_gate, {"a no": stopped, "a forged proof": deceived})
+        with patient():
+            together(new_gate, {"a no": stopped, "a forged proof": deceived})
         together(running_gate, {"a yes": good})
         with paused(cluster):
             together(running_gate, {"an outage": good})

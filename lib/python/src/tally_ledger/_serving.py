@@ -168,6 +168,7 @@ class Artifact:
     lease: Lease
     gate: Gate
     loaded: bool = True
+    admitted: bool = False  # its first question has ended
     newest_no: Lease | None = None
     known: Assessment = FAILURE  # from the lease, and from the failed questions since
     trouble: Exception | None = None  # the error of the last of those
@@ -474,6 +475,7 @@ class Gate:
             for warning in decision.answer.warnings:
                 log.warning("%s: %s", folder, warning.text)
             self._follow(adapter, lease, decision)
+        adapter.admitted = True
         if lease.refused is not None:
             adapter.refusal()  # logs that it is tolerated
         return adapter
@@ -533,7 +535,7 @@ class Gate:
         if problem is not None and not problem.retry:
             named = TallyError(f"{name}: {problem.why}", problem.remedy)
             self._update(self._model, replace(lease, refused=named if as_base else problem))
-        refused = self._model.lease.refused
+        refused, self._model.admitted = self._model.lease.refused, True
         if refused is not None and (why := self._model.refusal()) and not as_base:
             raise (
                 RefusedError(why) if refused is unanswered and self._model.known.is_no else refused
@@ -631,7 +633,7 @@ class Gate:
         for one in self._artifacts():
             lease = one.lease
             holds = one.objection() is None and self.fault is None
-            if not one.loaded or one.refusal() is not None or not one.candidates:
+            if not (one.admitted and one.loaded and one.candidates) or one.refusal() is not None:
                 continue
             root = one.root or one.candidates[0].root
             if holds and lease.approved:
