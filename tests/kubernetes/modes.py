@@ -8,8 +8,7 @@ import time
 import urllib.request
 from typing import Any
 
-from runner.installation import tally
-from support import Result, check
+from support import Result, check, run
 
 import admission
 import gate_world as world
@@ -217,7 +216,7 @@ def from_report_to_enforce(release: Release) -> None:
     expected = [f"deleted the Pod {namespace}/stopped" for namespace in (ENFORCE, FAIL_OPEN)]
     expected += [f"tolerated the Pod {REPORT}/{name}" for name in ("stopped", "unknown")]
     check(succeeded and all(text in log for text in expected) and log.count("deleted") == 2, log)
-    check(world.root_of("unknown") in tally("status --json").out, "the tolerated model is not observed")
+    check(world.root_of("unknown") in run("tally", "status", "--json").out, "the tolerated model is not observed")
     for name in "approved", "stopped", "unknown", "new":
         check(status_of(item(REPORT, name), "tally-watcher")["restartCount"] == 0, f"{name} was interrupted")
     release.values["namespaces"][REPORT]["enforcement"] = "enforce"

@@ -9,6 +9,7 @@ import contextlib
 import io
 import os
 import runpy
+import secrets
 import signal
 import sys
 import urllib.error
@@ -18,10 +19,10 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
 from runner.installation import tally
-from support import SOURCE, check
+from support import SOURCE, check, run
 
 CODE = runpy.run_path(f"{SOURCE}/cluster/observer")
-UNKNOWN = "1" * 64
+UNKNOWN = secrets.token_hex(32)
 Document = dict[str, Any]
 
 
@@ -77,7 +78,8 @@ def deletions(approved: str) -> None:
 def observations(approved: str) -> None:
     def expect(roots: set[str], mode: str, *items: Document, observe: bool = False) -> None:
         log = visit(mode, *items, endpoint="serving", observe=observe)
-        found = {(entry["manifest_root"], entry["replica"]) for entry in tally("status --json").json()["serving"]}
+        entries = run("tally", "status", "--json").json()["serving"]
+        found = {(one["manifest_root"], one["replica"]) for one in entries if one["endpoint"] == "endpoint/serving"}
         check(found == {(root, "kubernetes") for root in roots}, f"expected {roots}, found {found}: {log}")
 
     unknown = pod(UNKNOWN, tolerated=True)
@@ -98,7 +100,7 @@ def main() -> None:
             "request --key=alice --version=scorer/1 --environment=production",
             "approve --key=bob --version=scorer/1",
             "promote --key=carol --version=scorer/1 --environment=production",
-            "endpoint register --key=carol --endpoint=serving --environment=production --kind=online",
+            "endpoint register --key=alice --endpoint=serving --environment=production --kind=online",
         ):
             tally(f"{line} --ack=committed")
         approved = tally("adapter root --json adapter").json()["manifest_root"]
