@@ -151,6 +151,7 @@ class Gates:
             core = self.engine.start(setup.folder, lora=False)
         except TallyError:
             return lambda: BLOCKS
+        self.stack.callback(core.shutdown)
         enforcement = core.model_executor.tally_engine.gate.enforcement
         return lambda: state_of(lambda: submit(core, None), ValidationError, enforcement)
 
@@ -280,3 +281,4 @@ def test_every_gate_in_every_mode(request, cluster, people, tmp_path, monkeypatc
             again = restarted(good) + restarted(good, "-new-host")
             together(new_gate, {"an outage": again, "a no before an outage": restarted(stopped)})
             together(running_gate, {"an outage": good, "a no before an outage": stopped})
+            stack.close()  # on a small machine, so many handshakes would delay the nodes' return
