@@ -141,7 +141,7 @@ THIRD = {
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/workflow|base)/[\w/]+|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/tally/main|tools/verifier/\w+|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/workflow|base)/[\w/]+|lib/client/gate/last_answer|lib/ledger/views/naming|tools/tally/\w+/[\w/]+|tools/tally/main|tools/verifier/\w+|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",

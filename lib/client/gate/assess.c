@@ -202,6 +202,12 @@ static enum tally_err look_up_version(struct cluster cluster, const struct cache
     struct tally_gate uncached = *cache->gate;
     struct tally_gate_result *found = NULL;
 
+    trace->outage =
+        uncached.source == TALLY_CACHE_OFFLINE || uncached.source == TALLY_CACHE_NO_QUORUM;
+    if (trace->outage)
+        return fail(diag, TALLY_E_TIMEOUT,
+                    "the cache has no proof for this version, and the nodes are taken to be "
+                    "unreachable");
     uncached.cache = NULL;
     uncached.needs_proof = question.check.proof = true;
     enum tally_err err = gate_check(cluster, &uncached, &question, trace, &found, diag);

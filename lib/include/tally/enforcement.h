@@ -38,10 +38,9 @@ enum tally_gate_outcome {
 
 /* What a gate does with an artifact. */
 enum tally_action {
-    TALLY_ACTION_BLOCK = 0, /* It must not run. */
-    TALLY_ACTION_TOLERATE =
-        1,                /* It runs without a yes. Log that, and never call it approved. */
-    TALLY_ACTION_RUN = 2, /* It runs with a yes. */
+    TALLY_ACTION_BLOCK = 0,    /* It must not run. */
+    TALLY_ACTION_TOLERATE = 1, /* It runs without a yes. Log that; it is not approved. */
+    TALLY_ACTION_RUN = 2,      /* It runs with a yes. */
 };
 
 /* The pause between two assessments of an artifact that has no yes. */

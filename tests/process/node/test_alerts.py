@@ -193,8 +193,8 @@ def every_metric_exists(system: System) -> None:
     there = {name for name, _ in system.healthy} | {"tally_network_certificate_expiry_timestamp_seconds"}
     there |= {"tally_snapshot_last_success_timestamp_seconds", "tally_bucket_failures_total"}
     there |= {"tally_snapshot_on_server_disk"}  # test_snapshot looks for it
-    for source in Path(SOURCE, "tools/tally").rglob("*.c"):  # no gate runs here
-        there |= set(re.findall(r"tally_gate_\w+", source.read_text()))
+    # No gate runs here; test_enforcement compares this page with a gate's metrics.
+    there |= set(re.findall(r"tally_gate_\w+", Path(SOURCE, "docs/reference/metrics.md").read_text()))
     for file in (RULES, RULES.with_name("dashboard.json")):
         missing = set(re.findall(r"\b(?:tally|process)_\w+", file.read_text())) - there
         check(not missing, f"{file.name} names metrics that no process has: {missing}")

@@ -21,6 +21,7 @@
 #include "base/text/text.h"
 #include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
+#include "client/gate/tile_servers.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
@@ -479,6 +480,7 @@ static enum tally_err deliver_outcome(struct check *check, struct question_stage
 static enum tally_err check_options(struct cli *cli, const char *directory)
 {
     const char *base = cli_text(cli, "base");
+    struct tally_diag diag = {""};
 
     if (cli_flag(cli, "environment") == cli_flag(cli, "endpoint"))
         return cli_invalid(cli, "give exactly one of --environment and --endpoint");
@@ -499,7 +501,7 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     if (cli_flag(cli, "copy-base") && (base == NULL || !location_is_given(base)))
         return cli_invalid(
             cli, "--copy-base requires the directory of the base model; add --base=DIR");
-    return TALLY_OK;
+    return cli_status(cli, tile_servers_check(&diag), &diag);
 }
 
 static enum tally_err read_trust(struct check *check)

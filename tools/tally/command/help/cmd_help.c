@@ -153,6 +153,8 @@ static const char variables[] =
     "  TALLY_CERT             your reader certificate (--cert); TALLY_CERT_KEY is its key\n"
     "  TALLY_LOG_CA           certificate authorities for https:// addresses\n"
     "  TALLY_LOG_TOKEN_FILE   file with the token for an https:// log\n"
+    "  TALLY_TILE_SERVERS     further tile servers for a gate (--tile-servers)\n"
+    "  TALLY_ENFORCEMENT      a gate's mode; TALLY_ENFORCEMENT_FILE can change it\n"
     "  TALLY_PASSPHRASE_FILE  file with the passphrase of an encrypted key\n"
     "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
     "  TALLY_SANDBOX          directory that 'tally sandbox stop' removes\n\n"
