@@ -429,7 +429,7 @@ static enum tally_err take_yes(struct asking *asking, struct round *round)
 
     asking->seen->yes = true;
     /* A strict check refuses this yes, so the cache must not answer if the call fails. */
-    if (asking->asked->strict && node_warns_of_mismatch(round)) asking->seen->no = true;
+    if (asking->asked->strict && node_warns_of_mismatch(round)) asking->seen->mismatch = true;
     if (err == TALLY_E_SIGNATURE) round->rounds_max = ROUNDS_LINKS;
     if (err == TALLY_E_STALE) round->rounds_max = ROUNDS_STALE;
     if (err != TALLY_OK) return err;

@@ -19,6 +19,14 @@
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
+/* A check that no server has answered. */
+struct unanswered {
+    struct cluster cluster;
+    const struct cache *cache;
+    bool watching;
+    struct tally_hash polled_root; /* of a node's unproven yes, or zeros */
+};
+
 /* ---- the nodes' own state -------------------------------------------------------------- */
 
 /* What the reachable nodes answer without a quorum. */
@@ -67,8 +75,10 @@ static enum tally_err decide_from_own_state(void *context, const struct tally_ga
 }
 
 /* Returns a node's no, which it stores; or else a failure or an outage. */
-static struct tally_assessment ask_own_states(struct cluster cluster, const struct cache *cache)
+static struct tally_assessment ask_own_states(struct unanswered *check)
 {
+    const struct cluster cluster = check->cluster;
+    const struct cache *cache = check->cache;
     struct poll poll = {cluster, .worst.free = cluster.calls->free_result};
     const struct gate_source source = {decide_from_own_state, &poll, .has_nodes = true};
     struct tally_assessment found = assessment_of_outage("", true);
@@ -85,6 +95,7 @@ static struct tally_assessment ask_own_states(struct cluster cluster, const stru
     if (gate_take_objection(cluster, &why))
         found = assessment_of_error(TALLY_E_TIMEOUT, why.text);
     if (err != TALLY_OK) return found;
+    if (!check->watching) gate_result_refuse_mismatch(result);
     if (!gate_is_yes(result)) {
         const bool may_fail_open = found.may_fail_open;
 
@@ -96,6 +107,8 @@ static struct tally_assessment ask_own_states(struct cluster cluster, const stru
         found.may_fail_open = may_fail_open;
     } else {
         found.valid_until_ms = result->answer.valid_until_ms;
+        memcpy(check->polled_root.bytes, result->question.check.manifest_root,
+               TALLY_HASH_BYTES);
     }
     gate_result_free(result);
     return found;
@@ -103,27 +116,51 @@ static struct tally_assessment ask_own_states(struct cluster cluster, const stru
 
 /* ---- the cache ------------------------------------------------------------------------- */
 
-/* Returns a stored no, a failure, or else an outage. */
-static struct tally_assessment ask_cache(const struct cache *asked)
+/* Returns true if the cache has a finding against the base that the question's last yes, which
+ * had `yes_size` records, does not reflect. */
+static bool find_stop_of_base(const struct cache *cache, uint64_t yes_size,
+                              struct tally_assessment *ret_no)
 {
-    struct tally_question question = *asked->question;
-    const struct cache cache = {asked->gate, &question};
+    const struct tally_question base = {.check.manifest_root = cache->question->base_root};
+
+    if (base.check.manifest_root == NULL) return false;
+    *ret_no = last_answer_assess(&(struct cache){cache->gate, &base});
+    return (ret_no->code == TALLY_E_REVOKED || ret_no->code == TALLY_E_BLOCKED) &&
+           ret_no->size > yes_size;
+}
+
+/* Returns a stored no, a failure, or else an outage. */
+static struct tally_assessment ask_cache(const struct unanswered *check)
+{
+    struct tally_question question = *check->cache->question;
+    const struct cache cache = {check->cache->gate, &question};
     const uint8_t *root = question.check.manifest_root;
     struct tally_diag why = {""};
+    struct tally_assessment base;
     struct tally_hash bound;
 
     /* The answers about prompts are stored under the root of their version. */
     if (root != NULL && question.base_root != NULL) {
         prompts_root((const void *)question.base_root, (const void *)root, &bound);
         question.check.manifest_root = bound.bytes;
-        if (!last_answer_exists(&cache)) question.check.manifest_root = root;
+        if (!last_answer_exists(&cache) && !hash_equal(&bound, &check->polled_root))
+            question.check.manifest_root = root;
     }
     const struct tally_assessment found = last_answer_assess(&cache);
 
     if (found.outcome != TALLY_OUTCOME_OUTAGE || root == NULL) return found;
+    if (find_stop_of_base(&cache, found.size, &base)) {
+        tally_diag_set(&why, "for the base model, %s", base.why.text);
+        return assessment_of_no(TALLY_E_BLOCKED,
+                                base.code == TALLY_E_REVOKED ? "input_revoked"
+                                                             : "input_quarantined",
+                                why.text, base.size);
+    }
+    /* A strict watch removes its own proof for a mismatch, which does not stop it. */
+    if (check->watching && question.strict) return found;
     const enum tally_err err = cache_find_doubt(&cache, &why);
 
-    return err == TALLY_OK ? found : assessment_of_error(err, why.text);
+    return err == TALLY_OK ? found : assessment_of_no(err, "unspecified", why.text, 0);
 }
 
 static enum tally_err check_trust(const struct tally_gate *gate, struct tally_diag *diag)
@@ -141,10 +178,10 @@ static enum tally_err check_trust(const struct tally_gate *gate, struct tally_di
                 "the trust file has expired; ask the ledger's operator for a new copy");
 }
 
-/* Assesses a check that no server answered. `outage` is its message. */
-static struct tally_assessment assess_outage(struct cluster cluster, const struct cache *cache,
-                                             const char *outage)
+/* `outage` is the check's message. */
+static struct tally_assessment assess_outage(struct unanswered *check, const char *outage)
 {
+    const struct cache *cache = check->cache;
     struct tally_diag why = {""};
 
     if (cache->gate->cache == NULL) return assessment_of_outage(outage, false);
@@ -152,8 +189,8 @@ static struct tally_assessment assess_outage(struct cluster cluster, const struc
 
     if (err == TALLY_OK) err = writable_check(cache->gate->cache, &why);
     if (err != TALLY_OK) return assessment_of_error(err, why.text);
-    const struct tally_assessment polled = ask_own_states(cluster, cache);
-    struct tally_assessment stored = ask_cache(cache);
+    const struct tally_assessment polled = ask_own_states(check);
+    struct tally_assessment stored = ask_cache(check);
 
     if (stored.outcome == TALLY_OUTCOME_NO) {
         stored.may_fail_open = polled.may_fail_open;
@@ -265,9 +302,13 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
     }
     const bool objected = err == TALLY_E_TIMEOUT && trace.objection.text[0] != '\0';
 
-    *ret_assessment =
-        trace.outage ? assess_outage(cluster, &cache, why.text)
-                     : assessment_of_error(err, objected ? trace.objection.text : why.text);
+    if (trace.outage)
+        *ret_assessment = assess_outage(
+            &(struct unanswered){cluster, &cache, .watching = watching}, why.text);
+    else if (trace.saw_no)
+        *ret_assessment = assessment_of_no(err, "unspecified", why.text, 0);
+    else
+        *ret_assessment = assessment_of_error(err, objected ? trace.objection.text : why.text);
     return fail(diag, err, "%s", why.text);
 }
 

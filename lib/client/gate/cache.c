@@ -480,6 +480,7 @@ enum tally_err cache_find_doubt(const struct cache *cache, struct tally_diag *di
     slot_name(cache, environment, &slot);
     enum tally_err err = verify_file(&slot, slot.newest, UINT64_MAX, &newest, &why);
 
+    if (err == TALLY_OK) gate_result_refuse_mismatch(newest);
     if (err == TALLY_OK && !gate_is_yes(newest))
         err = fail(&why, newest->answer.check.answer, "%s", newest->answer.check.why);
     gate_result_free(newest);

@@ -202,7 +202,7 @@ static enum tally_err decide_from_nodes(void *context, const struct tally_gate *
     nodes->outage = err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE;
     if (err == TALLY_OK)
         return gate_result_return(result, cache_store(&cache, result, diag), ret_result);
-    const bool may_be_no = err == TALLY_E_TOO_LARGE || seen->no;
+    const bool may_be_no = err == TALLY_E_TOO_LARGE || seen->no || seen->mismatch;
 
     if (may_be_no && cache_forget(&cache, NULL, CACHE_ONE_ENVIRONMENT, diag) != TALLY_OK)
         return TALLY_E_IO;
@@ -271,7 +271,7 @@ static enum tally_err check_at_nodes(struct cluster cluster, const struct tally_
     (void)gate_take_objection(cluster, NULL); /* that of an earlier call */
     if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, &why);
     nodes.objection |= gate_take_objection(cluster, &trace.objection) || nodes.seen.objection;
-    trace.saw_no = nodes.seen.no;
+    trace.saw_no = nodes.seen.no || (nodes.seen.mismatch && !watching);
     trace.outage = err == TALLY_E_TIMEOUT && !nodes.objection && !trace.saw_no;
     if (ret_trace != NULL) *ret_trace = trace;
     if (err != TALLY_OK) {

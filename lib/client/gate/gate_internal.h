@@ -17,6 +17,7 @@
 struct gate_seen {
     bool no;       /* a server gave or proved a no */
     bool yes;      /* a node gave a yes, with or without a proof */
+    bool mismatch; /* that yes has a warning which a strict check refuses, but not its watch */
     bool response; /* a node responded when it was asked for its own state */
     /* A tile server failed other than by being unreachable, so a timeout is not an outage. */
     bool objection;

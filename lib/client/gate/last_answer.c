@@ -269,21 +269,18 @@ static bool find_covering(const struct records *records, const struct last_answe
 
 /* ---- storing --------------------------------------------------------------------------- */
 
-/* A watch confirms its yes every few seconds, so only a yes that changes something is
- * written. */
-static bool is_news(const struct records *records, const struct last_answer *answer,
-                    const struct last_answer *stored)
+/* Gates repeat their questions every few seconds, so an unchanged answer is not written. */
+static bool is_news(const struct last_answer *answer, const struct last_answer *stored)
 {
-    struct last_answer no;
-
     if (answer->code != TALLY_OK) {
         if (stored->code == TALLY_OK || answer->size > stored->size) return true;
         return answer->scope > stored->scope || (answer->with_files && !stored->with_files);
     }
     if (stored->code != TALLY_OK) return supersedes(answer, stored);
-    if (answer->time_ms < stored->time_ms) return false;
-    return answer->valid_until_ms != stored->valid_until_ms ||
-           answer->recovered_ms != stored->recovered_ms || find_covering(records, stored, &no);
+    if (answer->recovered_ms != stored->recovered_ms)
+        return answer->recovered_ms > stored->recovered_ms;
+    if (answer->size != stored->size) return answer->size > stored->size;
+    return answer->with_files && !stored->with_files;
 }
 
 enum tally_err last_answer_store(const struct cache *cache, const struct last_answer *answer,
@@ -299,7 +296,7 @@ enum tally_err last_answer_store(const struct cache *cache, const struct last_an
     enum tally_err err = records_lock(&records, LOCK_EX, diag);
 
     if (err == TALLY_OK &&
-        (!read_record(&records, records.own, &stored) || is_news(&records, answer, &stored)))
+        (!read_record(&records, records.own, &stored) || is_news(answer, &stored)))
         err = write_record(&records, answer, diag);
     records_unlock(&records);
     return err;

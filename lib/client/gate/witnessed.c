@@ -1,9 +1,9 @@
 /* Every server is asked each time, because one that is cut off from the nodes or the witnesses
  * still proves a valid yes for minutes, while another may prove a later no.
  *
- * Invariant: the order in which the replies arrive does not change the answer. A server's
- * failure counts only if no other has a valid proof. But a forged proof or a split view
- * prevents every yes. */
+ * Invariant: among the replies that arrive within `patience_ms` of the first proof, the order
+ * does not change the answer. A server's failure counts only if no other has a valid proof. But
+ * a forged proof or a split view prevents every yes. */
 #include "client/gate/witnessed.h"
 
 #include <string.h>

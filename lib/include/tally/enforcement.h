@@ -84,8 +84,9 @@ TALLY_API void tally_watch_assess(struct tally_watch *watch,
 
 /* Updates what a running gate knows with a later assessment of the same artifact. `known`
  * begins zeroed. A no lasts until a yes that reflects at least as many records, and the expiry
- * of the last yes is kept. Nodes are often busy or lack cosignatures just after an outage, so
- * these failures count as part of it for `max_age_ms`, but at most for a minute. */
+ * of the last yes is kept. Just after an outage, nodes are often busy, and proofs are old or
+ * lack cosignatures. TALLY_E_BUSY, TALLY_E_STALE, TALLY_E_QUORUM and TALLY_E_TIMEOUT therefore
+ * count as part of the outage for `max_age_ms`, but at most for a minute. */
 TALLY_API void tally_assessment_update(struct tally_assessment *known,
                                        const struct tally_assessment *latest,
                                        uint64_t max_age_ms);

@@ -162,8 +162,8 @@ static bool has_other_base(const struct tally_assessment *assessment)
     return strcmp(assessment->reason, "other_base") == 0;
 }
 
-/* Repeats the query, and keeps the new outcome unless it has the same defect. An outage replaces
- * a no only for files that once had a yes, or a stray file would undo a stored no. */
+/* Repeats the query, and keeps the new outcome unless it has the same defect. An outage
+ * replaces a no only for files that once had a yes, or a stray file would undo a stored no. */
 static bool ask_again(struct check *check, bool (*has_defect)(const struct tally_assessment *))
 {
     const struct reply reply = ask_with_files(check);
@@ -504,7 +504,7 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return cli_status(cli, tile_servers_check(&diag), &diag);
 }
 
-static enum tally_err read_trust(struct check *check)
+enum tally_err check_read_trust(struct check *check)
 {
     const char *path = cli_text(check->cli, "trust");
     struct tally_diag diag = {""};
@@ -569,7 +569,7 @@ static enum tally_err read_question(struct check *check, const char *directory,
 static enum tally_err find_outcome(struct check *check, const char *directory,
                                    struct question_stages stages)
 {
-    enum tally_err err = read_trust(check);
+    enum tally_err err = check_read_trust(check);
     const bool lacks_trust = err != TALLY_OK;
 
     if (lacks_trust) err = fail_unless_tolerated(check, err, "the trust file cannot be read");

@@ -35,11 +35,13 @@ struct check {
  * returns the command's exit status. Call check_close() in either case. */
 TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory,
                                          struct check_use use, struct check *ret_check);
+/* Reads the file of --trust, if any, into the gate. Errors: those of disk_read_trust(). */
+TALLY_NODISCARD enum tally_err check_read_trust(struct check *check);
 /* Returns the gate with the checked files, or their copies. It borrows from the check. */
 struct tally_gate check_gate_with_files(const struct check *check);
 
-/* Opens the switch of ENFORCEMENT_OPTIONS, or sets NULL if nothing selects a mode. Errors: those
- * of tally_switch_open(). */
+/* Opens the switch of ENFORCEMENT_OPTIONS, or sets NULL if nothing selects a mode. Errors:
+ * those of tally_switch_open(). */
 TALLY_NODISCARD enum tally_err check_open_switch(struct cli *cli,
                                                  struct tally_switch **ret_switch);
 /* Returns the mode in effect, and logs a change. */
@@ -88,10 +90,10 @@ void check_close(struct check *check);
             "max-age", "DURATION",                                                             \
             "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
             "when its yes is unconfirmed for this long (default 10m)"),                        \
-        OPTION_URLS(                                                                           \
-            "tile-servers", "URL[,URL]",                                                       \
-            "further tile servers to ask for a witnessed proof, after that of the trust file", \
-            .variable = "TALLY_TILE_SERVERS"),                                                 \
+        OPTION_URLS("tile-servers", "URL[,URL]",                                               \
+                    "tile servers to ask for a witnessed proof, in addition to that of the "   \
+                    "trust file",                                                              \
+                    .variable = "TALLY_TILE_SERVERS"),                                         \
         CLI_TRUST("trust file against which a yes is verified"), QUESTION_VERBOSE(""),         \
         OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CLIENT
 

@@ -2,8 +2,8 @@
  *
  * The paths are resolved once, before the check, so that the check and the server use the
  * same folders even if a symbolic link is moved. The server runs only while the gate does not
- * block, and each start reads the files again. server/supervisor also stops it if this process is killed or
- * suspended. */
+ * block, and each start reads the files again. server/supervisor also stops it if this process
+ * is killed or suspended. */
 #include <limits.h>
 #include <string.h>
 #include <tally/watch.h>
@@ -142,7 +142,7 @@ static enum tally_err open_observer(struct exec *exec)
 
 /* ---- running ---- */
 
-/* States what runs now. An artifact that loses its yes stays observed, because it still runs. */
+/* States what runs now. An artifact that loses its yes stays observed while it runs. */
 static void observe(const struct exec *exec)
 {
     const struct follow *follow = &exec->follow;
@@ -152,7 +152,7 @@ static void observe(const struct exec *exec)
     if (exec->observer == NULL || hash_is_zero(&follow->root)) return;
     if (tolerated && !exec->observes_tolerated) return;
     /* Only the trust file keeps the key from signing for another ledger. */
-    if (tolerated && gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
+    if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
     observer_start(exec->observer, &follow->root, tolerated,
                    bytes_of(gate->trust, gate->trust_size));
 }

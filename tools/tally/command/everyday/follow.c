@@ -189,6 +189,8 @@ static void adopt_yes(struct follow *follow, struct tally_gate_result *yes)
     close_recheck(follow);
     tally_gate_result_free(follow->check.result);
     follow->check.result = yes;
+    /* A file that was missing at the start is there now. If not, the watch fails to open. */
+    if (follow->check.gate.trust == NULL) (void)!check_read_trust(&follow->check);
     open_watch(follow);
     if (follow->action == TALLY_ACTION_BLOCK) return; /* the next follow_check() prints it */
     check_replace_proof(follow->check.cli, yes);
