@@ -47,7 +47,7 @@ def test_further_server(ledger: Ledger, sites: Sites) -> None:
     sites.settle()
 
     def ask(url: str, *words: str) -> world.Reply:
-        return world.tally_check(world.PRODUCTION, f"--root={root}", *words, before=("env", f"TALLY_TILE_SERVERS={url}"))
+        return world.tally_check(world.PRODUCTION, f"--root={root}", f"--tile-servers={url}", *words)
 
     with stand_in(lambda: (200, old)) as url:
         check(ask(url, "--out=newest").outcome == world.VERIFIED, "a server that lags prevents a yes")

@@ -390,6 +390,41 @@ START_TEST(an_unusable_directory_is_reported)
 }
 END_TEST
 
+static const char fail_open[] = "--gate --enforcement=fail-open --max-age=1s";
+
+/* The no is stored although the check that met it had no mode. */
+START_TEST(fail_open_keeps_an_unproven_no_until_a_newer_yes)
+{
+    struct tally_answer unproven = no;
+
+    unproven.check.proof = (struct tally_bytes){0};
+    must(0, offline(fail_open));
+    cli_must_say("tolerated under fail-open");
+    ck_assert_str_eq(cli_run_out, "");
+    must(TALLY_E_BUSY, check(TALLY_E_BUSY, NULL, fail_open));
+    must(no.check.answer, online(&unproven, _i == 0 ? "" : other));
+    must(no.check.answer, offline(fail_open));
+    must(0, online(&yes, ""));
+    must(no.check.answer, offline(fail_open));
+    must(0, online(&newer_yes, ""));
+    must(0, offline(fail_open));
+}
+END_TEST
+
+START_TEST(fail_open_distrusts_a_damaged_cache)
+{
+    glob_t found;
+
+    must(0, online(&yes, ""));
+    must(0, offline(fail_open));
+    ck_assert_int_eq(
+        glob(_i == 0 ? "cache/answers-*/*" : "cache/*/newest.status", 0, NULL, &found), 0);
+    cli_run_write(found.gl_pathv[0], text_bytes(""), 0644);
+    globfree(&found);
+    ck_assert_int_ne(offline(fail_open), 0);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli cache");
@@ -411,6 +446,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_no_stays_while_its_cosignatures_are_awaited);
     tcase_add_test(all, late_cosignatures_are_awaited);
     tcase_add_test(all, an_unusable_directory_is_reported);
+    tcase_add_loop_test(all, fail_open_keeps_an_unproven_no_until_a_newer_yes, 0, 2);
+    tcase_add_loop_test(all, fail_open_distrusts_a_damaged_cache, 0, 2);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""`tally exec` waits and starts again, exports metrics, and tolerates nothing but an outage under fail-open.
+
+lib/python/tests/test_modes.py has the table of all gates, modes and situations.
+"""
+
+import contextlib
+import http.client
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.release import approve, ledger, record
+from support import SOURCE, Cluster, check, good, run, until
+
+LIVE = "--environment=live"
+INVALID, TIMEOUT, IO, STALE, BLOCKED, ABSENT = 1, 10, 11, 17, 22, 23
+PORT = 7780
+EXPIRY = "  - {id: 9900, require: expiry, events: [stage.transitioned], clauses: [{valid_for: %s}]}\n"
+
+
+@contextlib.contextmanager
+def gate(*words: str) -> Iterator[subprocess.Popen]:
+    """Run a gate whose command adds its process id to the file `starts`."""
+    Path("starts").write_text("")
+    command = ["tally", "exec", *words, "--", "sh", "-c", "echo $$ >>starts; exec tail -f /dev/null"]
+    with Path("log").open("w") as log, subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=log) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+            print(Path("log").read_text())
+
+
+def logs(text: str, times: int = 1) -> None:
+    until(lambda: Path("log").read_text().count(text) >= times, f"the gate logs '{text}' {times} times")
+
+
+def servers(*running: bool) -> None:
+    """Wait until the command has started so many times, and these of its processes run."""
+    until(
+        lambda: tuple(Path("/proc", pid).exists() for pid in Path("starts").read_text().split()) == running,
+        f"the servers that run are {running}",
+    )
+
+
+def get(host: str, path: str) -> str:
+    with contextlib.closing(http.client.HTTPConnection(host, PORT, timeout=60)) as connection:
+        connection.request("GET", path)
+        return connection.getresponse().read().decode()
+
+
+def approvals_last(duration: str) -> None:
+    Path("policy.yaml").write_text(Path(SOURCE, "tools/policies/small.yaml").read_text() + EXPIRY % duration)
+    record("admin", "policy publish --policy=small --file=policy.yaml --with=keys/second")
+
+
+def quarantine(version: str) -> None:
+    record("approver", f"quarantine assistant/{version} --cause=safety")
+
+
+def waits(host: str) -> None:
+    """Each start checks the files again, and is observed."""
+    approve("again")
+    observed = "--endpoint=chat", "--key=keys/server", "--replica=a"
+    with gate(*observed, "--wait", "--enforcement-file=mode", f"--monitoring={host}:{PORT}", "again") as process:
+        logs("recorded the start")
+        Path("mode").write_text("enforce until 2999-01-01T00:00Z\n")
+        documented = set(re.findall(r"tally_gate_\w+", Path(SOURCE, "docs/reference/metrics.md").read_text()))
+        until(lambda: "end_timestamp" in get(host, "/metrics"), "the temporary mode shows")
+        exported = set(re.findall(r"tally_gate_\w+", get(host, "/metrics")))
+        check(exported == documented, f"the metrics differ from their reference: {exported ^ documented}")
+
+        quarantine("again")
+        logs("recorded the stop")
+        servers(False)
+        check('answer="no",reason="quarantined"} 1' in get(host, "/metrics"), "the metrics lack the no")
+        check("blocks" in get(host, "/readyz"), "a gate that blocks is ready")
+        record("approver", "release assistant/again --with=keys/peer --report=kept/weights")
+        logs("recorded the start", 2)
+        servers(False, True)
+
+        quarantine("again")
+        logs("waiting until", 2)
+        Path("again/weights").write_text("replaced")
+        record("approver", "release assistant/again --with=keys/peer --report=kept/weights")
+        logs("waiting until", 3)
+        servers(False, False)
+
+        Path("mode").write_text("report\n")
+        servers(False, False, True)
+        Path("mode").write_text("reprot\n")
+        logs("waiting until", 4)
+        logs("is unusable: line 1")
+        servers(False, False, False)
+        check(Path("log").read_text().count("recorded the start") == 2, "a tolerated artifact was observed")
+        process.terminate()
+        check(process.wait(60) == -signal.SIGTERM, "a waiting gate outlives SIGTERM")
+
+
+def reports() -> None:
+    """A gate that started without its trust file takes the yes once the file is there."""
+    with gate(LIVE, "--enforcement=report", "--trust=late.trust", "--copy=copy", "kept"):
+        logs("tolerated under report")
+        servers(True)
+        shutil.copy(os.environ["TALLY_TRUST"], "late.trust")
+        logs("approved as")
+        servers(True)
+    answer = run("env", "TALLY_ENFORCEMENT=report", "tally", "check", LIVE, "again")
+    check(answer.status == ABSENT, answer.text)
+    good("tally", "check", "--gate", "--enforcement=report", LIVE, "--save-roots=roots", "again")
+    check("\nweights " in Path("roots").read_text(), "tolerated roots lack their digests")
+    check(run("tally", "check", LIVE, "--roots=roots").status == ABSENT, "tolerated roots are unusable")
+
+
+def fail_open(status: int, *words: str) -> None:
+    result = run("tally", "exec", LIVE, "--enforcement=fail-open", "--max-age=1s", "--timeout=1", *words, "--", "true")
+    check(result.status == status, f"{words}: status {result.status}\n{result.text}")
+
+
+def outage(cluster: Cluster) -> None:
+    fail_open(INVALID, "kept")
+    fail_open(IO, "--cache=/proc/cache", "kept")
+    approve("stopped")
+    quarantine("stopped")
+    approvals_last("20s")
+    approve("brief")
+    brief = LIVE, "--enforcement=fail-open", "--cache=new", "--max-age=1s", "--timeout=1", "brief"
+    good("tally", "check", LIVE, "--cache=new", "--max-age=1s", "brief")
+    cluster.wait()
+    for name in ("n2", "n3"):
+        cluster.local("kill", f"--node={name}")
+    fail_open(0, "--cache=new", "kept")
+    fail_open(BLOCKED, "--cache=new", "stopped")  # only the remaining node knows
+    with Cluster(nodes=1) as other:
+        foreign = other.env["TALLY_TRUST"]
+        fail_open(TIMEOUT, "--cache=wrong", f"--trust={foreign}", f"--ca={foreign}", "kept")
+    cluster.local("kill", "--node=n1")
+    fail_open(BLOCKED, "--cache=new", "--model=assistant", "stopped")
+    fail_open(BLOCKED, "--cache=new", "--base=stopped", "kept")
+    fail_open(0, "--cache=newer", "stopped")
+    with gate(*brief) as process:
+        check(process.wait(60) == STALE, "a running gate outlasts a known expiry")
+    fail_open(STALE, "--cache=new", "brief")
+
+
+with ledger(3) as nodes:
+    good("tally", "keygen", "--name=server", "--out=keys/server")
+    for words in ("principal register --kind=service", "key enrol --public-key=keys/server.pub"):
+        record("admin", words + " --principal=server --with=keys/second")
+    record("admin", "role grant --principal=server --role=deployer --with=keys/second")
+    record("admin", "principal update --principal=server --responsible=deployer")
+    record("deployer", "delegation grant --principal=server --scope=endpoint --events=monitor --expires=1d")
+    approvals_last("100d")
+    approve("kept")
+    waits(str(urlsplit(nodes.urls[0]).hostname))
+    reports()
+    outage(nodes)
