@@ -390,7 +390,8 @@ START_TEST(an_unusable_directory_is_reported)
 }
 END_TEST
 
-static const char fail_open[] = "--gate --enforcement=fail-open --max-age=1s";
+static const char fail_open[] =
+    "--environment=production --gate --enforcement=fail-open --max-age=1s";
 
 /* The no is stored although the check that met it had no mode. */
 START_TEST(fail_open_keeps_an_unproven_no_until_a_newer_yes)

@@ -65,7 +65,11 @@ void check_print_tolerated(struct cli *cli, enum tally_enforcement mode,
 static bool may_run(struct check *check)
 {
     check->mode = check_read_mode(check).mode;
-    return tally_enforcement_decide(check->mode, &check->assessment) != TALLY_ACTION_BLOCK;
+    const struct tally_assessment found = check->assessment;
+
+    if (tally_enforcement_decide(check->mode, &found) != TALLY_ACTION_BLOCK) return true;
+    tally_assessment_update(&check->assessment, &found, 0); /* a yes may just have expired */
+    return false;
 }
 
 /* Takes an error that has been printed and prevents an answer. Returns it, unless the mode

@@ -240,6 +240,8 @@ bool follow_next(struct follow *follow, uint32_t wait_ms)
     const struct tally_switch_state mode = check_read_mode(&follow->check);
 
     follow->action = tally_enforcement_decide(mode.mode, &follow->known);
+    /* The last yes can expire between two checks, and is then the cause of the block. */
+    if (follow->known.outcome == TALLY_OUTCOME_OUTAGE) learn(follow, follow->known);
     gate_metrics_publish(&(struct gate_metrics){mode, follow->known, follow->action,
                                                 follow->root, max_age_ms(follow)});
     log_tolerated(follow, mode.mode);
