@@ -90,6 +90,21 @@ def close() -> None:
     assert stops.empty()
 
 
+def loader() -> None:
+    def work() -> None:
+        called._stopper.join(60)
+        assert stops.empty()
+        try:
+            called.wait(0)
+        except errors.ForkedError:
+            passed()
+
+    child = multiprocessing.get_context("fork").Process(target=work)
+    child.start()
+    called.close()
+    child.join()
+
+
 def suspension() -> None:
     def worker() -> None:
         os.kill(parent, signal.SIGSTOP)

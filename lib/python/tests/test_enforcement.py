@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import os
 import shutil
 import time
 from collections.abc import Callable
@@ -17,7 +18,7 @@ from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 from test_litellm import proxy  # noqa: F401
 from test_vllm import LoRARequest, ValidationError, endpoint, submit, vllm  # noqa: F401
 
-from tally_ledger import _serving, _vllm, errors, manifest_root
+from tally_ledger import _enforcement, _serving, _vllm, errors, manifest_root
 
 pytestmark = pytest.mark.usefixtures("adapter")
 
@@ -263,3 +264,48 @@ def test_litellm_starts_from_the_cache(proxy, link, monkeypatch, caplog):
     del proxy.module.gate
     assert not proxy.refusal("hosted_vllm/a")
     assert "tolerated" not in caplog.text
+    [entry] = proxy.module.gate._answers._entries.values()
+    until(lambda: entry.asking, "the next question")
+    monkeypatch.setattr("tally_ledger._watched.PATIENCE_S", 0)
+    entry.cached = entry.cached[0], 0  # the thread has come too late
+    assert not proxy.refusal("hosted_vllm/a")
+
+
+def test_only_the_copied_candidate_is_followed(switch, adapter, tmp_path):
+    switch("report")
+    folder = unregistered(adapter.folder, tmp_path / "new").lora_path
+    Path(folder, ".DS_Store").write_text("left over")
+    with contextlib.closing(_serving.Gate(_serving.Settings("production"))) as gate:
+        copy = gate.admit(folder)
+        assert [one.root for one in copy.candidates] == _serving.roots_of(copy.path)
+
+
+def test_a_fork_keeps_the_last_mode(switch, tmp_path, monkeypatch):
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "report")
+    switch("enforce")
+    enforcement = _enforcement.Enforcement(None, None)
+    assert not enforcement.would_tolerate()
+    (tmp_path / "mode").unlink()
+    if not (child := os.fork()):
+        os._exit(enforcement.would_tolerate())
+    assert os.waitpid(child, 0)[1] == 0
+
+
+def test_only_a_later_confirmation_outweighs_another_ledger():
+    enforcement = _enforcement.Enforcement(None, None)
+    enforcement.note_other_ledger()
+    for offset in (-60, 60):
+        confirmed = int(time.time() + offset) * 1000
+        enforcement.note_watch(_enforcement.FAILURE.changed(confirmed_ms=confirmed))
+        assert enforcement.other_ledger == (offset < 0)
+
+
+def test_a_pod_cannot_choose_its_mode(switch, tmp_path, monkeypatch):
+    switch("report")
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "report")
+    monkeypatch.setenv("TALLY_TRUST", "/tally/trust/ledger.trust")
+    monkeypatch.setattr(_enforcement, "CHART_FILE", str(tmp_path / "namespace"))
+    enforcement = _enforcement.Enforcement(None, None)
+    assert not enforcement.would_tolerate()
+    (tmp_path / "namespace").write_text("report\n")
+    until(enforcement.would_tolerate, "the namespace's mode")

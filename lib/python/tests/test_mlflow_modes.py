@@ -3,14 +3,18 @@
 
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from mlflow.entities.model_registry import RegisteredModelTag
 from mlflow.exceptions import MlflowException
 from support import until
-from test_eligibility import PRODUCTION, people, promote  # noqa: F401
+from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
 from test_enforcement import link, switch, unregistered  # noqa: F401
 
+from tally_ledger import connect, manifest_root
+from tally_ledger._mlflow.gate import BannedError
+from tally_ledger._mlflow.resolver import Resolver
 from tally_ledger.errors import BusyError
 from tally_ledger.mlflow import Store
 
@@ -70,3 +74,17 @@ def test_an_outage(mode, max_age, link, switch, adapter, people, cluster, tmp_pa
     with pytest.raises(MlflowException):
         store.set_registered_model_alias(name, "champion", 3)
     assert resolved("champion") == 1
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_refused_import_stays_refused(link, people, cluster, tmp_path, monkeypatch):
+    monkeypatch.setenv("TALLY_KEY", cluster.key("author"))
+    monkeypatch.setattr("tally_ledger._mlflow.gate.TIMEOUT_S", 2)
+    root = manifest_root(approved_version(people, "banned", tmp_path))
+    with connect(key=[cluster.key("approver"), cluster.key("admin")]) as both:
+        both.command("revoke", version="banned/1", cause="safety")
+    version = SimpleNamespace(name="unimported", version=1, status="READY", source="uri")
+    for link.state in ("up", "down"):
+        resolver = Resolver(SimpleNamespace(last_root=lambda _: root), None)
+        with pytest.raises(BannedError):
+            resolver.resolve(version, "unimported", "uri", None)

@@ -109,7 +109,9 @@ def test_signals_a_fork_and_the_exit(adapter):
     subprocess.run([sys.executable, "-c", PROGRAM, adapter.folder], check=True, timeout=120)
 
 
-@pytest.mark.parametrize("story", ["no", "death", "close", "suspension", "helpers", "descriptors"])
+@pytest.mark.parametrize(
+    "story", ["no", "death", "close", "loader", "suspension", "helpers", "descriptors"]
+)
 def test_a_forked_process_inherits_the_watch(story, adapter, people, cluster, tmp_path):  # noqa: F811
     folder = approved_version(people, "forked", tmp_path) if story == "no" else adapter.folder
     program = Path(__file__).with_name("forking_server.py")

@@ -10,6 +10,8 @@ import contextlib
 import logging
 import os
 import re
+import threading
+import time
 from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -31,6 +33,46 @@ T = TypeVar("T")
 REPEAT_S: float = lib.TALLY_ASSESS_REPEAT_MS / 1000
 CAUSES_MAX = 4096
 FAILURE = Assessment()
+CHART_TRUST, CHART_FILE = "/tally/trust/ledger.trust", "/tally/trust/enforcement"
+
+
+class _Reading:
+    """A forked process may use an inherited switch only if no call was in progress at the fork."""
+
+    lock = threading.RLock()
+
+    @classmethod
+    def before_fork(cls) -> None:
+        cls.lock.acquire()
+
+    @classmethod
+    def in_parent(cls) -> None:
+        cls.lock.release()
+
+    @classmethod
+    def in_child(cls) -> None:
+        cls.lock = threading.RLock()
+
+
+os.register_at_fork(
+    before=_Reading.before_fork,
+    after_in_parent=_Reading.in_parent,
+    after_in_child=_Reading.in_child,
+)
+
+
+def _start_and_file() -> tuple[str, str | None]:
+    """Under the Helm chart, the namespace decides, because no policy sees what envFrom sets."""
+    start, file = setting("TALLY_ENFORCEMENT") or "enforce", setting("TALLY_ENFORCEMENT_FILE")
+    if setting("TALLY_TRUST") != CHART_TRUST:
+        return start, file
+    if start != "enforce" or file not in (None, CHART_FILE):
+        log.warning(
+            "TALLY_ENFORCEMENT and TALLY_ENFORCEMENT_FILE are ignored, because TALLY_TRUST is "
+            "the Helm chart's trust file; only %s sets the mode",
+            CHART_FILE,
+        )
+    return "enforce", CHART_FILE
 
 
 class Enforcement:
@@ -40,26 +82,28 @@ class Enforcement:
         """Read TALLY_ENFORCEMENT and TALLY_ENFORCEMENT_FILE, and raise if they cannot work."""
         self.cache, self.max_age_s = cache, max_age_s
         self.other_ledger = False  # the last node that answered does not match the trust file
-        self._start = setting("TALLY_ENFORCEMENT") or "enforce"
-        self._file = setting("TALLY_ENFORCEMENT_FILE")
+        self._other_ledger_ms = 0.0  # when it answered
         self._causes: dict[Hashable, object] = {}  # of what is tolerated, as last logged
-        self._open()
-
-    def _open(self) -> None:
         keep: list[Any] = []
         opened, process = ffi.new("struct tally_switch **"), os.getpid()
-        names = (chars(one, keep) for one in (self._start, self._file, self.cache))
+        names = (chars(one, keep) for one in (*_start_and_file(), self.cache))
         call(lib.tally_switch_open, *names, opened)
         close, getpid = lib.tally_switch_close, os.getpid
         self._switch = ffi.gc(opened[0], lambda switch: getpid() == process and close(switch))
-        self._process = process
+
+    def note_other_ledger(self) -> None:
+        self._other_ledger_ms, self.other_ledger = time.time() * 1000, True
+
+    def note_watch(self, known: Assessment) -> None:
+        """Forget another ledger's answer if the right one has confirmed a watch since."""
+        if known.struct().confirmed_ms > self._other_ledger_ms:
+            self.other_ledger = False
 
     def mode(self) -> int:
         """Return the mode in effect, and log a change."""
-        if self._process != os.getpid():  # the switch's thread has not survived the fork
-            self._open()
         state = ffi.new("struct tally_switch_state *")
-        lib.tally_switch_read(self._switch, state)
+        with _Reading.lock:
+            lib.tally_switch_read(self._switch, state)
         if note := text(state.note.text):
             log.warning("%s", note)
         return int(state.mode)
@@ -121,7 +165,8 @@ class _AssessingGate(Gate):
             with question.files_in(self.struct):
                 call(lib.tally_gate_assess, client, self.struct, question.struct, struct, found)
         except TallyError as problem:
-            self._owner.other_ledger |= isinstance(problem, WrongLedgerError)
+            if isinstance(problem, WrongLedgerError):
+                self._owner.note_other_ledger()
             self._last = FAILURE if self._owner.other_ledger else Assessment.copy_of(struct)
             self._last.mark(problem)
             raise

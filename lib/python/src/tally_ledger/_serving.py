@@ -355,6 +355,8 @@ class Gate:
             known = Assessment.of(problem)
             if may_be_unknown and known.reason == "unknown" and self._stopped_base() is None:
                 known.accepted().mark(problem)
+            if tried and known.reason != "unknown":  # the candidate that the assessment is about
+                vars(problem)["_root"] = tried[-1].root
             raise
         answer, known = decision.answer, decision.assessment
         length = lease_length(answer, asked, self.settings.stop_within, self.settings.max_age)
@@ -425,6 +427,7 @@ class Gate:
                 end = TallyError(f"{artifact.path}: {EXPIRED}")
             assert lease.watch is not None
             known = lease.watch._assessment
+            self.enforcement.note_watch(known)
             after = Lease(Moment.now(), 0, end, size=lease.watch._no_size, assessment=known)
             if isinstance(end, DeadlineError):
                 try:
@@ -461,10 +464,9 @@ class Gate:
         lease, decision = self._first_lease(folder, found, known)
         if not copy:
             return Artifact(folder, found, lease, self)
-        if lease.approved:
-            found = [one for one in found if one.root == lease.root]
+        files = next((one for one in found if one.root == lease.root), found[0])
         try:
-            adapter = known if known and not lease.approved else self._copy(folder, found, lease)
+            adapter = known if known and decision is None else self._copy(folder, files, lease)
         except (TallyError, OSError) as problem:
             return self._unchecked(folder, problem)
         adapter.loaded = True
@@ -489,7 +491,8 @@ class Gate:
         except (TallyError, OSError) as problem:
             latest = Assessment.of(problem)
             if self.enforcement.would_tolerate(self._then(known, latest) if known else latest):
-                return Lease(Moment.now(), 0, _as_error(problem), assessment=latest), None
+                error, root = _as_error(problem), getattr(problem, "_root", "")
+                return Lease(Moment.now(), 0, error, root=root, assessment=latest), None
             if latest.is_no:
                 raise RefusedError(explained(folder, problem, latest)) from problem
             raise
@@ -500,15 +503,14 @@ class Gate:
                 raise lease.refused
         return lease, decision
 
-    def _copy(self, folder: str, candidates: Sequence[Files], lease: Lease) -> Artifact:
-        """Copy the first candidate. Each of the others includes its files."""
-        files = candidates[0]
+    def _copy(self, folder: str, files: Files, lease: Lease) -> Artifact:
+        """Copy one candidate. A later yes for another one would not cover the copy."""
         with self._copying:
             if files.root not in self._adapters:
                 assert files.manifest
                 files.directory = path = str(Path(self._copies, files.root))
                 files.manifest.copy(path)
-                self._adapters[files.root] = Artifact(path, candidates, lease, self, source=folder)
+                self._adapters[files.root] = Artifact(path, [files], lease, self, source=folder)
         return self._adapters[files.root]
 
     def _unchecked(self, folder: str, problem: Exception) -> Artifact:

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("tally_ledger")
 SLICE_S = 0.1  # of a wait in C, during which Python handles no signal
+CLOSED = "the process that started it closed it"
 
 
 class Watch:
@@ -76,6 +77,7 @@ class Watch:
         self._stopper: threading.Thread | None = None  # it calls on_stop
         self._relay: Relay | None = None  # from the first fork on
         self._inheritable = self._inherited = False
+        self._in_helper = False  # multiprocessing has forked this process
         keep: list[Any] = []
         options, opened = ffi.new("struct tally_watch_options *"), ffi.new("struct tally_watch **")
         options.nodes = ledger._options(keep, fresh=True)[0]
@@ -218,6 +220,8 @@ class Watch:
 
     def _stop(self) -> None:
         self._lasts(None)
+        if self._in_helper and str(self._end) == str(orphaned(self._name, CLOSED)):
+            return  # a data loader or a pool may outlive the model
         if self._end is not None and self._on_stop is not None:
             try:
                 self._on_stop(self._end)
@@ -236,14 +240,14 @@ class Watch:
         """Follow the watch for the forked processes, even if this one never looks at it."""
         while self._lasts(BEAT_S):
             relay.beat()
-        relay.announce(self._end or orphaned(self._name, "the process that started it closed it"))
+        relay.announce(self._end or orphaned(self._name, CLOSED))
 
     def _after_fork(self) -> None:
         self._lock, self._looked = threading.RLock(), -math.inf
         if self._relay is not None:
             self._relay.close_writer()
         if self._inheritable:
-            self._inherited = True
+            self._inherited, self._in_helper = True, _Forks.helps
             if self._stopper is not threading.current_thread():  # or on_stop would fork for ever
                 self._start_stopper()
 
@@ -258,12 +262,14 @@ class _Forks:
 
     lock = threading.RLock()
     executes = False  # the child is about to execute another program
+    helps = False  # the child belongs to multiprocessing
 
     @classmethod
     def before(cls) -> None:
         cls.lock.acquire()
         caller = sys._getframe().f_back
-        cls.executes = caller is not None and caller.f_globals.get("__name__") == "subprocess"
+        module = caller.f_globals.get("__name__") if caller else None
+        cls.executes, cls.helps = module == "subprocess", module == "multiprocessing.popen_fork"
         for watch in list(_open):
             if watch._inheritable and not cls.executes:
                 with contextlib.suppress(OSError, RuntimeError):  # the child's watch then ends
@@ -271,7 +277,7 @@ class _Forks:
 
     @classmethod
     def in_parent(cls) -> None:
-        cls.executes = False
+        cls.executes = cls.helps = False
         cls.lock.release()
 
     @classmethod

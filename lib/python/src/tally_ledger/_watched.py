@@ -45,6 +45,7 @@ log = logging.getLogger("tally_ledger")
 QUESTIONS_MAX = 32  # at the same time; half of them are reserved for calls
 PATIENCE_S = 0.5  # how long a call waits for a refusal to be reconsidered
 ENTRIES_MAX = 1024  # with a wildcard, clients choose the names
+LAPSED = "no node has answered, and the cached yes has ended"
 HOW_TO_REGISTER = (
     "register it with `tally register --hosted`, or state in the deployment's model_info.tally "
     "that it is self-hosted or not governed"
@@ -110,7 +111,9 @@ class Answers:
         if asking is not None and not entry.refused:
             await asyncio.wait([asyncio.wrap_future(asking)])
         elif asking is not None and self._judge(model, entry) is not None:
-            await asyncio.wait([asyncio.wrap_future(asking)], timeout=PATIENCE_S)
+            # With many entries, the thread renews a lease too late. That is no refusal yet.
+            patience = None if entry.refused == f"{model}: {LAPSED}" else PATIENCE_S
+            await asyncio.wait([asyncio.wrap_future(asking)], timeout=patience)
         return self._judge(model, entry)
 
     def _judge(self, model: Model, entry: _Entry) -> str | None:
@@ -139,6 +142,7 @@ class Answers:
     def _ended(self, model: Model, entry: _Entry, end: TallyError) -> None:
         """Replace a watch with its no, or with the cache's answer in an outage."""
         known = Assessment.of(end)
+        self._enforcement.note_watch(known)
         if not isinstance(end, DeadlineError) or not self._enforcement.cache:
             self._refuse(model, entry, end)
             return
@@ -208,7 +212,7 @@ class Answers:
             # The next question can take longer than a short lease, because it also polls the nodes.
             length = lease_length(answer, now, max(self._stop_within, 2 * TIMEOUT_S), max_age)
             entry.watch, entry.cached, entry.since = None, (now, length), now
-            entry.refused = f"{model}: no node has answered, and the cached yes has ended"
+            entry.refused = f"{model}: {LAPSED}"
         else:
             for warning in answer.warnings:
                 log.warning("%s: %s", model, warning.text)

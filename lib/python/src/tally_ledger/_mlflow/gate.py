@@ -308,7 +308,7 @@ class Gate:
         ours = ledger_id(None)
         theirs = self._ledger._ask(lambda s: digest(s.ledger_id), lib.tally_client_status)
         if ours not in (None, theirs):
-            self._enforcement.other_ledger = True
+            self._enforcement.note_other_ledger()
             raise WrongLedgerError(
                 "the node belongs to another ledger than the trust file",
                 "check TALLY_CLUSTER and TALLY_TRUST",

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from .._assessment import Assessment
 from .._enforcement import explained
+from .._folder import Files as Known
 from .._ledger import connect
 from .._present import Question
 from .._tally import lib
@@ -17,7 +18,6 @@ from .outage import Unanswered
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .._folder import Files as Known
     from .._gate import Decision
     from .._present import Answer
     from .files import Files
@@ -62,13 +62,22 @@ class Resolver(Gate):
             self.demand(version, model, uri, environment, again=False)
         except TallyError as error:
             known = Assessment.of(error)
-            if known.is_no and error.retry:
-                ban = known.reason if known.reason in BANS else ""
-                Verdict("", f"{known.why} ({known.reason})", ban).demand(title)
+            _raise_stored_no(title, error)
+            if known.is_outage and known.may_fail_open and model and not environment:
+                self._ask_by_root(title, uri)
             if known.may_fail_open and environment and version.status == "READY":
                 if not model:
                     raise NotApprovedError(f"{title} is not registered in the ledger") from error
                 self._recall(title, f"{model}/{version.version}", uri, environment)
+            raise
+
+    def _ask_by_root(self, title: str, uri: str) -> None:
+        """If the import of a version was refused, its stop is stored only under its root."""
+        try:
+            if root := self._files.last_root(uri):
+                self._verdict(None, None, Known(root)).demand(title)
+        except TallyError as error:
+            _raise_stored_no(title, error)
             raise
 
     def _recall(self, title: str, version: str, uri: str, environment: str) -> None:
@@ -106,6 +115,13 @@ class Resolver(Gate):
 
         about = files and (files.root, files.weights, files.manifest is None)
         return self._unanswered.ask((environment, version, about, permits is None), ask)
+
+
+def _raise_stored_no(title: str, error: TallyError) -> None:
+    known = Assessment.of(error)
+    if known.is_no and error.retry:
+        ban = known.reason if known.reason in BANS else ""
+        Verdict("", f"{known.why} ({known.reason})", ban).demand(title)
 
 
 def _without_approval(known: Assessment) -> Assessment:
