@@ -132,6 +132,10 @@ def choice_of_mode(release: Release) -> None:
         create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}})
     release.values["namespaces"] |= {FAIL_OPEN: {}, REPORT: {"enforcement": "report"}, "pod-network": {}}
     release.values["namespaces"][ENFORCE]["enforcement"] = "enforce"
+    for end, wins in ("2020-01-01T00:00:00Z", False), ("2099-01-01T00:00:00-01:00", True):
+        own = f"--set=namespaces.{ENFORCE}.temporaryEnforcement=report until {end}"
+        rendered = release.helm("template", own, f"--set=temporaryEnforcement={EMERGENCY}").out
+        check((end in rendered) == wins, f"the later end must count, with {end}")
     release.upgrade(enforcement="fail-open", temporaryEnforcement=EMERGENCY, tileServers=TILES, mutate=False)
     for name, lines in (ENFORCE, ["enforce", EMERGENCY]), (FAIL_OPEN, ["fail-open", EMERGENCY]), (REPORT, ["report"]):
         text = get(f"/api/v1/namespaces/{name}/configmaps/tally-trust")["data"]["enforcement"]

@@ -46,7 +46,7 @@ agents:
 #   serving:
 #     endpoint: serving      # where the observer records what runs; omit it to record nothing
 #     exempt: [monitoring]   # service accounts whose Pods need no gate
-#     enforcement: report    # replaces the value above; so does temporaryEnforcement
+#     enforcement: report    # replaces the value above; so does temporaryEnforcement, unless it ends earlier
 namespaces: {}
 
 monitoring:

@@ -12,15 +12,24 @@ tell the version, so one of the values that need them must be set. With --reuse-
 
 {{/*
 The enforcement file, for a list of the chart's values and a namespace's. The chart's temporary mode is for emergencies,
-so it leaves a namespace in "report" alone: "fail-open" would stop models there.
+so it leaves a namespace in "report" alone: "fail-open" would stop models there. Of two temporary modes, the one
+with the later end counts, so that an expired one masks nothing.
 */}}
 {{- define "tally-gate.enforcementFile" -}}
 {{- $chart := first . }}
 {{- $own := last . }}
 {{- $mode := $own.enforcement | default $chart.enforcement | default "enforce" }}
 {{- println $mode }}
-{{- with $own.temporaryEnforcement | default (ternary "" $chart.temporaryEnforcement (eq $mode "report")) }}
-{{- $_ := splitList " " . | last | mustToDate "2006-01-02T15:04:05Z07:00" }}
+{{- $temporary := "" }}
+{{- $latest := 0 }}
+{{- range list $own.temporaryEnforcement (ternary "" $chart.temporaryEnforcement (eq $mode "report")) | compact }}
+{{- $end := splitList " " . | last | mustToDate "2006-01-02T15:04:05Z07:00" | unixEpoch | int64 }}
+{{- if gt $end $latest }}
+{{- $temporary = . }}
+{{- $latest = $end }}
+{{- end }}
+{{- end }}
+{{- with $temporary }}
 {{- println . }}
 {{- end }}
 {{- end }}
