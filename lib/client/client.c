@@ -40,7 +40,9 @@ enum {
     PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
     PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
-    PAUSED_CHECKS = 100,    /* an older node then gets 1% more requests */
+    REDIALS_QUICK = 8,      /* after this many in vain, the interval doubles with each */
+    REDIAL_DOUBLINGS = 5,
+    PAUSED_CHECKS = 100, /* an older node then gets 1% more requests */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
@@ -52,6 +54,8 @@ struct tally_client {
     uint32_t answer_ms;             /* a decaying maximum of the response times */
     uint32_t unshared_checks;       /* how many more checks omit `earlier_size_min` */
     uint32_t checks_with_all_links; /* and how many omit `known_config` */
+    uint32_t redials; /* reconnections since the nodes last served a call that needs a leader */
+    uint64_t redialled_ms; /* the time of the last one */
     bool fresh, demands_newest;
     struct objections objections;
     char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
@@ -227,14 +231,28 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
     return true;
 }
 
+/* While the quorum is lost, a fleet of gates asks without a pause. Its handshakes must not
+ * keep the nodes from electing a leader, so the interval grows from one call to the next. */
+static uint64_t redial_interval_ms(const struct tally_client *client)
+{
+    if (client->redials <= REDIALS_QUICK) return REDIAL_MS;
+    return (uint64_t)REDIAL_MS << min_u64(client->redials - REDIALS_QUICK, REDIAL_DOUBLINGS);
+}
+
 /* Selects the next node, because this one cannot serve the call. Its URL may lead to other
  * nodes too, so the client reconnects to it, but seldom enough not to disturb an election. */
 static void move_on(struct call *call)
 {
     const uint64_t now = clock_monotonic_ms();
-    const bool due = call->redial_ms != 0 && now >= call->redial_ms;
+    struct tally_client *client = call->client;
+    const bool due = call->redial_ms != 0 && now >= call->redial_ms &&
+                     now >= client->redialled_ms + redial_interval_ms(client);
 
-    if (due) reach_redial(call->client->reach);
+    if (due) {
+        reach_redial(client->reach);
+        client->redials++;
+        client->redialled_ms = now;
+    }
     if (due || call->redial_ms == 0) call->redial_ms = now + REDIAL_MS;
     reach_next(call->client->reach);
 }
@@ -457,6 +475,8 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         err = give_up(&call, diag);
         break;
     }
+    if (err == TALLY_OK && (asked.fresh || asked.kind == RPC_APPEND || call.redial_ms != 0))
+        client->redials = 0;
     if (err == TALLY_OK)
         objections_withdraw(&client->objections, request);
     else

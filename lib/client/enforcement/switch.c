@@ -148,8 +148,11 @@ static void describe(const struct tally_switch *self, const struct tally_switch_
     if (state->file_unusable)
         text_put(&text, "; the enforcement file '%.80s' is unusable: %s", self->path,
                  self->why.text);
-    else if (self->path[0] != '\0' && !self->has_cache)
-        text_put(&text, "; this gate has no cache, so fail-open blocks as enforce does");
+    else if (self->path[0] != '\0' && self->err != TALLY_OK)
+        text_put(&text, "; the enforcement file '%.80s' is missing or names no mode",
+                 self->path);
+    if (self->path[0] != '\0' && !self->has_cache)
+        text_put(&text, "; this gate has no cache, so it cannot use fail-open");
 }
 
 void tally_switch_read(struct tally_switch *mode_switch, struct tally_switch_state *ret_state)
@@ -186,8 +189,8 @@ static enum tally_err find_start(const char *mode, const char *cache,
     if (*ret_start != TALLY_FAIL_OPEN) return TALLY_OK;
     if (cache == NULL)
         return fail(diag, TALLY_E_INVALID,
-                    "fail-open requires a cache, in which it stores every no; give the gate a "
-                    "cache and a maximum age");
+                    "fail-open requires a cache, in which it stores every no; give --cache and "
+                    "--max-age, or in Python TALLY_CACHE and TALLY_MAX_AGE");
     if (writable_check(cache, &why) == TALLY_OK) return TALLY_OK;
     return fail(diag, TALLY_E_IO, "fail-open must store every no, but %s", why.text);
 }

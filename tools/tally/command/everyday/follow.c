@@ -68,7 +68,8 @@ enum tally_err follow_report(struct follow *follow)
 
     ASSERT(follow->known.code != TALLY_OK);
     if (end != TALLY_OK) return end;
-    return cli_fail(follow->check.cli, follow->known.code, &follow->known.why);
+    cli_note(follow->check.cli, "blocked: %s", follow->known.why.text);
+    return follow->known.code;
 }
 
 /* The message of an outage names a node and an age, so it differs although the cause does
