@@ -435,7 +435,7 @@ static enum tally_err print(struct recover *recover, bool complete)
     struct publication_margin margin;
 
     publication_margin(config, recover->build.past.stolen_keys, 0, &margin);
-    if (trust_needs_outsiders(recover->build.trust.trust))
+    if (recover->build.trust.trust != NULL && trust_needs_outsiders(recover->build.trust.trust))
         publication_require_witnesses(&margin);
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
