@@ -5,6 +5,7 @@ import asyncio
 import contextlib
 import os
 import shutil
+import threading
 import time
 from collections.abc import Callable
 from datetime import timedelta
@@ -18,7 +19,7 @@ from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 from test_litellm import proxy  # noqa: F401
 from test_vllm import LoRARequest, ValidationError, endpoint, submit, vllm  # noqa: F401
 
-from tally_ledger import _enforcement, _serving, _vllm, errors, manifest_root
+from tally_ledger import _enforcement, _gate, _serving, _vllm, errors, manifest_root
 
 pytestmark = pytest.mark.usefixtures("adapter")
 
@@ -186,6 +187,22 @@ def test_observations(vllm, endpoint, switch, people, cluster, tmp_path, monkeyp
     expect(kept)
 
 
+@contextlib.contextmanager
+def without_waiting():
+    """Require that this thread asks no question that would wait for the nodes."""
+    call, caller, waited = _gate.Gate._call, threading.current_thread(), []
+
+    def spy(gate, client, question):
+        if threading.current_thread() is caller and not gate.in_outage():
+            waited.append(question)
+        return call(gate, client, question)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(_gate.Gate, "_call", spy)
+        yield
+    assert not waited
+
+
 def test_an_outage_has_no_gaps(vllm, proxy, link, people, tmp_path, monkeypatch, caplog):
     """From a watch to the cache, to an outage, to busy nodes, and to a no."""
     monkeypatch.setenv("TALLY_STOP_WITHIN", "8s")
@@ -200,11 +217,10 @@ def test_an_outage_has_no_gaps(vllm, proxy, link, people, tmp_path, monkeypatch,
     assert runs()
     link.state = "down"
     throughout(runs, lambda: caplog.text.count("tolerated under fail-open") >= 3)
-    began = time.monotonic()
-    for _ in range(20):
-        assert core.add_lora(lora)
-        assert runs()
-    assert time.monotonic() - began < 8
+    with without_waiting():
+        for _ in range(20):
+            assert core.add_lora(lora)
+            assert runs()
     link.state = "busy"
     artifacts = core.model_executor.tally_engine.gate._artifacts()
     throughout(runs, lambda: any("busy" in str(one.trouble) for one in artifacts))

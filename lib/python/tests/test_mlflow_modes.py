@@ -1,7 +1,6 @@
 """The cache and the enforcement modes in the MLflow store, beyond the table of test_modes.py."""
 # ruff: noqa: F811
 
-import time
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -10,7 +9,7 @@ from mlflow.entities.model_registry import RegisteredModelTag
 from mlflow.exceptions import MlflowException
 from support import until
 from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
-from test_enforcement import link, switch, unregistered  # noqa: F401
+from test_enforcement import link, switch, unregistered, without_waiting  # noqa: F401
 
 from tally_ledger import connect, manifest_root
 from tally_ledger._mlflow.gate import BannedError
@@ -53,9 +52,8 @@ def test_an_outage(mode, max_age, link, switch, adapter, people, cluster, tmp_pa
     monkeypatch.setattr("tally_ledger._mlflow.gate.TIMEOUT_S", 2)
     store = Store(uri)
     assert names() == [1, None, 3, 3]
-    began = time.monotonic()
-    assert all(names() == [1, None, 3, 3] for _ in range(5))
-    assert time.monotonic() - began < 8
+    with without_waiting():
+        assert names() == [1, None, 3, 3]
     switch("report")
     until(lambda: names() == [1, 2, 3, 4], "everything resolves")
     with pytest.raises(MlflowException, match="cannot ask the ledger"):
