@@ -285,8 +285,10 @@ static enum tally_err send_request(struct http_exchange *exchange, void **state)
         err == TALLY_OK ? getaddrinfo(exchange->url.host, NULL, &hints, &found) : 0;
     exchange->unreachable = code != 0 && code != EAI_MEMORY && code != EAI_SYSTEM;
     if (code != 0) return http_exchange_fail(exchange, gai_strerror(code));
-    try_addresses(exchange, *state, found, end_ms);
-    if (found != NULL) freeaddrinfo(found);
+    if (found != NULL) {
+        try_addresses(exchange, *state, found, end_ms);
+        freeaddrinfo(found);
+    }
     ERR_clear_error();
     if (err != TALLY_OK) return err;
     if (exchange->failure[0] != '\0') return TALLY_E_IO;

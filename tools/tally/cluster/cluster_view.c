@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/pool.h"
@@ -406,6 +407,7 @@ static void judge_health(const struct nodes *nodes, struct health *health, struc
 
     if (leader != NULL && strcmp(leader->role, "leader") != 0) leader = NULL;
     if (leader != NULL) voters.view = leader;
+    ASSERT(voters.view != NULL); /* a node has answered */
     look_at_voters(nodes, leader, &voters);
     const bool delayed = look_at_receipts(nodes, &voters, &health->margin);
     for (int i = 0; i < FAULTS; i++)
