@@ -67,13 +67,13 @@ set(patterns
   lib/crypto/{hash,p256_range,pubkey,secret,sign,verified,vkey,webauthn}.c
   lib/formats/{event,event/json,event/rows,merkle,note,receipt,record,state_tree}/*.c
   lib/artifact/{faults,file_list,hub,kind,leftovers,location,manifest,manifest_hash,object,ollama,weights/*}.c
-  lib/artifact/{adapter,texts}.c
+  lib/artifact/{adapter,prompt_layers,texts}.c
   lib/artifact/formats/{gguf,inflate,onnx,pickle,safetensors,zip}.c
   lib/governance/{authority,eligibility,eligibility/legacy,policy,proof,rule_table,state,state/legacy}/*.c
   lib/client/{command_context,workflow/workflow,workflow/workflow_documents,read/names}.c
   lib/client/workflow/register/{adapter_text,contents,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
-  lib/client/gate/{cache,gate,gate_files,kept,result}.c
+  lib/client/gate/{cache,gate,gate_files,identities,kept,layers,result}.c
   lib/{config/config,ledger/replay/replay,ledger/views/service_periods,ledger/views/serving}.c
   tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output}.c
   tools/tally/status/{answer,remedies}.c

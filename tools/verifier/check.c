@@ -255,8 +255,8 @@ static enum tally_err ask_gate(struct check *check, struct gate_result **ret_res
                                     .artifact = question_files(&question->artifact, false),
                                     .base = question_files(&question->base, false)};
 
-    return gate_prompts_decide((struct gate_source){decide, check, .has_nodes = true}, &gate,
-                               &question->asked, ret_result, diag);
+    return gate_decide((struct gate_source){decide, check, .has_nodes = true}, &gate,
+                       &question->asked, ret_result, diag);
 }
 
 /* This question_retry keeps the new answer unless it has the same reason. */

@@ -16,6 +16,7 @@
 #include "client/gate/gate.h"
 #include "client/gate/gate_internal.h"
 #include "client/gate/last_answer.h"
+#include "client/gate/layers.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 
@@ -24,6 +25,7 @@ struct unanswered {
     struct cluster cluster;
     const struct cache *cache;
     bool watching;
+    struct tally_hash other_root;  /* as in struct gate_repeat */
     struct tally_hash polled_root; /* of a node's unproven yes, or zeros */
 };
 
@@ -80,7 +82,9 @@ static struct tally_assessment ask_own_states(struct unanswered *check)
     const struct cluster cluster = check->cluster;
     const struct cache *cache = check->cache;
     struct poll poll = {cluster, .worst.free = cluster.calls->free_result};
-    const struct gate_source source = {decide_from_own_state, &poll, .has_nodes = true};
+    const struct gate_source source = {decide_from_own_state, &poll, .has_nodes = true,
+                                       .other_root = check->other_root,
+                                       .remember = gate_remember};
     struct tally_assessment found = assessment_of_outage("", true);
     struct tally_gate gate = *cache->gate;
     struct gate_result *result = NULL;
@@ -88,8 +92,7 @@ static struct tally_assessment ask_own_states(struct unanswered *check)
 
     if (gate.source == TALLY_CACHE_OFFLINE || cluster.calls->poll_nodes == NULL) return found;
     gate.source = TALLY_CACHE_ONLINE;
-    const enum tally_err err =
-        gate_prompts_decide(source, &gate, cache->question, &result, &why);
+    const enum tally_err err = gate_decide(source, &gate, cache->question, &result, &why);
 
     if (err != TALLY_OK && err != TALLY_E_TIMEOUT) return assessment_of_error(err, why.text);
     if (gate_take_objection(cluster, &why))
@@ -163,6 +166,42 @@ static struct tally_assessment ask_cache(const struct unanswered *check)
     return err == TALLY_OK ? found : assessment_of_no(err, "unspecified", why.text, 0);
 }
 
+static bool is_mere_no(const struct tally_assessment *found)
+{
+    return found->outcome == TALLY_OUTCOME_NO && !layers_assessment_stops(found);
+}
+
+static bool had_yes(const struct unanswered *check, const struct tally_assessment *found)
+{
+    return found->outcome == TALLY_OUTCOME_OUTAGE &&
+           (found->size > 0 ||
+            memcmp(check->polled_root.bytes, check->cache->question->check.manifest_root,
+                   TALLY_HASH_BYTES) == 0);
+}
+
+/* Works like ask_cache() for a model with one or two identities. A stop of either counts, and
+ * any other no counts unless the other identity had a yes. */
+static struct tally_assessment ask_cache_for_both(const struct unanswered *check)
+{
+    const struct cache *cache = check->cache;
+    const struct tally_assessment first = ask_cache(check);
+    struct prompt_identity other = {.question = *cache->question};
+    const bool has_layers = layers_identify(cache->gate, cache->question, &other);
+    const struct cache other_cache = {cache->gate, &other.question};
+    struct unanswered again = *check;
+
+    if (!has_layers && hash_is_zero(&check->other_root)) return first;
+    if (first.outcome != TALLY_OUTCOME_OUTAGE && !is_mere_no(&first)) return first;
+    if (!has_layers) other.question.check.manifest_root = check->other_root.bytes;
+    again.cache = &other_cache;
+    const struct tally_assessment second = ask_cache(&again);
+
+    if (second.outcome != TALLY_OUTCOME_OUTAGE && !is_mere_no(&second)) return second;
+    if (!has_layers || had_yes(check, &first)) return first;
+    if (had_yes(&again, &second)) return second;
+    return is_mere_no(&second) && first.code != TALLY_E_NOT_APPROVED ? second : first;
+}
+
 static enum tally_err check_trust(const struct tally_gate *gate, struct tally_diag *diag)
 {
     struct trust_chain *chain = NULL;
@@ -190,7 +229,7 @@ static struct tally_assessment assess_outage(struct unanswered *check, const cha
     if (err == TALLY_OK) err = writable_check(cache->gate->cache, &why);
     if (err != TALLY_OK) return assessment_of_error(err, why.text);
     const struct tally_assessment polled = ask_own_states(check);
-    struct tally_assessment stored = ask_cache(check);
+    struct tally_assessment stored = ask_cache_for_both(check);
 
     if (stored.outcome == TALLY_OUTCOME_NO) {
         stored.may_fail_open = polled.may_fail_open;
@@ -272,10 +311,11 @@ static enum tally_err look_up_version(struct cluster cluster, const struct cache
 
 /* ---- the call -------------------------------------------------------------------------- */
 
-enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate,
-                           const struct tally_question *question, bool watching,
-                           struct tally_assessment *ret_assessment,
-                           struct tally_gate_result **ret_result, struct tally_diag *diag)
+enum tally_err gate_assess_again(struct cluster cluster, const struct tally_gate *gate,
+                                 const struct tally_question *question,
+                                 struct gate_repeat repeat,
+                                 struct tally_assessment *ret_assessment,
+                                 struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
     struct tally_question asked = gate_question_normalised(question);
     const struct cache cache = {gate, &asked};
@@ -292,10 +332,8 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
     }
     if (path[0] != '\0' && asked.check.manifest_root == NULL)
         err = look_up_version(cluster, &cache, path, &trace, ret_result, &why);
-    else if (watching)
-        err = gate_confirm(cluster, gate, &asked, &trace, ret_result, &why);
     else
-        err = gate_check(cluster, gate, &asked, &trace, ret_result, &why);
+        err = gate_check_again(cluster, gate, &asked, repeat, &trace, ret_result, &why);
     if (err == TALLY_OK) {
         *ret_assessment = assessment_of_result(*ret_result);
         return TALLY_OK;
@@ -303,13 +341,25 @@ enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate
     const bool objected = err == TALLY_E_TIMEOUT && trace.objection.text[0] != '\0';
 
     if (trace.outage)
-        *ret_assessment = assess_outage(
-            &(struct unanswered){cluster, &cache, .watching = watching}, why.text);
+        *ret_assessment =
+            assess_outage(&(struct unanswered){cluster, &cache, .watching = repeat.watching,
+                                               .other_root = repeat.other_root},
+                          why.text);
     else if (trace.saw_no)
         *ret_assessment = assessment_of_no(err, "unspecified", why.text, 0);
     else
         *ret_assessment = assessment_of_error(err, objected ? trace.objection.text : why.text);
     return fail(diag, err, "%s", why.text);
+}
+
+enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate,
+                           const struct tally_question *question, bool watching,
+                           struct tally_assessment *ret_assessment,
+                           struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    return gate_assess_again(cluster, gate, question,
+                             (struct gate_repeat){.watching = watching}, ret_assessment,
+                             ret_result, diag);
 }
 
 enum tally_err tally_gate_assess(struct tally_client *client, const struct tally_gate *gate,

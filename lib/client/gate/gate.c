@@ -1,6 +1,6 @@
 /* The public entries of a gate: tally/gate.h, tally/hosted.h and the older tally/status.h.
  *
- * Every check goes through gate_prompts_decide(), and differs only in the source of its
+ * Every check goes through gate_decide(), and differs only in the source of its
  * answers: the nodes, the nodes with a cache, or one proof. The cache answers only after a
  * timeout, or if the caller asks for that. A call that has seen a no and then fails removes
  * every cached yes for that artifact and environment first. */
@@ -18,6 +18,7 @@
 #include "client/gate/gate_internal.h"
 #include "client/gate/kept.h"
 #include "client/gate/last_answer.h"
+#include "client/gate/layers.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "crypto/hash.h"
@@ -128,9 +129,9 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
     if (gate->trust == NULL)
         return fail(diag, TALLY_E_INVALID,
                     "a status proof can be verified only with a trust file");
-    const enum tally_err err = gate_prompts_decide(
-        (struct gate_source){.decide = decide_from_proof, .context = &bytes}, gate, question,
-        &result, diag);
+    const enum tally_err err =
+        gate_decide((struct gate_source){.decide = decide_from_proof, .context = &bytes}, gate,
+                    question, &result, diag);
 
     if (err != TALLY_OK) return err;
     gate_result_refuse_mismatch(result);
@@ -253,15 +254,30 @@ void gate_remember_error(const struct cache *cache, enum tally_err err,
     (void)!last_answer_store(cache, &no, NULL);
 }
 
-static enum tally_err check_at_nodes(struct cluster cluster, const struct tally_gate *gate,
-                                     const struct tally_question *question, bool watching,
-                                     struct gate_trace *ret_trace,
-                                     struct tally_gate_result **ret_result,
-                                     struct tally_diag *diag)
+/* An unproven stop leaves an earlier proof of a milder no in the cache. */
+static enum tally_err find_stored_stop(const struct cache *cache, uint64_t size,
+                                       struct tally_diag *diag)
 {
+    const struct tally_assessment last = last_answer_assess(cache);
+
+    if (last.outcome == TALLY_OUTCOME_OUTAGE || (last.size != 0 && last.size < size) ||
+        (last.outcome == TALLY_OUTCOME_NO && !layers_assessment_stops(&last)))
+        return TALLY_OK;
+    return fail(diag, TALLY_E_TIMEOUT, "no node answered, and %s", last.why.text);
+}
+
+enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate *gate,
+                                const struct tally_question *question,
+                                struct gate_repeat repeat, struct gate_trace *ret_trace,
+                                struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    const bool watching = repeat.watching;
     struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF,
                           .silent = gate->source == TALLY_CACHE_OFFLINE};
-    const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true};
+    const struct gate_source source = {
+        decide_from_nodes,         &nodes,
+        .has_nodes = true,         .other_root = repeat.other_root,
+        .remember = gate_remember, .find_stop = find_stored_stop};
     const struct tally_question asked = gate_question_normalised(question);
     struct gate_trace trace = {.outage = false};
     struct gate_result *result = NULL;
@@ -269,7 +285,7 @@ static enum tally_err check_at_nodes(struct cluster cluster, const struct tally_
     enum tally_err err = check_arguments(gate, &asked, &why);
 
     (void)gate_take_objection(cluster, NULL); /* that of an earlier call */
-    if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, &why);
+    if (err == TALLY_OK) err = gate_decide(source, gate, &asked, &result, &why);
     nodes.objection |= gate_take_objection(cluster, &trace.objection) || nodes.seen.objection;
     trace.saw_no = nodes.seen.no || (nodes.seen.mismatch && !watching);
     trace.outage = err == TALLY_E_TIMEOUT && !nodes.objection && !trace.saw_no;
@@ -290,14 +306,16 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
                             const struct tally_question *question, struct gate_trace *ret_trace,
                             struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    return check_at_nodes(cluster, gate, question, true, ret_trace, ret_result, diag);
+    return gate_check_again(cluster, gate, question, (struct gate_repeat){.watching = true},
+                            ret_trace, ret_result, diag);
 }
 
 enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
                           const struct tally_question *question, struct gate_trace *ret_trace,
                           struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    return check_at_nodes(cluster, gate, question, false, ret_trace, ret_result, diag);
+    return gate_check_again(cluster, gate, question, (struct gate_repeat){.watching = false},
+                            ret_trace, ret_result, diag);
 }
 
 enum tally_err tally_gate_check(struct tally_client *client, const struct tally_gate *gate,

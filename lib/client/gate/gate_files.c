@@ -305,7 +305,7 @@ static enum tally_err decide(struct checking *checking, const struct tally_gate 
                                    diag);
 }
 
-static bool requires_verified(const struct tally_gate *gate)
+bool gate_requires_verified(const struct tally_gate *gate)
 {
     struct trust_chain *chain = NULL;
 
@@ -387,7 +387,7 @@ static enum tally_err ask_with_digests(struct checking *checking, struct tally_d
         err = decide(checking, &checking->gate, &checking->question, &why);
     }
     if (gate_is_unprovable(err) && checking->question.weights_count > 0 &&
-        !requires_verified(&checking->gate))
+        !gate_requires_verified(&checking->gate))
         return ask_with_fewer(checking, err, why.text, diag);
     if (err != TALLY_OK) tally_diag_set(diag, "%s", why.text);
     return err;
@@ -607,12 +607,6 @@ static bool is_unknown(const struct gate_result *result)
     return result->answer.check.answer == TALLY_E_ABSENT;
 }
 
-/* Does the gate answer from its cache after this error from the nodes? */
-static bool turns_to_cache(const struct tally_gate *gate, enum tally_err err)
-{
-    return gate->cache != NULL && gate->source != TALLY_CACHE_ONLINE && err == TALLY_E_TIMEOUT;
-}
-
 /* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
  * proof may have an answer about the version only. */
 static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
@@ -620,13 +614,15 @@ static bool may_be_prompts(struct gate_source source, const struct tally_gate *g
                            const struct gate_result *plain, enum tally_err err)
 {
     const struct tally_manifest *manifest = gate->artifact.manifest;
+    struct tally_hash weights;
 
     if (question->base_root == NULL || question->check.manifest_root == NULL) return false;
+    if (are_prompts_asked(&gate->artifact, question, &weights)) return false;
     if (hosted_is_asked(question->check.manifest_root, question->weights,
                         question->weights_count))
         return false;
     if (manifest != NULL && prompts_weights_file(manifest) != NULL) return false;
-    if (plain == NULL) return !source.has_nodes || turns_to_cache(gate, err);
+    if (plain == NULL) return !source.has_nodes || gate_turns_to_cache(gate, err);
     if (gate_is_yes(plain)) return false;
     return manifest != NULL || is_unknown(plain);
 }

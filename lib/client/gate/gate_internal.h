@@ -2,6 +2,7 @@
  *
  *   assess.c      tells an outage from other failures, for the enforcement modes
  *   gate.c        checks the arguments, and chooses the nodes, the cache or one proof
+ *   identities.c  asks about both identities of an Ollama model
  *   gate_files.c  compares the files behind a yes with their registration, and may ask again
  *   ask.c         asks the nodes one question, and verifies their answer
  *   outage.c      answers from the cache, unless a node's own state has a later no
@@ -63,6 +64,15 @@ static inline bool gate_in_outage(const struct tally_gate *gate)
            gate->source == TALLY_CACHE_NO_QUORUM;
 }
 
+/* Does the gate answer from its cache after this error from the nodes? */
+static inline bool gate_turns_to_cache(const struct tally_gate *gate, enum tally_err err)
+{
+    return gate->cache != NULL && gate->source != TALLY_CACHE_ONLINE && err == TALLY_E_TIMEOUT;
+}
+
+/* Does the trust file forbid an unverified yes? */
+bool gate_requires_verified(const struct tally_gate *gate);
+
 /* Where the answers come from. */
 struct gate_source {
     /* Answers one question, without looking at the gate's files. */
@@ -70,7 +80,14 @@ struct gate_source {
                              const struct tally_question *question,
                              struct gate_result **ret_result, struct tally_diag *diag);
     void *context;
-    bool has_nodes; /* `decide` also answers for a gate without a trust file */
+    bool has_nodes;               /* `decide` also answers for a gate without a trust file */
+    struct tally_hash other_root; /* as in struct gate_repeat */
+    /* Stores a no as the last answer to its question. It may be NULL. */
+    void (*remember)(const struct tally_gate *gate, struct gate_result *no);
+    /* Fails if the last answers have a stop that a proof of `size` records does not reflect.
+     * A source that answers from a cache must have it. */
+    enum tally_err (*find_stop)(const struct cache *cache, uint64_t size,
+                                struct tally_diag *diag);
 };
 
 /* Answers the question with the gate's files. If that gives no yes and the artifact may be
@@ -82,5 +99,12 @@ TALLY_NODISCARD enum tally_err gate_prompts_decide(struct gate_source source,
                                                    const struct tally_question *question,
                                                    struct gate_result **ret_result,
                                                    struct tally_diag *diag);
+/* The same for both identities of an Ollama model (layers.h). It also fails with TALLY_E_PROOF
+ * if the gate needs a proof, and has one for only one of them. */
+TALLY_NODISCARD enum tally_err gate_decide(struct gate_source source,
+                                           const struct tally_gate *gate,
+                                           const struct tally_question *question,
+                                           struct gate_result **ret_result,
+                                           struct tally_diag *diag);
 
 #endif

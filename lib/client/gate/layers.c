@@ -3,28 +3,10 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
-#include "base/count.h"
+#include "base/text/text.h"
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
-
-#define MODEL_LAYER "model.gguf"
-
-/* Is it one of the names that ollama_find() gives? */
-static bool is_layer(const char *path)
-{
-    static const char *const names[] = {MODEL_LAYER,   "adapter.gguf",  "projector.gguf",
-                                        "draft.gguf",  "template.txt",  "system.txt",
-                                        "params.json", "messages.json", "LICENSE.txt",
-                                        "embed.txt",   "ollama.json"};
-    const size_t stem = strcspn(path, "-.");
-    const char *ending = path + stem;
-
-    if (ending[0] == '-' && ending[1] >= 'b' && ending[1] <= 'z') ending += 2;
-    for (size_t i = 0; i < COUNT(names) && ending[0] == '.'; i++)
-        if (strncmp(names[i], path, stem) == 0 && strcmp(names[i] + stem, ending) == 0)
-            return true;
-    return false;
-}
+#include "formats/event/prompts.h"
 
 static bool is_weights(const struct tally_manifest_file *file)
 {
@@ -55,32 +37,69 @@ static bool has_weights_of(const struct tally_manifest *model, size_t count,
 bool layers_split(const struct tally_manifest *model, const struct tally_manifest *base,
                   struct prompt_layers *ret_layers)
 {
-    if (model == NULL || base == NULL || model->files_count > OLLAMA_FILES_MAX ||
-        manifest_find(model, MODEL_LAYER) == NULL)
-        return false;
-    struct tally_manifest others = {.files = ret_layers->files,
-                                    .ignored = model->ignored,
-                                    .ignored_count = model->ignored_count};
+    return base != NULL && layers_of(model, ret_layers) &&
+           has_weights_of(model, model->files_count - ret_layers->manifest.files_count, base);
+}
 
-    for (size_t i = 0; i < model->files_count; i++) {
-        const struct tally_manifest_file *file = &model->files[i];
+/* ---- questions ---- */
 
-        if (!is_layer(file->path)) return false;
-        if (is_weights(file)) continue;
-        ret_layers->files[others.files_count++] = *file;
-        others.size += file->size;
-    }
-    if (others.files_count == 0 ||
-        !has_weights_of(model, model->files_count - others.files_count, base))
+static bool has_root(const struct tally_manifest *manifest, const uint8_t *root)
+{
+    return manifest != NULL && root != NULL &&
+           memcmp(manifest->root.bytes, root, TALLY_HASH_BYTES) == 0;
+}
+
+bool layers_identify(const struct tally_gate *gate, const struct tally_question *question,
+                     struct prompt_identity *ret_identity)
+{
+    const struct tally_manifest *model = gate->artifact.manifest, *base = gate->base.manifest;
+    struct prompt_identity *to = ret_identity;
+
+    if (!has_root(model, question->check.manifest_root) ||
+        !has_root(base, question->base_root) || !layers_split(model, base, &to->layers))
         return false;
-    manifest_root(others.files, others.files_count, &others.root);
-    ret_layers->manifest = others;
+    prompts_root(&base->root, &to->layers.manifest.root, &to->root);
+    to->gate = *gate;
+    to->gate.artifact.manifest = &to->layers.manifest;
+    to->gate.artifact.behaviour = (struct tally_hash){{0}};
+    to->question = *question;
+    to->question.check.manifest_root = to->root.bytes;
     return true;
 }
 
+struct tally_question layers_other_question(const struct tally_gate_result *yes)
+{
+    return (struct tally_question){.check = {.manifest_root = yes->other_root.bytes,
+                                             .environment = yes->answer->check.environment,
+                                             .proof = yes->question->check.proof}};
+}
+
+/* ---- stops ---- */
+
 bool layers_is_stop(enum tally_err code, const char *reason)
 {
-    if (code == TALLY_E_NOT_APPROVED)
-        return reason != NULL && strcmp(reason, "wrong_behaviour") == 0;
-    return code != TALLY_OK && code != TALLY_E_ABSENT;
+    if (code != TALLY_E_NOT_APPROVED) return code != TALLY_OK && code != TALLY_E_ABSENT;
+    return text_same(reason, "retired") || text_same(reason, "model_archived") ||
+           text_same(reason, "wrong_behaviour");
+}
+
+/* Only the text of governance/eligibility/verdict.c shows it. For a verified answer, this
+ * library computes that text from the proof. */
+static bool is_withdrawal(enum tally_err code, const char *why)
+{
+    return code == TALLY_E_NOT_APPROVED &&
+           strstr(why, "not approved for this environment: the approval of ") != NULL;
+}
+
+bool layers_answer_stops(const struct tally_answer *answer)
+{
+    return layers_is_stop(answer->check.answer, answer->reason) ||
+           is_withdrawal(answer->check.answer, answer->check.why);
+}
+
+bool layers_assessment_stops(const struct tally_assessment *assessment)
+{
+    return assessment->outcome == TALLY_OUTCOME_NO &&
+           (layers_is_stop(assessment->code, assessment->reason) ||
+            is_withdrawal(assessment->code, assessment->why.text));
 }

@@ -26,11 +26,13 @@
 #include "client/gate/cache.h"
 #include "client/gate/gate.h"
 #include "client/gate/last_answer.h"
+#include "client/gate/layers.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc/rpc.h"
 #include "client/watch/lease.h"
+#include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "formats/receipt/trust_chain.h"
 
@@ -127,10 +129,12 @@ static bool rotation_is_alone(struct reach *reach)
 
 struct tally_watch {
     /* These do not change while threads run, apart from each worker's own state. */
-    struct arena *arena; /* owns what the next three borrow */
+    struct arena *arena; /* owns what the next four borrow */
     struct tally_question question;
-    struct tally_gate gate; /* has no trust file, and only the first yes's behaviour key */
+    struct tally_question other; /* about `other_root`, unless that is zero */
+    struct tally_gate gate;      /* has no trust file, and only the first yes's behaviour key */
     const char *trust_file;
+    struct tally_hash other_root; /* that of the first yes */
     struct worker workers[2];
     size_t started; /* threads */
 
@@ -226,7 +230,7 @@ static void end_watch(struct tally_watch *watch, struct tally_gate_result *no,
 
 /* The threads of a watch. A turn at a node has three steps:
  *   1. Ask for the answer in the node's own state.
- *   2. Confirm the yes with gate_confirm(), if lease_is_due().
+ *   2. Confirm the yes with gate_check_again(), if lease_is_due().
  *   3. Have the node hold a check until the turn ends.
  * The first and the last step can only end the watch; their yes confirms nothing. */
 
@@ -363,9 +367,9 @@ static bool confirm(struct worker *worker)
     const uint64_t sent_ms = clock_boot_ms();
 
     client_set_terms(worker->client, (struct client_terms){LEASE_TURN_MS, true});
-    const enum tally_err err =
-        gate_confirm((struct cluster){&cluster_client_calls, worker->client}, &gate,
-                     &watch->question, &trace, &result, &why);
+    const enum tally_err err = gate_check_again(
+        (struct cluster){&cluster_client_calls, worker->client}, &gate, &watch->question,
+        (struct gate_repeat){true, watch->other_root}, &trace, &result, &why);
 
     uncache_if_ended(watch);
     if (err != TALLY_OK) {
@@ -390,8 +394,9 @@ static bool confirm(struct worker *worker)
 /* ---- listening ------------------------------------------------------------------------- */
 
 /* Takes over a node's answer. The no is ready before the cache is touched, because a lock or a
- * disk can block. */
-static void take_no(struct tally_watch *watch, struct gate_reply *reply)
+ * disk can block. `asked` is one of the watch's two questions. */
+static void take_no(struct tally_watch *watch, const struct tally_question *asked,
+                    struct gate_reply *reply)
 {
     const struct cache cache = {&watch->gate, &watch->question};
     const enum cache_scope scope = cache_scope_of(reply->answer);
@@ -412,6 +417,12 @@ static void take_no(struct tally_watch *watch, struct gate_reply *reply)
     err = cache_forget(&cache, environment, scope, &why);
     /* If this fails, the superseded proof still shows that there was a no. */
     (void)!last_answer_store(&cache, &last, NULL);
+    if (asked == &watch->other) {
+        const struct cache other = {&watch->gate, asked};
+
+        if (err == TALLY_OK) err = cache_forget(&other, environment, scope, &why);
+        (void)!last_answer_store(&other, &last, NULL);
+    }
     pthread_mutex_lock(&watch->lock);
     if (err != TALLY_OK && watch->end == TALLY_OK) {
         watch->end = err;
@@ -425,10 +436,10 @@ static void take_no(struct tally_watch *watch, struct gate_reply *reply)
 /* A linearizable read needs the leader, and a proof needs cosigners. If faulty members withhold
  * either, an honest node cannot serve the other steps, and the client moves on to a faulty one.
  * This step needs nobody else. A node may lag, so its no counts only if it follows the yes. */
-static void ask_own_state(struct worker *worker)
+static void ask_own_state(struct worker *worker, const struct tally_question *asked)
 {
     struct tally_watch *watch = worker->watch;
-    struct tally_question question = watch->question;
+    struct tally_question question = *asked;
     struct gate_reply reply = {.free = tally_client_result_free};
 
     question.check.proof = false;
@@ -438,7 +449,10 @@ static void ask_own_state(struct worker *worker)
     const bool later = lease_precedes(&watch->lease, reply.answer->check.size);
 
     pthread_mutex_unlock(&watch->lock);
-    if (later && reply.answer->check.answer != TALLY_OK) take_no(watch, &reply);
+    const bool ends = asked == &watch->other ? layers_answer_stops(reply.answer)
+                                             : reply.answer->check.answer != TALLY_OK;
+
+    if (later && ends) take_no(watch, asked, &reply);
     gate_reply_free(&reply);
 }
 
@@ -490,16 +504,22 @@ static void listen_once(struct worker *worker, uint32_t wait_ms)
     lease_hear(&worker->watch->lease, err == TALLY_OK ? reply.answer : NULL);
     pthread_mutex_unlock(&worker->watch->lock);
     if (err != TALLY_OK) return;
-    if (reply.answer->check.answer != TALLY_OK) take_no(worker->watch, &reply);
+    if (reply.answer->check.answer != TALLY_OK)
+        take_no(worker->watch, &worker->watch->question, &reply);
     gate_reply_free(&reply);
 }
 
+/* A node holds only a yes, so the other identity of a model is polled. */
 static void listen_until(struct worker *worker, uint64_t until_ms)
 {
+    const bool has_other = !hash_is_zero(&worker->watch->other_root);
+
     for (uint64_t now_ms; (now_ms = clock_monotonic_ms()) < until_ms;) {
         const uint64_t again_ms = now_ms + POLL_MS;
 
-        listen_once(worker, (uint32_t)(until_ms - now_ms));
+        listen_once(worker,
+                    (uint32_t)min_u64(until_ms - now_ms, has_other ? POLL_MS : UINT32_MAX));
+        if (has_other) ask_own_state(worker, &worker->watch->other);
         if (!sleep_until(worker->watch, min_u64(again_ms, until_ms))) return;
     }
 }
@@ -542,7 +562,7 @@ static void *run_worker(void *context)
         const uint64_t began_ms = clock_monotonic_ms();
 
         if (!worker->listens) take_learned_members(worker);
-        if (worker->listens && worker->turns > 0) ask_own_state(worker);
+        if (worker->listens && worker->turns > 0) ask_own_state(worker, &watch->question);
         /* After a failure the node is still asked for a no, which the failure may hide. */
         const bool failed = worker->confirms && !confirm(worker);
         const uint64_t until_ms = (failed ? clock_monotonic_ms() : began_ms) + turn_ms(worker);
@@ -605,7 +625,9 @@ static bool keep_inputs(struct tally_watch *watch, const struct tally_watch_opti
                         const struct tally_gate_result *yes)
 {
     const struct tally_gate *gate = &options->gate;
+    const struct tally_question other = layers_other_question(yes);
 
+    watch->other_root = yes->other_root;
     watch->gate = (struct tally_gate){.artifact.behaviour = yes->behaviour,
                                       .needs_proof = gate->needs_proof,
                                       .cache = gate->cache,
@@ -617,6 +639,7 @@ static bool keep_inputs(struct tally_watch *watch, const struct tally_watch_opti
     return (gate->trust == NULL || watch->trust != NULL) &&
            arena_open(0, &watch->arena) == TALLY_OK &&
            gate_question_copy(yes->question, watch->arena, &watch->question) == TALLY_OK &&
+           gate_question_copy(&other, watch->arena, &watch->other) == TALLY_OK &&
            keep_text(watch->arena, &watch->gate.cache) &&
            keep_text(watch->arena, &watch->trust_file);
 }

@@ -396,7 +396,11 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
         is_known(run, &whole.root))
         *ret_hash = whole.root;
     tally_manifest_free(&whole);
-    tally_manifest_free(&manifest);
+    if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT &&
+        run->manifest.files == NULL)
+        run->manifest = manifest; /* for take_served() */
+    else
+        tally_manifest_free(&manifest);
     return TALLY_OK;
 }
 

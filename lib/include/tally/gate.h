@@ -111,6 +111,11 @@ struct tally_gate_result {
     /* The gate's `source` for further questions of the same decision. They then do not wait
      * for an outage again, and still go to a node that is reachable. */
     enum tally_cache_source next_source;
+    /* An Ollama model with the weights of its base has two identities: the whole model, and its
+     * other layers as prompts. This is the root of the one that `question` does not name, and
+     * otherwise zero. A stop of either is a no, also in a watch. A later check asks about both
+     * only if it gets the files again, and tally_gate_verify() sees only one. */
+    struct tally_hash other_root;
 };
 
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be

@@ -10,6 +10,7 @@
 #include <tally/hosted.h>
 #include <time.h>
 
+#include "artifact/prompt_layers.h"
 #include "base/count.h"
 #include "base/map.h"
 #include "base/text/out_values.h"
@@ -17,6 +18,7 @@
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -378,7 +380,22 @@ struct search {
     struct tally_hash
         found; /* the root of the artifact with these files; zeros: none is known */
     bool several;
+    bool has_weights; /* the files are an Ollama model with the weights of that artifact */
 };
+
+/* Is the answer about the prompt layers of the Ollama model in --root, and its weights? */
+static bool has_layers(const struct search *search, const struct tally_answer *answer)
+{
+    struct workflow_run *run = search->run;
+    struct prompt_layers layers;
+    struct tally_hash root;
+
+    if (!hash_equal(&run->manifest.root, &search->files) || !layers_of(&run->manifest, &layers))
+        return false;
+    prompts_root((const void *)answer->base.manifest_root, &layers.manifest.root, &root);
+    return memcmp(&root, answer->check.manifest_root, sizeof root) == 0 &&
+           prompts_are_layers_for(run, answer->base.subject);
+}
 
 /* Notes the answer's artifact if it is an application with these files. */
 static void compare(struct search *search, const struct tally_answer *answer)
@@ -389,6 +406,10 @@ static void compare(struct search *search, const struct tally_answer *answer)
     memcpy(weights.bytes, answer->base.manifest_root, sizeof weights.bytes);
     if (tally_hosted_read(answer->hosted, &search->files, false, &bound, NULL) != TALLY_OK)
         prompts_root(&weights, &search->files, &bound.root);
+    if (has_layers(search, answer)) {
+        memcpy(&bound.root, answer->check.manifest_root, sizeof bound.root);
+        search->has_weights = true;
+    }
     if (memcmp(&bound.root, answer->check.manifest_root, sizeof bound.root) != 0) return;
     if (!hash_is_zero(&search->found) && !hash_equal(&search->found, &bound.root))
         search->several = true;
@@ -466,9 +487,10 @@ enum tally_err take_served(struct workflow_run *run)
             run->subject);
     if (hash_is_zero(&search.found) || hash_equal(&search.found, &search.files))
         return TALLY_OK;
-    context_note(run->context,
-                 "the files are the prompts of a registered application; the model "
-                 "that they run on was not compared");
+    if (!search.has_weights)
+        context_note(run->context,
+                     "the files are the prompts of a registered application; the model "
+                     "that they run on was not compared");
     return workflow_set_hash(run, "manifest_root", search.found.bytes);
 }
 

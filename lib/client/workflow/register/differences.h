@@ -26,6 +26,12 @@ TALLY_NODISCARD enum tally_err differences_describe(struct cluster cluster, cons
                                                     char to[DIFFERENCES_TEXT_SIZE],
                                                     struct tally_diag *diag);
 
+/* Do the checksums of a registration's own artifact include this path with this content? */
+struct arena;
+struct event;
+bool differences_has_file(const struct event *event, const struct tally_manifest_file *file,
+                          struct arena *arena);
+
 /* Append the checksums of a manifest to a JSON array of aliases; nothing if it has too many
  * files. False: there is no memory. */
 TALLY_NODISCARD bool differences_add_aliases(const struct tally_manifest *manifest,

@@ -21,6 +21,7 @@
 #include "base/text/text.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/differences.h"
+#include "client/workflow/register/prompts.h"
 #include "client/workflow/remote.h"
 #include "crypto/hash.h"
 
@@ -288,8 +289,9 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
     return workflow_put(run, run->event, "artifacts", workflow_artifacts(run, role, &weights));
 }
 
-enum tally_err workflow_folder(struct workflow_run *run, const char *role,
-                               const uint8_t *recorded)
+/* `source` is NULL unless the files are prompts for its weights. */
+static enum tally_err take_folder(struct workflow_run *run, const char *role,
+                                  const uint8_t *recorded, const struct event *source)
 {
     const struct event_artifact *earlier =
         run->before != NULL ? event_artifact(run->before, role) : NULL;
@@ -300,6 +302,7 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err =
         read_manifest(run, tensors, earlier != NULL ? earlier->manifest_root.bytes : recorded);
+    if (err == TALLY_OK && source != NULL) err = prompts_keep_layers(run, source);
     /* A pending event keeps its aliases, which an earlier release may have chosen otherwise. */
     if (err == TALLY_OK && run->earlier != NULL && earlier != NULL &&
         run->before->artifacts_count == 1 &&
@@ -311,6 +314,17 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
     if (err == TALLY_OK && model) err = contents_take(run, tensors);
     tensors_close(tensors);
     return err;
+}
+
+enum tally_err workflow_folder(struct workflow_run *run, const char *role,
+                               const uint8_t *recorded)
+{
+    return take_folder(run, role, recorded, NULL);
+}
+
+enum tally_err folder_take_prompts(struct workflow_run *run, const struct event *source)
+{
+    return take_folder(run, "adapter", NULL, source);
 }
 
 enum tally_err workflow_described(struct workflow_run *run, const char *role)

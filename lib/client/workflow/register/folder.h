@@ -55,6 +55,9 @@ enum tally_err folder_check(const struct command_context *context, const char *d
 struct tensors;
 struct weight_digests;
 
+/* Like workflow_folder(), for prompts that run on the weights that `source` registered. */
+TALLY_NODISCARD enum tally_err folder_take_prompts(struct workflow_run *run,
+                                                   const struct event *source);
 /* Only read run->manifest, and `tensors` unless it is NULL. Errors: as folder_read(). */
 TALLY_NODISCARD enum tally_err folder_hash(struct workflow_run *run, struct tensors *tensors);
 /* Read run->manifest, `tensors` and the digests of a model, without a ledger. Errors: as

@@ -5,11 +5,14 @@
 
 #include "artifact/file_names.h"
 #include "artifact/formats/pickle.h"
+#include "artifact/manifest.h"
+#include "artifact/prompt_layers.h"
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
 #include "client/workflow/defaults/defaults.h"
+#include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -73,8 +76,68 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
         .base = is_base ? event->subject : event->version_registered.base,
         .kind = is_base ? KIND_FULL : (enum kind)event->version_registered.kind,
         .event = is_base ? NULL : &event->hash,
-        .root = event_own_artifact(event)->manifest_root};
+        .root = event_own_artifact(event)->manifest_root,
+        .source = event};
     return TALLY_OK;
+}
+
+/* ---- the layers of an Ollama model ------------------------------------------------------- */
+
+/* The alias "weights" covers the SHA-256 of every weights file, so no document is needed. It
+ * can be among the secondary digests (weights_follow()). The short checksums only tell which of
+ * several equal files has which role. A gate compares the files again. */
+static bool has_weights_of(const struct workflow_run *run, const struct tally_manifest *layers,
+                           const struct event *source)
+{
+    const struct event_artifact *artifact = event_own_artifact(source);
+    const struct tally_manifest *model = &run->manifest;
+    struct tally_hash name;
+
+    if (artifact == NULL || !weights_name(model, &name)) return false;
+    if (hash_is_zero(&artifact->weights)
+            ? !hash_among(&name, artifact->digests, artifact->digests_count)
+            : !hash_equal(&name, &artifact->weights))
+        return false;
+    if (model->files_count == layers->files_count + 1) return true;
+    for (size_t i = 0; i < model->files_count; i++)
+        if (manifest_find(layers, model->files[i].path) == NULL &&
+            !differences_has_file(source, &model->files[i], run->arena))
+            return false;
+    return true;
+}
+
+enum tally_err prompts_keep_layers(struct workflow_run *run, const struct event *source)
+{
+    struct prompt_layers *layers = arena_alloc(run->arena, sizeof *layers);
+
+    if (layers == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    if (!layers_of(&run->manifest, layers)) return TALLY_OK;
+    if (!has_weights_of(run, &layers->manifest, source))
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--prompts-for: the registration of %s does not show exactly the weight layers of "
+            "%.200s; register the Ollama model that it was created from and name that, or "
+            "register the whole model with --base",
+            source->subject, run->context->directory);
+    context_note(run->context,
+                 "the weights are those of %s, so the version has only the other layers",
+                 source->subject);
+    layers->manifest.memory = run->manifest.memory;
+    run->manifest = layers->manifest;
+    return TALLY_OK;
+}
+
+bool prompts_are_layers_for(struct workflow_run *run, const char *subject)
+{
+    struct history_event source;
+    struct prompt_layers layers;
+    struct found_subject found;
+
+    return layers_of(&run->manifest, &layers) &&
+           find_subject(run->cluster, subject, &found, NULL) == TALLY_OK &&
+           history_event(run->cluster, &found.registered, run->arena, &source, NULL) ==
+               TALLY_OK &&
+           has_weights_of(run, &layers.manifest, &source.event);
 }
 
 /* ---- the artifact ------------------------------------------------------------------------ */

@@ -16,6 +16,7 @@ struct prompts_weights {
     enum kind kind;                 /* of the source version; a base is a whole model */
     const struct tally_hash *event; /* the registration of a source version, or NULL */
     struct tally_hash root;
+    const struct event *source; /* the registration of the version or the base */
 };
 
 /* Checks the other options, and looks up the weights. */
@@ -24,6 +25,14 @@ TALLY_NODISCARD enum tally_err prompts_find(struct workflow_run *run,
 /* Turns the event's artifact, which is that of run->manifest, into that of the version. */
 TALLY_NODISCARD enum tally_err prompts_set_artifact(struct workflow_run *run,
                                                     const struct prompts_weights *weights);
+
+/* If run->manifest is that of an Ollama model, reduces it to the layers other than weights.
+ * Errors: TALLY_E_INVALID (`source` did not register these weights), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err prompts_keep_layers(struct workflow_run *run,
+                                                   const struct event *source);
+/* Is run->manifest that of an Ollama model that only adds prompts to the weights of this
+ * subject? False also if a query fails, which is not reported. */
+bool prompts_are_layers_for(struct workflow_run *run, const char *subject);
 
 /* The path of a file whose name shows that it holds weights, or NULL. */
 const char *prompts_weights_file(const struct tally_manifest *manifest);

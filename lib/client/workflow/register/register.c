@@ -859,7 +859,7 @@ static enum tally_err make_prompts(struct workflow_run *run)
 
     if (err == TALLY_OK)
         err = context->remote != NULL ? workflow_described(run, "adapter")
-                                      : workflow_folder(run, "adapter", NULL);
+                                      : folder_take_prompts(run, weights.source);
     if (err == TALLY_OK) err = prompts_set_artifact(run, &weights);
     if (err == TALLY_OK && context->remote == NULL) err = register_find_pickles(run, &files);
     if (err != TALLY_OK) return err;
@@ -889,6 +889,11 @@ enum tally_err register_make(struct workflow_run *run)
     if (err == TALLY_OK) note_findings_in_files(run->context, base, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run, base, NULL);
     if (err == TALLY_OK) advise_on_sources(run, kind);
+    if (err == TALLY_OK && run->context->remote == NULL && prompts_are_layers_for(run, base))
+        context_note(run->context,
+                     "the model has only the weights of %s, so revoking it can stop every "
+                     "model with them; --prompts-for=%s registers only its other layers",
+                     base, base);
     return err == TALLY_OK ? set_payload(run, base, &adapter, kind) : err;
 }
 

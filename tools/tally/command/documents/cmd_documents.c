@@ -8,6 +8,7 @@
 
 #include "artifact/file_list.h"
 #include "artifact/location.h"
+#include "artifact/prompt_layers.h"
 #include "artifact/texts.h"
 #include "base/os/file.h"
 #include "bucket/diagnosis.h"
@@ -212,9 +213,16 @@ static enum tally_err add_folder(struct adding *adding)
     enum tally_err err = tensors_open(true, &tensors);
     err = err == TALLY_OK ? folder_hash(&run, tensors) : context_fail(&context, err, NULL);
     const struct bytes list = file_list_of(&run.manifest, run.arena);
+    const struct tally_manifest whole = run.manifest;
+    struct prompt_layers layers;
+    const bool has_layers = layers_of(&whole, &layers);
+
     for (uint32_t i = 0; err == TALLY_OK && i < adding->inventory->count; i++) {
         const struct inventory_entry *entry = &adding->inventory->entries[i];
+        const bool of_layers = has_layers && entry->type == EVENT_VERSION_REGISTERED &&
+                               hash_equal(&entry->files_root, &layers.manifest.root);
 
+        run.manifest = of_layers ? layers.manifest : whole;
         if (!hash_equal(&entry->files_root, &run.manifest.root) ||
             !workflow_word_in(CONTENTS_KINDS, entry->role) || !admit(adding, entry))
             continue;
@@ -227,6 +235,7 @@ static enum tally_err add_folder(struct adding *adding)
         if (err == TALLY_OK) err = put_staged(adding, entry, &run);
         workflow_drop_staged(&run);
     }
+    run.manifest = whole;
     tensors_close(tensors);
     workflow_end(&run);
     return err;

@@ -21,11 +21,14 @@
 #include "base/text/text.h"
 #include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
+#include "client/gate/last_answer.h"
+#include "client/gate/layers.h"
 #include "client/gate/tile_servers.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
 #include "command/everyday/roots_file.h"
+#include "crypto/hash.h"
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
 
@@ -117,19 +120,22 @@ struct reply {
 };
 
 static struct reply ask_gate(const struct check *check, const struct tally_gate *gate,
-                             const struct tally_question *question)
+                             const struct tally_question *question,
+                             const struct tally_hash *other_root)
 {
+    const struct gate_repeat repeat = {.other_root = *other_root};
     const struct cluster cluster = check->cli->cluster;
     struct gate_trace trace = {.saw_no = false};
     struct reply to = {.result = NULL};
 
     if (check->use.mode_switch != NULL) {
-        to.err =
-            gate_assess(cluster, gate, question, false, &to.assessment, &to.result, &to.diag);
+        to.err = gate_assess_again(cluster, gate, question, repeat, &to.assessment, &to.result,
+                                   &to.diag);
         trace.saw_no =
             to.assessment.outcome != TALLY_OUTCOME_OUTAGE; /* a failure may hide one */
     } else {
-        to.err = gate_check(cluster, gate, question, &trace, &to.result, &to.diag);
+        to.err =
+            gate_check_again(cluster, gate, question, repeat, &trace, &to.result, &to.diag);
         to.assessment = to.err == TALLY_OK ? assessment_of_result(to.result)
                                            : assessment_of_error(to.err, to.diag.text);
     }
@@ -146,7 +152,7 @@ static struct reply ask_with_files(const struct check *check)
         gate.source = check->result->next_source;
     else if (check->use.in_outage || check->assessment.may_fail_open)
         gate.source = TALLY_CACHE_NO_QUORUM;
-    return ask_gate(check, &gate, &check->question.asked);
+    return ask_gate(check, &gate, &check->question.asked, &check->question.other_root);
 }
 
 static void keep_reply(struct check *check, struct reply reply)
@@ -289,6 +295,21 @@ static void explain_missing_weights(struct cli *cli, const struct question_artif
              artifact->directory);
 }
 
+static void explain_layers(const struct check *check)
+{
+    const struct question *question = &check->question;
+    struct prompt_layers layers;
+
+    if (!hash_is_zero(&check->result->other_root) ||
+        !layers_of(&question->artifact.manifest, &layers))
+        return;
+    cli_note(
+        check->cli,
+        "if %s was registered with --prompts-for, --base must give the files of that source%s",
+        question->artifact.directory,
+        question->base.directory != NULL ? "; the given base has other weights" : "");
+}
+
 static enum tally_err print_answer(const struct check *check)
 {
     struct cli *cli = check->cli;
@@ -309,6 +330,7 @@ static enum tally_err print_answer(const struct check *check)
     if (err != TALLY_OK) return err;
     if (explain && prompts_weights_file(&artifact->manifest) == NULL)
         explain_missing_weights(cli, artifact);
+    if (explain) explain_layers(check);
     if (explain)
         (void)folder_check(&cli->context, artifact->directory, &artifact->manifest, true);
     return TALLY_OK;
@@ -337,8 +359,12 @@ static enum tally_err copy_checked(const struct check *check, const char *option
                                &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "quiet")) return TALLY_OK;
-    cli_note(cli, "the %zu %sfiles are in %s", artifact->manifest.files_count,
-             check->assessment.outcome == TALLY_OUTCOME_YES ? "checked " : "", to);
+    const char *checked = check->assessment.outcome == TALLY_OUTCOME_YES ? "checked " : "";
+
+    if (artifact->manifest.files_count == 1)
+        cli_note(cli, "the %sfile is in %s", checked, to);
+    else
+        cli_note(cli, "the %zu %sfiles are in %s", artifact->manifest.files_count, checked, to);
     for (size_t i = 0; i < artifact->manifest.ignored_count; i++)
         cli_note(cli, "%s was not copied, because it is not part of the artifact",
                  artifact->manifest.ignored[i]);
@@ -370,7 +396,8 @@ static enum tally_err ask_after_copy(struct check *check)
         /* A node may have come back during the copy. */
         if (gate.source == TALLY_CACHE_OFFLINE) gate.source = TALLY_CACHE_NO_QUORUM;
         gate.artifact.behaviour = check->result->behaviour;
-        keep_reply(check, ask_gate(check, &gate, check->result->question));
+        keep_reply(check,
+                   ask_gate(check, &gate, check->result->question, &check->result->other_root));
     } else if (check->assessment.may_fail_open) {
         keep_reply(check, ask_with_files(check));
     } else {
@@ -392,24 +419,46 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
     return err;
 }
 
+/* Saved roots can get a yes for only one identity of an Ollama model. That is the one that
+ * answered, or else the one that last had a yes. */
+static bool saves_prompts(const struct check *check, const struct prompt_identity *prompts)
+{
+    if (check->result != NULL) return !hash_equal(&check->result->other_root, &prompts->root);
+    if (check->gate.cache == NULL) return false;
+    const struct tally_assessment last =
+        last_answer_assess(&(struct cache){&check->gate, &prompts->question});
+
+    return last.outcome == TALLY_OUTCOME_OUTAGE && last.size > 0;
+}
+
 /* Without a yes, nothing has compared the files with their registration. The roots then carry
  * all digests, so that a later yes has made that comparison. */
 static enum tally_err find_roots(const struct check *check, struct gate_digests *digests,
-                                 struct saved_roots *ret_roots)
+                                 struct prompt_identity *prompts, struct saved_roots *ret_roots)
 {
-    const struct tally_gate gate = check_gate_with_files(check);
+    const struct tally_question *asked = &check->question.asked;
+    struct tally_gate gate = check_gate_with_files(check);
     struct tally_diag diag = {""};
     enum tally_err err = require_covered(check->cli, "copy", &check->question.artifact);
 
     if (err == TALLY_OK) err = require_covered(check->cli, "copy-base", &check->question.base);
     if (err != TALLY_OK) return err;
     if (check->assessment.outcome == TALLY_OUTCOME_YES) {
-        *ret_roots = (struct saved_roots){.asked = *check->result->question};
+        *ret_roots = (struct saved_roots){.asked = *check->result->question,
+                                          .other_root = check->result->other_root};
         return TALLY_OK;
+    }
+    if (layers_identify(&gate, asked, prompts)) {
+        ret_roots->other_root = prompts->root;
+        if (saves_prompts(check, prompts)) {
+            ret_roots->other_root = check->question.artifact.manifest.root;
+            gate = prompts->gate;
+            asked = &prompts->question;
+        }
     }
     err = gate_read_digests(&gate, digests, &diag);
     if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
-    ret_roots->asked = check->result != NULL ? *check->result->question : check->question.asked;
+    ret_roots->asked = check->result != NULL ? *check->result->question : *asked;
     ret_roots->asked.weights = digests->weights;
     ret_roots->asked.weights_count = digests->weights_count;
     ret_roots->behaviour = digests->behaviour;
@@ -422,10 +471,12 @@ static enum tally_err save_roots(struct check *check)
     const char *path = cli_text_if_any(cli, "save-roots"),
                *report = cli_text_if_any(cli, "report-roots");
     struct saved_roots roots = {.tolerated = true};
+    struct prompt_identity prompts;
     struct gate_digests digests;
 
     if (path == NULL) return TALLY_OK;
-    enum tally_err err = check->can_repeat ? find_roots(check, &digests, &roots) : TALLY_OK;
+    enum tally_err err =
+        check->can_repeat ? find_roots(check, &digests, &prompts, &roots) : TALLY_OK;
 
     if (err != TALLY_OK) {
         const char why[] = "the roots would not cover all files that a loader may use";

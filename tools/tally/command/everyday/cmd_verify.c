@@ -12,6 +12,7 @@
 #include <tally/receipt.h>
 
 #include "artifact/file_list.h"
+#include "artifact/prompt_layers.h"
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -349,6 +350,7 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
 {
     const char *directory = directory_of(cli);
     struct tally_manifest whole = {0};
+    struct prompt_layers layers;
 
     if (directory == NULL) return TALLY_OK;
     const struct event_artifact *recorded = find_artifact(cli, receipt);
@@ -367,6 +369,12 @@ static enum tally_err compare_directory(struct cli *cli, const struct tally_rece
     if (same != NULL) folder_tell(&cli->context, same);
     tally_manifest_free(&whole);
     if (same != NULL) return TALLY_OK;
+    if (layers_of(manifest, &layers) &&
+        hash_equal(&layers.manifest.root, &recorded->files_root))
+        return cli_failf(cli, TALLY_E_MISMATCH,
+                         "%s has the recorded prompts, but the receipt does not show whether "
+                         "it has their weights; use 'tally check --base'",
+                         directory);
     (void)cli_failf(cli, TALLY_E_MISMATCH,
                     "the recorded manifest root is %s, but the directory's is %s",
                     OUT_HEX(recorded->files_root.bytes), OUT_HEX(manifest->root.bytes));
@@ -506,6 +514,9 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     if (err == TALLY_OK && !cli->output->json && !cli->output->quiet)
         cli_line(cli, "trust", "%s", cli->output->trust);
     if (err == TALLY_OK) err = result->answer->check.answer;
+    if (err == TALLY_OK && !hash_is_zero(&result->other_root) && !cli->output->quiet)
+        cli_note(cli, "this model can be registered both whole and as prompts; the proof does "
+                      "not cover its other identity, but 'tally check' does");
     tally_gate_result_free(proven.result);
     question_free(&proven.question);
     return err;

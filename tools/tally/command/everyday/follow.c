@@ -167,6 +167,7 @@ static void open_recheck(struct follow *follow)
         .cluster = options_cluster(check->cli),
         .gate = check_gate_with_files(check),
         .question = &check->question.asked,
+        .other_root = check->question.other_root,
         .had_yes = last != NULL && last->answer->check.answer == TALLY_OK,
         .first_ms = follow->watch_ended ? 0 : TALLY_ASSESS_REPEAT_MS};
 
@@ -174,6 +175,7 @@ static void open_recheck(struct follow *follow)
         options.gate = check->gate;
         options.gate.artifact.behaviour = last->behaviour;
         options.question = last->question;
+        options.other_root = last->other_root;
     }
     close_watch(follow);
     follow->recheck = recheck_open(&options);

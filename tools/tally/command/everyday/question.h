@@ -24,7 +24,8 @@ struct question_artifact {
 struct question {
     struct tally_question asked;
     struct question_artifact artifact, base;
-    struct tally_hosted hosted; /* with --hosted; `artifact` then has its prompts, if any */
+    struct tally_hosted hosted;   /* with --hosted; `artifact` then has its prompts, if any */
+    struct tally_hash other_root; /* of saved roots, as in a gate's result; or zeros */
     /* The subject that --base names instead of files or a root, or "". */
     char base_name[LIMIT_SUBJECT_SIZE + 1];
 };

@@ -9,6 +9,7 @@
 #include "base/os/file.h"
 #include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
+#include "client/gate/layers.h"
 #include "formats/receipt/trust_chain.h"
 #include "program/allocated.h"
 
@@ -60,27 +61,32 @@ static struct tally_assessment assess(const struct recheck *recheck,
                                       const struct tally_gate *gate,
                                       struct tally_gate_result **ret_result)
 {
+    const struct gate_repeat repeat = {recheck->options.had_yes, recheck->options.other_root};
     struct tally_assessment found;
 
-    (void)!gate_assess(cluster_of(recheck->client), gate, recheck->options.question,
-                       recheck->options.had_yes, &found, ret_result, NULL);
+    (void)!gate_assess_again(cluster_of(recheck->client), gate, recheck->options.question,
+                             repeat, &found, ret_result, NULL);
     return found;
 }
 
 /* A strict check hashes the files after any node's yes, also in an outage. It therefore gets
- * them only once the ledger's verified answer is yes. */
+ * them only once the ledger's verified answer is yes, unless they give a second identity. */
 static struct tally_assessment assess_strictly(struct recheck *recheck,
                                                struct tally_gate_result **ret_result)
 {
     struct tally_gate without_files = recheck->options.gate;
+    struct prompt_identity prompts;
+    struct tally_assessment found;
 
     without_files.artifact = without_files.base = (struct tally_gate_files){0};
-    struct tally_assessment found = assess(recheck, &without_files, ret_result);
+    if (!layers_identify(&recheck->options.gate, recheck->options.question, &prompts)) {
+        found = assess(recheck, &without_files, ret_result);
+        if (found.outcome != TALLY_OUTCOME_YES) return found;
+        tally_gate_result_free(*ret_result);
+        *ret_result = NULL;
+    }
     const uint64_t began_ms = clock_monotonic_ms();
 
-    if (found.outcome != TALLY_OUTCOME_YES) return found;
-    tally_gate_result_free(*ret_result);
-    *ret_result = NULL;
     found = assess(recheck, &recheck->options.gate, ret_result);
     if (found.outcome == TALLY_OUTCOME_NO)
         recheck->pause_ms += READING_FACTOR * (clock_monotonic_ms() - began_ms);

@@ -14,6 +14,7 @@ struct recheck_options {
     struct cluster_options cluster;
     struct tally_gate gate;
     const struct tally_question *question;
+    struct tally_hash other_root; /* as in a gate's result, or zeros */
     bool had_yes;      /* the question is that of a yes, so the rules of a watch apply */
     uint32_t first_ms; /* the pause before the first check */
 };

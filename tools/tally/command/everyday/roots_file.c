@@ -9,7 +9,7 @@
 
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES,
-    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 3) * (HEX_SIZE + sizeof "behaviour \n"),
+    FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 4) * (HEX_SIZE + sizeof "behaviour \n"),
 };
 
 /* A file that was cut short must not pass for one without a base or digests. */
@@ -31,6 +31,8 @@ static void put_roots(FILE *file, const struct saved_roots *roots, bool complete
         (void)fprintf(file, "weights %s\n", OUT_HEX(asked->weights[i].bytes));
     if (!hash_is_zero(&roots->behaviour))
         (void)fprintf(file, "behaviour %s\n", OUT_HEX(roots->behaviour.bytes));
+    if (!hash_is_zero(&roots->other_root))
+        (void)fprintf(file, "other %s\n", OUT_HEX(roots->other_root.bytes));
     (void)fputs(last_line, file);
 }
 
@@ -89,6 +91,7 @@ enum tally_err roots_file_read(struct cli *cli, const char *path, struct questio
         asked->weights_count++;
     if (asked->weights_count > 0) asked->weights = weights;
     (void)take_line(&text, "behaviour", &question->artifact.behaviour);
+    (void)take_line(&text, "other", &question->other_root);
     if (has_root && bytes_equal(text, text_bytes(last_line))) return TALLY_OK;
     return cli_failf(cli, TALLY_E_MALFORMED,
                      "'%s' is not a complete file of roots; write it again with 'tally check "

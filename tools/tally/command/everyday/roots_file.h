@@ -7,9 +7,10 @@
 #include "command/everyday/question.h"
 
 struct saved_roots {
-    struct tally_question asked; /* it has no root if the files could not be checked */
-    bool tolerated;              /* there was no yes */
-    struct tally_hash behaviour; /* the key that a later yes must have, or zeros */
+    struct tally_question asked;  /* it has no root if the files could not be checked */
+    bool tolerated;               /* there was no yes */
+    struct tally_hash behaviour;  /* the key that a later yes must have, or zeros */
+    struct tally_hash other_root; /* as in a gate's result, or zeros */
 };
 
 /* Writes the roots. Only a `complete` file has the weight digests, and can be read.

@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""Goal: an Ollama model runs as prompts only on its source's weights, and a stop of either identity wins.
+
+Method: the commands of a sandbox, on a store that the test writes. Ollama itself is not needed.
+"""
+
+import contextlib
+import hashlib
+import json
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from runner.http_api import sandbox
+from support import check, run
+
+INVALID, NOT_APPROVED, REVOKED, UNKNOWN = 1, 20, 21, 23
+WHERE = "--environment=production"
+ASK = f"{WHERE} --base=ollama:smol"
+CACHE = "--cache=cache --max-age=1h"
+FAIL_OPEN = "--gate --enforcement=fail-open --cache=cache --max-age=1ms"
+
+
+def tally(line: str, status: int | None = 0, says: str = "") -> None:
+    """A status of None stands for any failure."""
+    result = run("tally", *line.split())
+    fits = result.status != 0 if status is None else result.status == status
+    check(fits and says in result.text, f"{line}: {result.status}: {result.text}")
+
+
+def gguf(seed: int, label: bytes = b"a") -> bytes:
+    head = b"GGUF" + struct.pack("<IQQ", 3, 1, 1) + struct.pack("<Q1sIQ1s", 1, b"k", 8, 1, label)
+    return (head + struct.pack("<Q1sIQIQ", 1, b"w", 1, 8, 0, 0)).ljust(96, b"\0") + bytes(range(seed, seed + 32))
+
+
+def create(name: str, **layers: bytes) -> None:
+    files, listed = {}, []
+    for kind, data in {"model": gguf(1), "system": f"You are {name}.".encode(), **layers}.items():
+        digest = hashlib.sha256(data).hexdigest()
+        files[f"blobs/sha256-{digest}"] = data
+        listed.append({"mediaType": f"application/vnd.ollama.image.{kind}", "digest": f"sha256:{digest}"})
+    files[f"manifests/registry.ollama.ai/library/{name}/latest"] = json.dumps({"layers": listed}).encode()
+    for path, data in files.items():
+        Path("store", path).parent.mkdir(parents=True, exist_ok=True)
+        Path("store", path).write_bytes(data)
+
+
+def approve(version: str, how: str, says: str = "") -> None:
+    tally(f"register --key=alice scorer/{version} {how}", says=says)
+    tally(f"request --key=alice --version=scorer/{version} {WHERE}")
+    tally(f"approve --key=bob --version=scorer/{version}")
+    tally(f"promote --key=carol --version=scorer/{version} {WHERE}")
+
+
+@contextlib.contextmanager
+def watch_ends(arguments: str, status: int) -> Iterator[None]:
+    with subprocess.Popen(["tally", "check", "--watch", *arguments.split()], stdout=subprocess.PIPE) as watch:
+        try:
+            check(watch.stdout and watch.stdout.readline().startswith(b"yes"), "the watch did not begin with a yes")
+            yield
+            check(watch.wait(60) == status, f"{arguments}: the watch ended with {watch.returncode}")
+        finally:
+            watch.kill()
+
+
+def the_layers_are_recognised(outage: str) -> None:
+    create("smol")
+    tally("base register --key=alice --base=smol --licence=MIT ollama:smol")
+    shutil.rmtree("documents")
+    for name in ("hr", "sales"):
+        create(name)
+        approve(name, f"--prompts-for=smol --out={name}.tlog-proof ollama:{name}", "only the other layers")
+    tally("documents add --documents=again ollama:hr", says="texts")
+    tally(f"check {ASK} {CACHE} --strict --copy=hr --copy-base=smol --out=hr.status ollama:hr", says="version/hr")
+    tally(f"exec {WHERE} --base=smol --copy=served hr -- test -f served/model.gguf")
+    tally(f"verify hr.status {ASK} ollama:hr", says="other identity")
+    tally("verify hr.tlog-proof ollama:hr", None, "tally check --base")
+    tally(f"check {WHERE} ollama:hr", UNKNOWN, "--prompts-for")
+    tally(f"check {ASK} {CACHE} ollama:sales")
+    tally(f"check {ASK} {CACHE} {outage} ollama:sales", says="cached")
+    tally(f"check {ASK} {FAIL_OPEN} {outage} --save-roots=roots ollama:sales", says="tolerated")
+    tally(f"check {WHERE} --roots=roots", says="version/sales")
+    tally(f"check {ASK} {CACHE} ollama:smol", UNKNOWN)
+    tally(f"check {ASK} {FAIL_OPEN} {outage} ollama:smol", UNKNOWN)
+
+
+def other_weights_are_refused() -> None:
+    tally(f"endpoint register --key=alice --endpoint=north {WHERE} --kind=online")
+    tally("deploy start --key=carol --endpoint=north --version=scorer/hr")
+    for layers in ({"model": gguf(2)}, {"model": gguf(1, b"b")}, {"draft": gguf(2)}):
+        create("other", system=b"You are hr.", **layers)
+        tally("register --key=alice scorer/x --prompts-for=smol ollama:other", INVALID, "weight layers")
+        tally(f"check {ASK} ollama:other", UNKNOWN, "other weights")
+        tally(f"check {WHERE} --base=ollama:other ollama:other", UNKNOWN)
+    tally("deploy activate --key=carol --endpoint=north --root=ollama:other", None)
+    tally("deploy activate --key=carol --endpoint=north --root=ollama:hr")
+    tally("observe --method=files --key=carol --endpoint=north --root=ollama:hr")
+    tally("check --endpoint=north --strict --base=ollama:smol ollama:hr")
+
+
+def a_source_can_be_a_file_or_a_version() -> None:
+    Path("tiny.gguf").write_bytes(gguf(3))
+    tally("base register --key=alice --base=file --licence=MIT tiny.gguf")
+    create("small", model=gguf(3))
+    approve("small", "--prompts-for=file ollama:small")
+    tally(f"check {WHERE} --base=tiny.gguf ollama:small")
+    create("pair", model=gguf(4), draft=gguf(5))
+    tally("register --key=alice scorer/pair --base=smol ollama:pair")
+    create("fast", model=gguf(4), draft=gguf(5))
+    approve("fast", "--prompts-for=scorer/pair ollama:fast")
+    tally(f"check {WHERE} --base=ollama:pair ollama:fast")
+    create("fast", model=gguf(5), draft=gguf(4))
+    tally(f"check {WHERE} --base=ollama:pair ollama:fast", UNKNOWN)
+    tally("register --key=alice scorer/x --prompts-for=scorer/pair ollama:fast", INVALID, "weight layers")
+
+
+def a_stop_of_either_identity_wins(outage: str) -> None:
+    for name, stop, status in (
+        ("a", "revoke --key=bob --with=carol --cause=safety --version=scorer/a", REVOKED),
+        ("b", f"withdraw --key=bob --approval {WHERE} --version=scorer/whole-b", NOT_APPROVED),
+    ):
+        create(name)
+        approve(f"whole-{name}", f"--base=smol ollama:{name}", "--prompts-for=base/smol")
+        approve(name, f"--prompts-for=smol ollama:{name}")
+        spared = f"--version=scorer/{'whole-a' if name == 'a' else 'b'}"
+        model = f"{ASK} {spared} ollama:{name}"
+        tally(f"check {model} --save-roots=roots")
+        with watch_ends(f"{model} {CACHE} --copy={name}", status), watch_ends(f"{WHERE} --roots=roots", status):
+            tally(stop)
+        tally(f"check {model} {CACHE} {outage}", None)
+        tally(f"check {model} {FAIL_OPEN} {outage}", status)
+        tally(f"check {ASK} {CACHE} ollama:{name}", status)
+        tally(f"check {ASK} {CACHE} {outage} ollama:{name}", status)
+        tally(f"check {WHERE} --roots=roots", status)
+        tally(f"check {ASK} ollama:sales")
+    with watch_ends(f"{ASK} ollama:hr", REVOKED):
+        tally("revoke --key=bob --with=carol --cause=safety --version=scorer/hr")
+    tally(f"check {ASK} ollama:sales")
+
+
+def main() -> None:
+    with sandbox(), socket.socket() as absent:
+        os.environ["OLLAMA_MODELS"] = str(Path("store").absolute())
+        absent.bind(("127.0.0.1", 0))
+        outage = f"--cluster=tls+tcp://127.0.0.1:{absent.getsockname()[1]} --timeout=1"
+        the_layers_are_recognised(outage)
+        other_weights_are_refused()
+        a_source_can_be_a_file_or_a_version()
+        a_stop_of_either_identity_wins(outage)
+
+
+main()
