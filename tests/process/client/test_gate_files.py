@@ -303,6 +303,26 @@ def test_base(sidecar: Client) -> None:
         check(expect(BLOCKED, words)["reason"] == "input_revoked", f"{words}: another reason")
 
 
+def test_late_yes_with_leftovers(sidecar: Client) -> None:
+    """A gate that started without a yes recognises a root of release 0.1.0, which covers ignored files."""
+    folder("late", "late")
+    Path("late/.DS_Store").touch()
+    leaves = b""
+    for path in sorted(Path("late").iterdir()):
+        name, data = path.name.encode(), path.read_bytes()
+        leaf = struct.pack(">I", len(name)) + name + struct.pack(">Q", len(data)) + hashlib.sha256(data).digest()
+        leaves += hashlib.sha256(b"\0tally/file/v1\0" + leaf).digest()
+    log = Path("late.log")
+    words = ["tally", "exec", "--environment=production", "--enforcement=report", "late", "--", "sleep", "600"]
+    with log.open("w") as out, subprocess.Popen(words, stdout=out, stderr=out) as gate:
+        try:
+            until(lambda: "tolerated" in log.read_text(), "a tolerated start")
+            approve(sidecar, "late", manifest_root=hashlib.sha256(b"\1" + leaves).hexdigest())
+            until(lambda: "\nyes" in log.read_text(), "a later yes")
+        finally:
+            gate.terminate()
+
+
 def test_ignored_files() -> None:
     """Code that no digest covers fails a strict check, unless it is left out of a copy."""
     Path("f/.DS_Store").touch()
@@ -524,6 +544,7 @@ def main(home: Path) -> None:
         test_watched_behaviour(sidecar)
         test_base(sidecar)
         test_ignored_files()
+        test_late_yes_with_leftovers(sidecar)
         test_watch(sidecar)
         test_kept_digests(sidecar)
         test_wrong_entry()

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/count.h"
 #include "base/limits.h"
@@ -10,6 +11,7 @@
 #include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
 #include "client/gate/layers.h"
+#include "client/workflow/register/folder.h"
 #include "formats/receipt/trust_chain.h"
 #include "program/allocated.h"
 
@@ -18,9 +20,17 @@ enum {
     READING_FACTOR = 10, /* a pause is this much longer than a reading that ended in a no */
 };
 
+/* A folder with its leftovers, as release 0.1.0 registered it. It is read once at most. */
+struct whole_folder {
+    bool read, is_spare; /* `is_spare`: it has leftovers, and is not in the question */
+    struct tally_manifest manifest;
+};
+
 struct recheck {
     /* Only the thread uses these while it runs. */
     struct recheck_options options;
+    struct tally_question question; /* that of `options` */
+    struct whole_folder artifact, base;
     struct tally_client *client;
     uint8_t *trust; /* the last valid content that it has read, or NULL */
     uint64_t pause_ms;
@@ -93,6 +103,52 @@ static struct tally_assessment assess_strictly(struct recheck *recheck,
     return found;
 }
 
+static struct tally_assessment assess_files(struct recheck *recheck,
+                                            struct tally_gate_result **ret_result)
+{
+    if (recheck->question.strict && !recheck->options.had_yes)
+        return assess_strictly(recheck, ret_result);
+    return assess(recheck, &recheck->options.gate, ret_result);
+}
+
+/* Works like the retries of a first check. */
+static void retry_with_leftovers(struct recheck *recheck, bool of_base,
+                                 struct tally_assessment *found,
+                                 struct tally_gate_result **result)
+{
+    struct tally_gate *gate = &recheck->options.gate;
+    struct tally_gate_files *files = of_base ? &gate->base : &gate->artifact;
+    struct whole_folder *whole = of_base ? &recheck->base : &recheck->artifact;
+    const uint8_t **root =
+        of_base ? &recheck->question.base_root : &recheck->question.check.manifest_root;
+    const struct tally_gate_files without = *files;
+    struct tally_gate_result *other = NULL;
+
+    if (*result == NULL || strcmp(found->reason, of_base ? "other_base" : "unknown") != 0 ||
+        files->manifest == NULL ||
+        memcmp(*root, files->manifest->root.bytes, TALLY_HASH_BYTES) != 0)
+        return;
+    if (!whole->read)
+        whole->is_spare =
+            folder_with_leftovers(files->directory, files->manifest, &whole->manifest);
+    whole->read = true;
+    if (!whole->is_spare) return;
+    files->manifest = &whole->manifest;
+    files->behaviour = (struct tally_hash){{0}};
+    *root = whole->manifest.root.bytes;
+    const struct tally_assessment again = assess_files(recheck, &other);
+
+    whole->is_spare = other == NULL || strcmp(again.reason, found->reason) == 0;
+    tally_gate_result_free(whole->is_spare ? other : *result);
+    if (whole->is_spare) {
+        *files = without;
+        *root = without.manifest->root.bytes;
+    } else {
+        *found = again;
+        *result = other;
+    }
+}
+
 static struct tally_assessment check_once(struct recheck *recheck,
                                           struct tally_gate_result **ret_result)
 {
@@ -105,9 +161,11 @@ static struct tally_assessment check_once(struct recheck *recheck,
         err = cluster_connect(&options->cluster, true, &recheck->client, &why);
     if (err != TALLY_OK) return assessment_of_error(err, why.text);
     cluster_next_node(cluster_of(recheck->client));
-    if (options->question->strict && !options->had_yes)
-        return assess_strictly(recheck, ret_result);
-    return assess(recheck, &options->gate, ret_result);
+    struct tally_assessment found = assess_files(recheck, ret_result);
+
+    retry_with_leftovers(recheck, false, &found, ret_result);
+    retry_with_leftovers(recheck, true, &found, ret_result);
+    return found;
 }
 
 /* Waits until the last check is taken, so that none is lost, and then pauses. Returns false if
@@ -152,6 +210,8 @@ struct recheck *recheck_open(const struct recheck_options *options)
 
     *recheck = (struct recheck){
         .options = *options, .pause_ms = options->first_ms, .lock = PTHREAD_MUTEX_INITIALIZER};
+    recheck->question = *options->question;
+    recheck->options.question = &recheck->question;
     recheck->options.gate.source = TALLY_CACHE_ONLINE;
     recheck->options.cluster.timeout_ms =
         (uint32_t)min_u64(options->cluster.timeout_ms, TIMEOUT_MS);
@@ -196,6 +256,8 @@ bool recheck_close(struct recheck *recheck, bool waits)
     cluster_calls->close(recheck->client);
     tally_gate_result_free(recheck->result);
     (void)pthread_cond_destroy(&recheck->changed);
+    tally_manifest_free(&recheck->artifact.manifest);
+    tally_manifest_free(&recheck->base.manifest);
     free(recheck->trust);
     free(recheck);
     return true;
