@@ -68,6 +68,11 @@ static bool set_variables(const struct keeper_setup *setup)
 /* Returns only after an error, with errno set. */
 static void become_command(const struct keeper_setup *setup, pid_t keeper)
 {
+    /* This comes first, because a change of credentials can clear PR_SET_PDEATHSIG. */
+    if (!read_only_enter(&setup->read_only)) {
+        errno = EPERM; /* ENOENT would mean that the program is missing */
+        return;
+    }
     /* This covers the case in which the keeper and the supervisor are killed together. */
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != keeper) _exit(SUPERVISOR_CANNOT_RUN);

@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "server/supervisor/read_only.h"
 #include "server/supervisor/supervisor.h"
 
 enum keeper_kind {
@@ -35,6 +36,7 @@ struct keeper_message {
 
 struct keeper_setup {
     const struct supervisor_options *options;
+    struct read_only read_only;
     int socket;
     pid_t supervisor;
     pid_t manager; /* the supervisor's parent */

@@ -118,14 +118,18 @@ static bool open_sockets(int ends[2])
 enum tally_err supervisor_open(const struct supervisor_options *options,
                                struct supervisor *ret_supervisor, struct tally_diag *diag)
 {
-    struct keeper_setup setup = {.options = options,
-                                 .supervisor = getpid(),
-                                 .manager = getppid(),
-                                 .terminal = has_terminal()};
+    struct keeper_setup setup = {
+        .options = options,
+        .read_only = {.folders = options->read_only, .count = options->read_only_count},
+        .supervisor = getpid(),
+        .manager = getppid(),
+        .terminal = has_terminal()};
     int ends[2] = {-1, -1};
     sigset_t all, before;
 
     (void)signal(SIGCHLD, SIG_DFL); /* an exit status is lost if it is ignored */
+    const enum tally_err err = read_only_choose(&setup.read_only, diag);
+    if (err != TALLY_OK) return err;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     const pid_t keeper =
@@ -150,7 +154,10 @@ enum tally_err supervisor_open(const struct supervisor_options *options,
                     strerror(error));
     }
     *ret_supervisor =
-        (struct supervisor){.socket = ends[0], .keeper = keeper, .terminal = setup.terminal};
+        (struct supervisor){.socket = ends[0],
+                            .keeper = keeper,
+                            .terminal = setup.terminal,
+                            .ancestors_fixed = setup.read_only.method == READ_ONLY_LANDLOCK};
     return TALLY_OK;
 }
 

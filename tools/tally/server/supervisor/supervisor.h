@@ -32,6 +32,10 @@ struct supervisor_options {
     /* The command is stopped if the caller does not call supervisor_wait() for this long, for
      * example because it is suspended. */
     uint64_t lease_ms;
+    /* Existing folders that the command and its descendants cannot change, as absolute, resolved
+     * paths. The caller may change their contents, but must not remove or rename them. */
+    const char *const *read_only;
+    size_t read_only_count;
 };
 
 enum supervisor_end {
@@ -46,6 +50,8 @@ struct supervisor {
     int status; /* after the end: the command's exit status, or 128 plus a signal's number */
     int signal; /* the signal that ended the command, or 0 */
     bool left_orphans; /* the command exited by itself, and its descendants had to be stopped */
+    /* The command also cannot add or remove entries directly in the ancestors of `read_only`. */
+    bool ancestors_fixed;
 
     /* The other fields are private. */
     int socket;
@@ -55,7 +61,8 @@ struct supervisor {
 };
 
 /* Forks the keeper. Call it before the process starts a thread or opens a file, because the
- * command inherits the descriptors and the environment of this moment. Errors: TALLY_E_IO. */
+ * command inherits the descriptors and the environment of this moment. Errors: TALLY_E_IO,
+ * also if `read_only` cannot be enforced. */
 TALLY_NODISCARD enum tally_err supervisor_open(const struct supervisor_options *options,
                                                struct supervisor *ret_supervisor,
                                                struct tally_diag *diag);
