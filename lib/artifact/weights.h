@@ -1,7 +1,7 @@
 /* weights - Computes digests that identify a folder's weights regardless of packaging.
  *
  * docs/reference/model-folders.md, "Weight digests", lists which files get a digest, and
- * docs/reference/formats.md defines how it is computed. Thread-safe: no shared state. */
+ * docs/reference/formats.md defines how it is computed. Thread-safe. */
 #ifndef ARTIFACT_WEIGHTS_H
 #define ARTIFACT_WEIGHTS_H
 
@@ -32,8 +32,8 @@ struct weight_digests {
 };
 
 /* Compute the digests of a model whose manifest was read from `directory`. This reads all
- * files again, several at a time. `progress` may be NULL; only the calling
- * thread calls it. Errors, with the file in the diag: TALLY_E_IO, TALLY_E_INVALID,
+ * files again, several at a time (but see weights/reuse.h). `progress` may be NULL; only the
+ * calling thread calls it. Errors, with the file in the diag: TALLY_E_IO, TALLY_E_INVALID,
  * TALLY_E_MISMATCH (a file has changed since the manifest was read), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_read(const char *directory,
                                             const struct tally_manifest *manifest,

@@ -20,6 +20,7 @@
 #include "artifact/weights.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
+#include "artifact/weights/reuse.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
@@ -324,24 +325,37 @@ static enum tally_err fail_changed(const struct folder *folder, const char *path
 }
 
 /* Hash the tensors, and confirm that the files are still those of the manifest. All files are
- * read, because one that was replaced while it was classified could otherwise hide tensors. */
-static enum tally_err read_tensors(struct folder *folder, struct manifest_hash how)
+ * read, because one that was replaced while it was classified could otherwise hide tensors.
+ * The exception is a remembered tensor file that was also classified as one. */
+static enum tally_err read_tensors(struct folder *folder, struct tensors *tensors,
+                                   struct manifest_hash how)
 {
     const struct tally_manifest *manifest = folder->manifest;
-    const size_t count = manifest->files_count;
-    struct tally_manifest_file *files = arena_zalloc(folder->arena, count, sizeof *files);
+    struct tally_manifest_file *files =
+        arena_zalloc(folder->arena, manifest->files_count, sizeof *files);
+    struct tally_hash *expected =
+        arena_zalloc(folder->arena, manifest->files_count, sizeof *expected);
+    size_t count = 0;
 
-    if (files == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) files[i] = manifest->files[i];
-    how.size = manifest->size;
+    if (files == NULL || expected == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct item *item = &folder->items[i];
+
+        if (item->class == CLASS_TENSORS && reuse_recall(item->file, tensors)) continue;
+        how.size += item->file->size;
+        expected[count] = item->file->digest;
+        files[count++] = *item->file;
+    }
     how.root = folder->root;
     how.directory = folder->directory;
     const enum tally_err err =
         count == 0 ? TALLY_OK : manifest_hash(&how, files, count, folder->diag);
 
-    for (size_t i = 0; err == TALLY_OK && i < count; i++)
-        if (!hash_equal(&files[i].digest, &manifest->files[i].digest))
+    for (size_t i = 0; err == TALLY_OK && i < count; i++) {
+        if (!hash_equal(&files[i].digest, &expected[i]))
             return fail_changed(folder, files[i].path);
+        reuse_remember(&files[i], tensors);
+    }
     return err;
 }
 
@@ -634,7 +648,7 @@ static enum tally_err compute(struct folder *folder, struct tensors *tensors,
                         "%s/%s: the file cannot be read or has changed; try again",
                         folder->directory, item->file->path);
     }
-    if (second_pass != NULL) err = read_tensors(folder, *second_pass);
+    if (second_pass != NULL) err = read_tensors(folder, tensors, *second_pass);
     if (err == TALLY_OK) err = add_model(folder, tensors);
     const enum tally_err finished = digests_finish(&folder->digests, ret_weights);
 

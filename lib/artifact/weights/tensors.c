@@ -573,7 +573,7 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
 
 /* ---- adding and finding files ---------------------------------------------------------- */
 
-static void free_file(struct tensor_file *file)
+void tensors_free_file(struct tensor_file *file)
 {
     free(file->digests);
     free(file->names);
@@ -591,11 +591,39 @@ static bool add_file(struct tensors *tensors, const char *path, struct tensor_fi
         file->header = NULL;
     }
     if (entry != NULL) {
-        free_file(entry);
+        tensors_free_file(entry);
         *entry = *file;
     }
     pthread_mutex_unlock(&tensors->lock);
     return entry != NULL;
+}
+
+bool tensors_copy_file(const struct tensor_file *file, struct tensor_file *ret_copy)
+{
+    const size_t size = file->count * sizeof *file->digests;
+    struct tensor_file copy = {.digests = malloc(size + sizeof *file->digests),
+                               .names = malloc(size + sizeof *file->names),
+                               .count = file->count,
+                               .settings = file->settings};
+
+    if (copy.digests == NULL || copy.names == NULL) {
+        tensors_free_file(&copy);
+        return false;
+    }
+    memcpy(copy.digests, file->digests, size);
+    memcpy(copy.names, file->names, size);
+    *ret_copy = copy;
+    return true;
+}
+
+bool tensors_add_copy(struct tensors *tensors, const char *path, const struct tensor_file *file)
+{
+    struct tensor_file copy;
+
+    if (!tensors_copy_file(file, &copy)) return false;
+    if (add_file(tensors, path, &copy)) return true;
+    tensors_free_file(&copy);
+    return false;
 }
 
 static enum tally_err read_file(void *context, const char *path, int fd, uint64_t size)
@@ -623,7 +651,7 @@ static enum tally_err read_file(void *context, const char *path, int fd, uint64_
     json_decref(listing.tensors);
     json_decref(listing.metadata);
     if (err == TALLY_OK && !add_file(tensors, path, &file)) err = TALLY_E_NO_MEMORY;
-    if (err != TALLY_OK) free_file(&file);
+    if (err != TALLY_OK) tensors_free_file(&file);
     free(spans.buffer);
     free(spans.settings);
     free(spans.items);
@@ -653,7 +681,7 @@ bool tensors_are_too_many(const struct tensors *tensors)
 void tensors_close(struct tensors *tensors)
 {
     if (tensors == NULL) return;
-    MAP_EACH (&tensors->files, file) free_file(file);
+    MAP_EACH (&tensors->files, file) tensors_free_file(file);
     arena_close(tensors->arena);
     pthread_mutex_destroy(&tensors->lock);
     free(tensors);

@@ -6,6 +6,7 @@
 
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
+#include "artifact/weights/reuse.h"
 #include "crypto/hash.h"
 #include "support/check_main.h"
 #include "support/folder.h"
@@ -177,6 +178,53 @@ START_TEST(changed_after_manifest)
     tally_manifest_free(&manifest);
     after = digests();
     ck_assert(!reaches(&before, &after));
+}
+END_TEST
+
+enum { SHARED_SIZE = 1 << 20 };
+
+/* Writes one of many large files beside a new adapter, and damages a byte after the manifest was
+ * read, unless `damaged_at` is 0. Any digests must be those of the intact files. */
+static enum tally_err read_shared(int number, size_t damaged_at)
+{
+    const struct model adapter = model_random();
+    struct tally_manifest manifest;
+    struct weight_digests intact, found;
+    char header[200];
+
+    (void)snprintf(header, sizeof header,
+                   "{\"__metadata__\":{\"alpha\":\"8\"},"
+                   "\"w%03d\":{\"dtype\":\"U8\",\"shape\":[%d],\"data_offsets\":[0,%d]}}",
+                   number, SHARED_SIZE, SHARED_SIZE);
+    weights_write(model_path("model.safetensors"), header, SHARED_SIZE);
+    model_put_gguf("adapter.gguf", adapter.tensors, TENSORS, 0);
+    ck_assert_int_eq(weights_read_folder(model_path(""), NULL, NULL, &manifest, &intact, NULL),
+                     0);
+    if (damaged_at != 0) folder_flip(model_path("model.safetensors"), damaged_at, 1);
+    const enum tally_err err =
+        weights_read(model_path(""), &manifest, NULL, NULL, &found, NULL);
+
+    if (err == TALLY_OK) ck_assert_mem_eq(&intact, &found, sizeof found);
+    tally_manifest_free(&manifest);
+    return err;
+}
+
+/* Damage goes unnoticed only in a file that is not read. */
+START_TEST(a_shared_file_is_read_once)
+{
+    enum { HEADER = 8, DATA = 5000 };
+
+    ck_assert_int_eq(read_shared(0, 0), TALLY_OK);
+    ck_assert_int_eq(read_shared(0, DATA), TALLY_E_MISMATCH);
+    weights_reuse_files();
+    ck_assert_int_eq(read_shared(0, DATA), TALLY_E_MISMATCH);
+    ck_assert_int_eq(read_shared(0, 0), TALLY_OK);
+    ck_assert_int_eq(read_shared(0, HEADER), TALLY_E_MISMATCH);
+    for (int other = 1; other <= 64; other++) {
+        ck_assert_int_eq(read_shared(other, 0), TALLY_OK);
+        if (other % 32 == 0) ck_assert_int_eq(read_shared(0, DATA), TALLY_OK);
+    }
+    ck_assert_int_eq(read_shared(1, DATA), TALLY_E_MISMATCH);
 }
 END_TEST
 
@@ -488,6 +536,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, promotion);
     tcase_add_test(tc, limit);
     tcase_add_test(tc, data_sets);
+    tcase_add_test(tc, a_shared_file_is_read_once);
     suite_add_tcase(suite, tc);
     return suite;
 }
