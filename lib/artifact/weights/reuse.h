@@ -11,10 +11,10 @@
 #include "artifact/weights/tensors.h"
 
 /* Enables the table. weights_read() still returns the digests that belong to its manifest, but
- * no longer proves that the folder matches it. The caller must verify the files that it uses. */
+ * no longer proves that the folder matches it. The caller must verify the files it uses. */
 void weights_reuse_files(void);
 
-/* Remembers the entry of `file` in `tensors`, if it is suitable. The file's size and digest must
+/* Remembers the entry of `file` in `tensors`, if suitable. The file's size and digest must
  * come from the same reading as that entry. */
 void reuse_remember(const struct tally_manifest_file *file, struct tensors *tensors);
 

@@ -40,7 +40,7 @@ const struct manifest_reader *tensors_reader(struct tensors *tensors);
  * it from one thread, after all reading has ended. */
 const struct tensor_file *tensors_find(struct tensors *tensors, const char *path);
 
-/* Copy an entry without its header, for the caller to free or into a table. False: no memory. */
+/* Copy an entry without its header, for the caller or into a table. False: no memory. */
 bool tensors_copy_file(const struct tensor_file *file, struct tensor_file *ret_copy);
 bool tensors_add_copy(struct tensors *tensors, const char *path,
                       const struct tensor_file *file);

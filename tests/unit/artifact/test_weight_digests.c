@@ -183,7 +183,7 @@ END_TEST
 
 enum { SHARED_SIZE = 1 << 20 };
 
-/* Writes one of many large files beside a new adapter, and damages a byte after the manifest was
+/* Writes a numbered large file beside a new adapter, and damages a byte after the manifest is
  * read, unless `damaged_at` is 0. Any digests must be those of the intact files. */
 static enum tally_err read_shared(int number, size_t damaged_at)
 {

@@ -180,7 +180,7 @@ static void allow_changes(int rules, const char *path)
     close(fd);
 }
 
-/* A rule can only allow, and covers a whole tree. So each other entry of an ancestor gets one. */
+/* A rule can only allow, and covers a tree, so each other entry of an ancestor gets one. */
 static void allow_other_entries(const struct read_only *plan, int rules, const char *ancestor)
 {
     DIR *entries = opendir(ancestor[0] == '\0' ? "/" : ancestor);

@@ -32,7 +32,7 @@ struct supervisor_options {
     /* The command is stopped if the caller does not call supervisor_wait() for this long, for
      * example because it is suspended. */
     uint64_t lease_ms;
-    /* Existing folders that the command and its descendants cannot change, as absolute, resolved
+    /* Existing folders that the command and its descendants cannot change: absolute, resolved
      * paths. The caller may change their contents, but must not remove or rename them. */
     const char *const *read_only;
     size_t read_only_count;
@@ -50,7 +50,7 @@ struct supervisor {
     int status; /* after the end: the command's exit status, or 128 plus a signal's number */
     int signal; /* the signal that ended the command, or 0 */
     bool left_orphans; /* the command exited by itself, and its descendants had to be stopped */
-    /* The command also cannot add or remove entries directly in the ancestors of `read_only`. */
+    /* The command cannot add or remove entries directly in the ancestors of `read_only`. */
     bool ancestors_fixed;
 
     /* The other fields are private. */
