@@ -46,6 +46,14 @@ const struct tally_manifest_file *manifest_find(const struct tally_manifest *man
 /* Is this top-level entry a marker or lost+found, and not a part of `original`? */
 bool manifest_copy_ignores(const struct tally_manifest *original, const char *name);
 
+/* Creates the folders that lead to a file below the open directory `to`. False: see errno. */
+bool manifest_make_parents(int to, const char *path);
+/* Creates the empty folders of `directory` in its copy `to`, as tally_manifest_copy() does.
+ * Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err manifest_copy_empty_folders(const char *directory,
+                                                           const char *to,
+                                                           struct tally_diag *diag);
+
 /* Build the manifest of a model from a list of its files, as tally_manifest_read_model() would
  * from the folder. The function sorts `files` and removes the leftovers; the manifest borrows
  * the list. No file is read. Errors: TALLY_E_INVALID (no folder can have these paths and sizes,

@@ -209,8 +209,7 @@ static enum tally_err copy_bytes(struct copying *copying, int from, int to, cons
     return TALLY_OK;
 }
 
-/* Create the parent directories of a file. */
-static bool make_directories(int to, const char *path)
+bool manifest_make_parents(int to, const char *path)
 {
     char part[MANIFEST_PATH_MAX + 1];
 
@@ -223,7 +222,7 @@ static bool make_directories(int to, const char *path)
 
 static enum tally_err copy_file(struct copying *copying, const struct tally_manifest_file *file)
 {
-    if (!make_directories(copying->target.fd, file->path))
+    if (!manifest_make_parents(copying->target.fd, file->path))
         return refuse_target(copying, file->path);
     if (stage_link(copying->stage, file, copying->target.fd)) {
         add_done(copying, file->size);
@@ -287,9 +286,24 @@ static enum tally_err copy_empty_folders(struct copying *copying)
         }
         if (!empty) continue;
         (void)snprintf(path, sizeof path, "%s/", name);
-        if (!make_directories(copying->target.fd, path)) err = refuse_target(copying, path);
+        if (!manifest_make_parents(copying->target.fd, path))
+            err = refuse_target(copying, path);
     }
     if (tree != NULL) (void)fts_close(tree);
+    return err;
+}
+
+enum tally_err manifest_copy_empty_folders(const char *directory, const char *to,
+                                           struct tally_diag *diag)
+{
+    const int fd = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct copying copying = {
+        .from_name = directory, .target = {.path = to, .fd = fd}, .diag = diag};
+
+    if (fd < 0) return refuse_target(&copying, "");
+    const enum tally_err err = copy_empty_folders(&copying);
+
+    (void)close(fd);
     return err;
 }
 

@@ -21,7 +21,7 @@
 #define LIST  "application/vnd.ollama.manifest.list.v2+json"
 
 /* The two names of the public registry. */
-#define OLD_HOST "registry.ollama.ai"
+#define OLD_HOST OLLAMA_HOST
 #define NEW_HOST "ollama.com"
 
 enum { HOST, NAMESPACE, MODEL, TAG, PARTS };
@@ -104,7 +104,7 @@ static int descend(char path[PATH_MAX], const char *part)
     return error;
 }
 
-static bool is_public(const char *host)
+bool ollama_is_public(const char *host)
 {
     return strcasecmp(host, OLD_HOST) == 0 || strcasecmp(host, NEW_HOST) == 0;
 }
@@ -114,7 +114,7 @@ static bool is_digest(const char *const parts[PARTS])
 {
     const char *hex = parts[MODEL] + (strncasecmp(parts[MODEL], "sha256-", 7) == 0 ? 7 : 0);
 
-    return is_public(parts[HOST]) && strcasecmp(parts[NAMESPACE], "library") == 0 &&
+    return ollama_is_public(parts[HOST]) && strcasecmp(parts[NAMESPACE], "library") == 0 &&
            strcasecmp(parts[TAG], "latest") == 0 && strlen(hex) >= 12 &&
            hex[strspn(hex, "0123456789abcdefABCDEF")] == '\0';
 }
@@ -124,7 +124,7 @@ static bool is_digest(const char *const parts[PARTS])
 static int search(const char *store, const char *const parts[PARTS], char to[PATH_MAX])
 {
     const char *host = parts[HOST], *port = strrchr(host, ':');
-    const bool renamed = is_public(host);
+    const bool renamed = ollama_is_public(host);
     char encoded[NAME_SIZE], path[PATH_MAX];
     const char *const hosts[] = {renamed        ? NEW_HOST
                                  : port != NULL ? encoded
@@ -230,7 +230,8 @@ static bool add_file(struct ollama_model *model, json_t *layer, const char *name
 {
     const char *digest = out_text_in(layer, "digest");
     const int stem = (int)strcspn(name, ".");
-    struct ollama_file file;
+    struct ollama_file file = {.stated_size =
+                                   json_integer_value(json_object_get(layer, "size"))};
 
     if (!is_plain(layer) || model->count == OLLAMA_FILES_MAX ||
         (!text_begins(digest, "sha256:") && !text_begins(digest, "sha256-")) ||
@@ -243,6 +244,8 @@ static bool add_file(struct ollama_model *model, json_t *layer, const char *name
         (void)snprintf(file.name, sizeof file.name, "%.*s-%c%s", stem, name, 'a' + i,
                        name + stem);
     }
+    if (strcmp(file.name, "model.gguf") == 0)
+        (void)snprintf(model->parent, sizeof model->parent, "%s", out_text_in(layer, "from"));
     model->files[model->count++] = file;
     return true;
 }
@@ -274,31 +277,41 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
                       : "it has a layer of an unsupported media type");
 }
 
-/* Sets `*ret_manifest` to a new reference, or to NULL if the file is not JSON. */
-static enum tally_err read_manifest(const char *path, json_t **ret_manifest,
+/* A manifest as it was read. */
+struct document {
+    uint8_t *data;
+    size_t size;
+    json_t *json; /* NULL if it is not JSON */
+};
+
+static void clear_document(struct document *document)
+{
+    free(document->data);
+    json_decref(document->json);
+    *document = (struct document){0};
+}
+
+static enum tally_err read_manifest(const char *path, struct document *to,
                                     struct tally_diag *diag)
 {
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err = file_read(path, MANIFEST_SIZE_MAX, &data, &size, diag);
+    const enum tally_err err = file_read(path, MANIFEST_SIZE_MAX, &to->data, &to->size, diag);
 
     if (err != TALLY_OK) return err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
-    *ret_manifest = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
-    free(data);
+    to->json = json_loadb((const char *)to->data, to->size, JSON_REJECT_DUPLICATES, NULL);
     return TALLY_OK;
 }
 
 /* Replaces a manifest list by its variant. A list has one for each runner, and a pull fetches
  * only one of them. A request can select any that is in the store, so several are refused. */
-static enum tally_err select_variant(const char *text, const char *blobs, json_t **manifest,
-                                     struct tally_diag *diag)
+static enum tally_err select_variant(const char *text, const char *blobs,
+                                     struct document *manifest, struct tally_diag *diag)
 {
-    const json_t *variants = json_object_get(*manifest, "manifests");
+    const json_t *variants = json_object_get(manifest->json, "manifests");
     char path[PATH_MAX + 80], stored[sizeof path] = "";
-    bool good = is_plain(*manifest);
+    bool good = is_plain(manifest->json);
     size_t count = 0;
 
-    if (!out_is(*manifest, "mediaType", LIST)) return TALLY_OK;
+    if (!out_is(manifest->json, "mediaType", LIST)) return TALLY_OK;
     for (size_t i = 0; good && i < json_array_size(variants); i++) {
         json_t *variant = json_array_get(variants, i);
         const char *digest = out_text_in(variant, "digest");
@@ -310,8 +323,7 @@ static enum tally_err select_variant(const char *text, const char *blobs, json_t
         memcpy(stored, path, strlen(path) + 1);
         count++;
     }
-    json_decref(*manifest);
-    *manifest = NULL;
+    clear_document(manifest);
     if (!good) return TALLY_OK; /* add_files() reports the damage */
     if (count == 1) return read_manifest(stored, manifest, diag);
     return fail(diag, TALLY_E_INVALID,
@@ -320,16 +332,27 @@ static enum tally_err select_variant(const char *text, const char *blobs, json_t
                 text, count);
 }
 
-enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
+enum tally_err ollama_read(const char *text, struct arena *arena,
+                           struct ollama_model *ret_model, struct bytes *ret_manifest,
                            struct tally_diag *diag)
 {
-    json_t *manifest = NULL;
+    struct document manifest = {0};
     enum tally_err err = find_manifest(text, ret_model, diag);
 
     ret_model->count = 0;
     if (err == TALLY_OK) err = read_manifest(ret_model->manifest, &manifest, diag);
     if (err == TALLY_OK) err = select_variant(text, ret_model->blobs, &manifest, diag);
-    if (err == TALLY_OK) err = add_files(text, manifest, ret_model, diag);
-    json_decref(manifest);
+    if (err == TALLY_OK) err = add_files(text, manifest.json, ret_model, diag);
+    if (err == TALLY_OK && ret_manifest != NULL) {
+        *ret_manifest = arena_copy(arena, bytes_of(manifest.data, manifest.size));
+        if (ret_manifest->data == NULL) err = TALLY_E_NO_MEMORY;
+    }
+    clear_document(&manifest);
     return err;
+}
+
+enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
+                           struct tally_diag *diag)
+{
+    return ollama_read(text, NULL, ret_model, NULL, diag);
 }

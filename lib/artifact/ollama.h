@@ -12,7 +12,10 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
+#include "base/arena.h"
+
 #define OLLAMA_PREFIX "ollama:"
+#define OLLAMA_HOST   "registry.ollama.ai" /* the public registry in the folder `manifests` */
 
 enum { OLLAMA_FILES_MAX = 64 };
 
@@ -20,16 +23,20 @@ struct ollama_file {
     char name[32];
     char blob[sizeof "sha256-" + 64]; /* its name in `blobs` */
     struct tally_hash stated;         /* the SHA-256 that the name of the blob states */
+    int64_t stated_size;              /* in bytes, as the manifest states it; or 0 */
 };
 
 struct ollama_model {
     char blobs[PATH_MAX], manifest[PATH_MAX]; /* paths */
+    char parent[256]; /* the model or file that the manifest gives as its origin, or "" */
     size_t count;
     struct ollama_file files[OLLAMA_FILES_MAX];
 };
 
 /* Does the text begin with OLLAMA_PREFIX? */
 bool ollama_is_named(const char *text);
+/* Is this one of the names of the public registry? */
+bool ollama_is_public(const char *host);
 /* The file with this name, or NULL. */
 const struct ollama_file *ollama_file_named(const struct ollama_model *model, const char *name);
 
@@ -38,5 +45,10 @@ const struct ollama_file *ollama_file_named(const struct ollama_model *model, co
  * TALLY_E_INVALID (an invalid or ambiguous name, or an unsupported kind of model). */
 TALLY_NODISCARD enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
                                            struct tally_diag *diag);
+/* The same, and copies the very bytes of the manifest that it parsed into the arena. Those of a
+ * manifest list are its variant's. It can also fail with TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err ollama_read(const char *text, struct arena *arena,
+                                           struct ollama_model *ret_model,
+                                           struct bytes *ret_manifest, struct tally_diag *diag);
 
 #endif

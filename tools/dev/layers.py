@@ -95,6 +95,7 @@ MAY = {
     "tools/tally/evidence": TOOL | tally("log compare"),
     "tools/tally/evidence/write": TOOL | LOG | ANSWERS | tally("report evidence"),
     "tools/tally/server/supervisor": set(),
+    "tools/tally/server/models": TOOL | tally("log"),
     "tools/tally/server/runtime": HTTP | tally("output"),
     "tools/tally/server/delivery": TOOL | tally("server/runtime"),
     "tools/tally/server/signatures": TOOL,

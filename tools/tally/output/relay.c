@@ -107,3 +107,12 @@ void relay_close(struct relay *relay)
     close(relay->from);
     free(relay);
 }
+
+void relay_finish(struct relay *relay)
+{
+    if (relay == NULL) return;
+    flockfile(*relay->stream);
+    (void)fflush(*relay->stream);
+    close(fileno(*relay->stream));
+    (void)join(relay);
+}

@@ -16,5 +16,8 @@ TALLY_NODISCARD enum tally_err relay_open(FILE **stream, struct relay **ret_rela
 
 /* Restores the stream, and waits a second for a destination that is full. NULL is accepted. */
 void relay_close(struct relay *relay);
+/* Waits in the same way, in a process that is about to call _exit() while other threads may
+ * still write. They then block. NULL is accepted. */
+void relay_finish(struct relay *relay);
 
 #endif

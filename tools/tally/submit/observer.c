@@ -2,18 +2,19 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <tally/replica.h>
 
 #include "base/buffer.h"
 #include "base/os/clock.h"
-#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "program/allocated.h"
 
 enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000, CLOSE_MS = 5000 };
 
 struct served {
-    struct tally_hash root; /* zeros: nothing */
+    struct tally_hash roots[TALLY_REPLICA_ROOTS_MAX];
+    size_t count;
     bool tolerated;
 };
 
@@ -25,6 +26,7 @@ struct observer {
     struct tally_replica replica;
     struct tally_replica_memory memory;
     struct served served; /* what the thread is recording */
+    bool changes_set;     /* a running replica has or had several artifacts */
     struct buffer *trust;
     pthread_t thread;
     bool tried, started; /* the thread */
@@ -54,7 +56,7 @@ static void report(const struct observer *observer, enum tally_err err,
 {
     const struct tally_replica *replica = &observer->replica;
     const bool start = replica->roots_count > 0;
-    const char *change = start ? "start" : "stop";
+    const char *change = !start ? "stop" : observer->changes_set ? "models" : "start";
 
     if (err != TALLY_OK) {
         output_note(observer->output, "warning: cannot %s the %s of replica %s: %s",
@@ -119,8 +121,10 @@ static void *run(void *context)
             (void)pthread_cond_wait(&observer->changed, &observer->lock);
             continue;
         }
+        observer->changes_set =
+            observer->served.count > 0 && observer->served.count + observer->wanted.count > 2;
         observer->served = observer->wanted;
-        observer->replica.roots_count = hash_is_zero(&observer->served.root) ? 0 : 1;
+        observer->replica.roots_count = observer->served.count;
         observer->outdated = observer->recorded = false;
         record(observer);
     }
@@ -145,7 +149,7 @@ static enum tally_err prepare(struct observer *observer, const struct observer_o
     observer->replica = (struct tally_replica){
         .endpoint = options->endpoint,
         .name = options->replica == NULL ? observer->name.text : options->replica,
-        .roots = &observer->served.root,
+        .roots = observer->served.roots,
         .signer = &observer->signer};
     return cluster_open(observer->output, &options->cluster, true, &observer->client);
 }
@@ -176,14 +180,18 @@ enum tally_err observer_open(struct output *output, const struct observer_option
     return err;
 }
 
-static void want(struct observer *observer, struct served served)
+static void want(struct observer *observer, const struct tally_hash *roots, size_t count,
+                 bool tolerated)
 {
-    /* Only the calling thread writes `wanted`. */
-    if (hash_equal(&served.root, &observer->wanted.root) &&
-        served.tolerated == observer->wanted.tolerated)
+    struct served *wanted = &observer->wanted; /* only the calling thread writes it */
+
+    if (count == wanted->count && tolerated == wanted->tolerated &&
+        (count == 0 || memcmp(roots, wanted->roots, count * sizeof *roots) == 0))
         return;
     (void)pthread_mutex_lock(&observer->lock);
-    observer->wanted = served;
+    for (size_t i = 0; i < count; i++) wanted->roots[i] = roots[i];
+    wanted->count = count;
+    wanted->tolerated = tolerated;
     observer->outdated = true;
     (void)pthread_cond_signal(&observer->changed);
     (void)pthread_mutex_unlock(&observer->lock);
@@ -191,13 +199,13 @@ static void want(struct observer *observer, struct served served)
 
 void observer_stop(struct observer *observer)
 {
-    if (observer != NULL) want(observer, (struct served){.tolerated = false});
+    if (observer != NULL) want(observer, NULL, 0, false);
 }
 
-void observer_start(struct observer *observer, const struct tally_hash *root, bool tolerated,
-                    struct bytes trust)
+void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
+                    bool tolerated, struct bytes trust)
 {
-    want(observer, (struct served){*root, tolerated});
+    want(observer, roots, count, tolerated);
     if (observer->tried) return;
     observer->tried = true;
     if (trust.size > 0) observer->trust = buffer_copy(trust);
@@ -218,7 +226,7 @@ static bool finish(struct observer *observer)
 
     (void)pthread_mutex_lock(&observer->lock);
     observer->stopping = true;
-    observer->outdated |= !hash_is_zero(&observer->wanted.root);
+    observer->outdated |= observer->wanted.count > 0;
     observer->wanted = (struct served){.tolerated = false};
     (void)pthread_cond_signal(&observer->changed);
     (void)pthread_mutex_unlock(&observer->lock);

@@ -532,13 +532,24 @@ static enum tally_err deliver_outcome(struct check *check, struct question_stage
 
 /* ---- the options ---- */
 
-static enum tally_err check_options(struct cli *cli, const char *directory)
+enum tally_err check_shared_options(struct cli *cli)
 {
     const char *base = cli_text(cli, "base");
     struct tally_diag diag = {""};
 
     if (cli_flag(cli, "environment") == cli_flag(cli, "endpoint"))
         return cli_invalid(cli, "give exactly one of --environment and --endpoint");
+    if (cli_flag(cli, "copy-base") && (base == NULL || !location_is_given(base)))
+        return cli_invalid(
+            cli, "--copy-base requires the directory of the base model; add --base=DIR");
+    return cli_status(cli, tile_servers_check(&diag), &diag);
+}
+
+static enum tally_err check_options(struct cli *cli, const char *directory)
+{
+    const enum tally_err err = check_shared_options(cli);
+
+    if (err != TALLY_OK) return err;
     if (cli_any(cli, "save-roots") && (directory == NULL || cli_flag(cli, "hosted")))
         return cli_invalid(cli, "--save-roots requires DIR, and no --hosted");
     if (cli_any(cli, "report-roots") && !cli_any(cli, "save-roots"))
@@ -553,10 +564,7 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
                  "give --hosted");
     if (directory == NULL && cli_flag(cli, "copy"))
         return cli_invalid(cli, "--copy requires DIR, the directory to copy from");
-    if (cli_flag(cli, "copy-base") && (base == NULL || !location_is_given(base)))
-        return cli_invalid(
-            cli, "--copy-base requires the directory of the base model; add --base=DIR");
-    return cli_status(cli, tile_servers_check(&diag), &diag);
+    return TALLY_OK;
 }
 
 enum tally_err check_read_trust(struct check *check)
@@ -580,7 +588,7 @@ enum tally_err check_read_trust(struct check *check)
     return TALLY_OK;
 }
 
-static enum tally_err read_cache_options(struct check *check, bool watches)
+enum tally_err check_read_cache_options(struct check *check, bool watches)
 {
     struct cli *cli = check->cli;
     const char *directory = cli_text(cli, "cache"), *max_age = cli_text(cli, "max-age");
@@ -647,7 +655,7 @@ enum tally_err check_run(struct cli *cli, const char *directory, struct check_us
     enum tally_err err = check_options(cli, directory);
 
     *check = (struct check){.cli = cli, .use = use};
-    if (err == TALLY_OK) err = read_cache_options(check, use.watches);
+    if (err == TALLY_OK) err = check_read_cache_options(check, use.watches);
     if (err == TALLY_OK) err = find_outcome(check, directory, stages);
     if (err == TALLY_OK) err = deliver_outcome(check, stages);
     tally_stage_close(stages.artifact);

@@ -35,6 +35,10 @@ struct check {
  * returns the command's exit status. Call check_close() in either case. */
 TALLY_NODISCARD enum tally_err check_run(struct cli *cli, const char *directory,
                                          struct check_use use, struct check *ret_check);
+/* Refuses wrong options among those that do not identify the artifact, and reads --cache and
+ * --max-age into the gate. check_run() does both. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err check_shared_options(struct cli *cli);
+TALLY_NODISCARD enum tally_err check_read_cache_options(struct check *check, bool watches);
 /* Reads the file of --trust, if any, into the gate. Errors: those of disk_read_trust(). */
 TALLY_NODISCARD enum tally_err check_read_trust(struct check *check);
 /* Returns the gate with the checked files, or their copies. It borrows from the check. */

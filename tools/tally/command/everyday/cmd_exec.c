@@ -6,21 +6,17 @@
  * is killed or suspended. */
 #include <limits.h>
 #include <string.h>
-#include <tally/watch.h>
 #include <unistd.h>
 
 #include "artifact/location.h"
 #include "artifact/ollama.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "command/everyday/exec.h"
 #include "command/everyday/follow.h"
 #include "crypto/hash.h"
-#include "server/supervisor/supervisor.h"
-#include "submit/observer.h"
 
 /* ---- paths ----------------------------------------------------------------------------- */
 
@@ -76,71 +72,15 @@ static enum tally_err confirm_path(struct cli *cli, const struct checked_path *p
                      "%s was moved during the check; run the command again", path->source);
 }
 
-enum {
-    GRACE_S = 10,
-    LEASE_MS_MIN = 5000,
-    TURN_MS = 100,   /* how soon the end of the command is noticed; a no is noticed at once */
-    STUCK_MS = 5000, /* after SIGKILL, before a note says that a process is left */
-};
+/* ---- running ---- */
 
 struct exec {
     struct cli *cli;
     struct checked_path artifact, base;
-    struct supervisor supervisor;
-    struct observer *observer; /* NULL without --key */
+    struct exec_server server;
     struct follow follow;
-    bool observes_tolerated;
     bool blocked; /* the gate has prevented or ended the last run */
 };
-
-/* ---- preparing ---- */
-
-/* A suspended process confirms nothing, so it gets as long as an outage does. check_run()
- * reports an invalid --max-age. */
-static uint64_t lease_ms(const struct cli *cli)
-{
-    const char *text = cli_text(cli, "max-age");
-    uint64_t ms = 0;
-
-    if (text == NULL || !duration_parse(text, &ms)) return TALLY_WATCH_MAX_AGE_MS;
-    return ms < LEASE_MS_MIN ? LEASE_MS_MIN : ms;
-}
-
-static enum tally_err open_supervisor(struct exec *exec)
-{
-    struct cli *cli = exec->cli;
-    const struct supervisor_variable variables[] = {
-        {"TALLY_CHECKED_DIR", exec->artifact.served},
-        {"TALLY_CHECKED_BASE_DIR", exec->base.served},
-        {"TALLY_PASSPHRASE_FILE", NULL}, /* only with --key */
-    };
-    const char **argv = arena_zalloc(cli->arena, cli->program_count + 1, sizeof *argv);
-    const struct supervisor_options options = {
-        .argv = argv,
-        .variables = variables,
-        .variables_count = COUNT(variables) - (!cli_flag(cli, "key") ? 1 : 0),
-        .grace_ms = cli_duration_ms(cli, "grace", GRACE_S),
-        .lease_ms = lease_ms(cli)};
-    struct tally_diag diag = {""};
-
-    if (argv == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    memcpy(argv, cli->program, cli->program_count * sizeof *argv);
-    return cli_status(cli, supervisor_open(&options, &exec->supervisor, &diag), &diag);
-}
-
-static enum tally_err open_observer(struct exec *exec)
-{
-    struct cli *cli = exec->cli;
-    const struct observer_options options = {.cluster = options_cluster(cli),
-                                             .key_file = cli_text(cli, "key"),
-                                             .endpoint = cli_text(cli, "endpoint"),
-                                             .replica = cli_text(cli, "replica")};
-
-    if (options.key_file == NULL) return TALLY_OK;
-    return observer_open(cli->output, &options, &exec->observer);
-}
-
-/* ---- running ---- */
 
 /* States what runs now. An artifact that loses its yes stays observed while it runs. */
 static void observe(const struct exec *exec)
@@ -149,75 +89,38 @@ static void observe(const struct exec *exec)
     const struct tally_gate *gate = &follow->check.gate;
     const bool tolerated = follow->action == TALLY_ACTION_TOLERATE;
 
-    if (exec->observer == NULL || hash_is_zero(&follow->root)) return;
-    if (tolerated && !exec->observes_tolerated) return;
+    if (exec->server.observer == NULL || hash_is_zero(&follow->root)) return;
+    if (tolerated && !exec->server.observes_tolerated) return;
     /* Only the trust file keeps the key from signing for another ledger. */
     if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
-    observer_start(exec->observer, &follow->root, tolerated,
+    observer_serve(exec->server.observer, &follow->root, 1, tolerated,
                    bytes_of(gate->trust, gate->trust_size));
-}
-
-/* Returns false if the command could not be started. */
-static bool start_server(struct exec *exec)
-{
-    const int error = supervisor_start(&exec->supervisor);
-
-    if (error == 0)
-        observe(exec);
-    else
-        cli_note(exec->cli, "cannot run '%s': %s", exec->cli->program[0], strerror(error));
-    return error == 0;
 }
 
 static enum tally_err stop_server(struct exec *exec)
 {
-    struct cli *cli = exec->cli;
-    uint64_t stuck_ms =
-        clock_monotonic_ms() + cli_duration_ms(cli, "grace", GRACE_S) + STUCK_MS;
-
-    supervisor_stop(&exec->supervisor);
+    exec_stop(&exec->server);
     const enum tally_err err = follow_report(&exec->follow);
 
-    cli_note(cli, "stopping '%s': %s", cli->program[0], tally_err_text(err));
-    while (!supervisor_wait(&exec->supervisor, TURN_MS)) {
-        if (clock_monotonic_ms() < stuck_ms) continue;
-        stuck_ms = UINT64_MAX;
-        cli_note(cli, "warning: a process of the command has survived SIGKILL; it may belong "
-                      "to another user, or wait for a device");
-    }
-    observer_stop(exec->observer);
+    cli_note(exec->cli, "stopping '%s': %s", exec->cli->program[0], tally_err_text(err));
+    while (!exec_has_stopped(&exec->server)) continue;
+    observer_stop(exec->server.observer);
     return err;
 }
 
 static enum tally_err supervise(struct exec *exec)
 {
-    struct cli *cli = exec->cli;
-
     exec->blocked = !follow_next(&exec->follow, 0);
     if (exec->blocked) return follow_report(&exec->follow);
-    const bool started = start_server(exec);
+    const bool started = exec_start(&exec->server);
 
-    while (started && !supervisor_wait(&exec->supervisor, 0)) {
-        exec->blocked = !follow_next(&exec->follow, TURN_MS);
+    if (started) observe(exec);
+    while (started && !supervisor_wait(&exec->server.supervisor, 0)) {
+        exec->blocked = !follow_next(&exec->follow, EXEC_TURN_MS);
         if (exec->blocked) return stop_server(exec);
         observe(exec);
     }
-    if (exec->supervisor.end == SUPERVISOR_EXPIRED)
-        return cli_failf(cli, TALLY_E_TIMEOUT,
-                         "'%s' was stopped, because this process was suspended for longer "
-                         "than --max-age and could not watch the answer",
-                         cli->program[0]);
-    if (exec->supervisor.end == SUPERVISOR_KEEPER_LOST)
-        return cli_failf(cli, TALLY_E_IO,
-                         "'%s' was killed, because its supervising process exec-keeper was",
-                         cli->program[0]);
-    if (exec->supervisor.left_orphans)
-        cli_note(cli,
-                 "'%s' exited with status %d, so the processes that it left in the background "
-                 "were stopped; a server under 'tally exec' must run in the foreground",
-                 cli->program[0], exec->supervisor.status);
-    cli->program_status = exec->supervisor.status;
-    return TALLY_OK;
+    return exec_result(&exec->server);
 }
 
 static enum tally_err check_and_run(struct exec *exec)
@@ -234,30 +137,11 @@ static enum tally_err check_and_run(struct exec *exec)
 static bool await_restart(struct exec *exec)
 {
     if (!exec->blocked || !cli_flag(exec->cli, "wait") || !exec->follow.check.can_repeat ||
-        !supervisor_rest(&exec->supervisor))
+        !supervisor_rest(&exec->server.supervisor))
         return false;
     cli_note(exec->cli, "waiting until '%s' may run", exec->cli->program[0]);
-    while (!follow_next(&exec->follow, TURN_MS)) continue;
+    while (!follow_next(&exec->follow, EXEC_TURN_MS)) continue;
     return true;
-}
-
-static enum tally_err read_observer_options(struct exec *exec)
-{
-    struct cli *cli = exec->cli;
-    char buffer[16];
-    const char *variable = text_variable("TALLY_OBSERVE_TOLERATED", buffer, sizeof buffer);
-    const char *needs_key = cli_first_given(cli, "replica", "observe-tolerated");
-
-    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
-        return cli_invalid(cli,
-                           "--key records what an endpoint serves; give --endpoint instead of "
-                           "--environment");
-    if (needs_key != NULL && !cli_flag(cli, "key"))
-        return cli_invalid(cli, "--%s requires --key, which records it", needs_key);
-    if (variable != NULL && !text_word_in("0 1", variable, strlen(variable)))
-        return cli_invalid(cli, "TALLY_OBSERVE_TOLERATED is '%s'; set it to 0 or 1", variable);
-    exec->observes_tolerated = cli_flag(cli, "observe-tolerated") || text_same(variable, "1");
-    return TALLY_OK;
 }
 
 static enum tally_err run_exec(struct cli *cli)
@@ -270,25 +154,35 @@ static enum tally_err run_exec(struct cli *cli)
     replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &exec.base));
     resolve_copy(cli, "copy", &exec.artifact);
     resolve_copy(cli, "copy-base", &exec.base);
-    enum tally_err err = read_observer_options(&exec);
+    if (cli_flag(cli, "store")) return exec_store(cli, exec.base.served);
+    if (cli_flag(cli, "restart-on-add"))
+        return cli_invalid(cli, "--restart-on-add requires --store");
+    const struct exec_paths paths = {.artifact = exec.artifact.served,
+                                     .base = exec.base.served};
+    enum tally_err err = exec_open(cli, &paths, &exec.server);
 
-    if (err == TALLY_OK) err = open_supervisor(&exec);
     if (err != TALLY_OK) return err;
-    err = open_observer(&exec);
-    if (err == TALLY_OK) err = follow_open(cli, true, &exec.follow);
+    if (strcmp(text_last_segment(cli->program[0]), "ollama") == 0)
+        cli_note(cli, "warning: Ollama serves every model of its store, and only one is "
+                      "checked; use --store to check them all");
+    err = follow_open(cli, true, &exec.follow);
     if (err == TALLY_OK) err = check_and_run(&exec);
     while (await_restart(&exec)) err = check_and_run(&exec);
-    supervisor_close(&exec.supervisor);
-    const bool observer_closed = observer_close(exec.observer);
-    const bool closed = follow_close(&exec.follow) && observer_closed;
+    const bool server_closed = exec_close(&exec.server);
+    const bool closed = follow_close(&exec.follow) && server_closed;
 
-    if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.supervisor);
+    if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.server.supervisor);
     if (!closed) _exit(err != TALLY_OK ? (int)err : cli->program_status);
     return err;
 }
 
 static const struct cli_option exec_options[] = {
     CHECK_OPTIONS,
+    OPTION_TEXT("store", "DIR",
+                "folder of models, or Ollama's store; the folder of --copy then has exactly "
+                "those that may run"),
+    OPTION_FLAG("restart-on-add",
+                "with --store: also restart the command when a model is added"),
     OPTION_DURATION(
         "grace", "DURATION", 0, 86400,
         "time between SIGTERM and SIGKILL when the command is terminated (default 10s)"),
@@ -307,6 +201,7 @@ static const struct cli_option exec_options[] = {
     MONITORING_OPTION(""),
 };
 static const struct cli_exit exec_exits[] = {
+    {TALLY_E_BUSY, "with --store: another gate uses the folder of --copy"},
     {TALLY_E_TIMEOUT, "no node answered at the start, or none confirmed the yes for --max-age"},
     CHECK_EXITS,
 };
@@ -321,6 +216,9 @@ const struct cli_command command_exec = {
         "yes, and watches the answer. If it becomes a no, or no node confirms it for "
         "--max-age, the command and all its descendants get SIGTERM, and SIGKILL after "
         "--grace. When they are gone, 'tally exec' exits with the status of the answer.\n\n"
+        "With --store, COMMAND serves many models from the folder of --copy, which it cannot "
+        "change. A model appears there when it may run, and disappears after a no. COMMAND is "
+        "then restarted, unless it is Ollama. docs/reference/model-stores.md has the rules.\n\n"
         "With --enforcement=report, the command runs whatever the answer is. With fail-open, "
         "it runs during an outage unless a no is known, which requires --cache. "
         "docs/guides/enforcement.md shows how to introduce enforcement.\n\n"
@@ -334,6 +232,8 @@ const struct cli_command command_exec = {
         "--stopped'. docs/reference/check.md describes signals and these records.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
+                "tally exec --environment=production --store=/srv/ollama --copy=checked -- "
+                "ollama serve\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",
     CLI_EXITS(exec_exits),
     .run = run_exec,

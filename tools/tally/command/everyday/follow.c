@@ -245,8 +245,11 @@ bool follow_next(struct follow *follow, uint32_t wait_ms)
     follow->action = tally_enforcement_decide(mode.mode, &follow->known);
     /* The last yes can expire between two checks, and is then the cause of the block. */
     if (follow->known.outcome == TALLY_OUTCOME_OUTAGE) learn(follow, follow->known);
-    gate_metrics_publish(&(struct gate_metrics){mode, follow->known, follow->action,
-                                                follow->root, max_age_ms(follow)});
+    const struct store_model artifact = {
+        .root = follow->root, .assessment = follow->known, .action = follow->action};
+
+    gate_metrics_publish(&(struct gate_metrics){mode, max_age_ms(follow), &artifact, 1,
+                                                follow->action != TALLY_ACTION_BLOCK});
     log_tolerated(follow, mode.mode);
     if (follow->action == TALLY_ACTION_BLOCK) return false;
     cli_expiry_warn(cli);

@@ -8,18 +8,19 @@
 #include <tally/enforcement.h>
 
 #include "cli/cli.h"
+#include "server/models/models.h"
 
 struct gate_metrics {
     struct tally_switch_state mode;
-    struct tally_assessment known;
-    enum tally_action action;
-    struct tally_hash root; /* or zeros */
     uint64_t max_age_ms;
+    const struct store_model *models; /* a single artifact has no name */
+    size_t count;
+    bool is_ready;
 };
 
 /* Listens at the address of --monitoring. Errors, printed: those of http_server_open(). */
 TALLY_NODISCARD enum tally_err gate_metrics_open(struct cli *cli);
-/* Replaces what the listener reports. It never waits for a request. */
+/* Copies what the listener reports, if there is one. It never waits for a client. */
 void gate_metrics_publish(const struct gate_metrics *metrics);
 
 #endif

@@ -21,19 +21,33 @@ void metrics_put(FILE *out, const char *name, const char *help, double value)
     (void)fprintf(out, "%s %.15g\n", name, value);
 }
 
-void metrics_put_series(FILE *out, const char *prefix, const struct metrics_family *family,
-                        const char *const *labels, uint64_t value)
+static void put_name(FILE *out, const char *prefix, const struct metrics_family *family,
+                     const char *const *labels)
 {
-    (void)fprintf(out, "%s_%s{", prefix, family->name);
+    (void)fprintf(out, "%s_%s", prefix, family->name);
     for (size_t i = 0; labels[i] != NULL; i += 2) {
-        (void)fprintf(out, "%s%s=\"", i == 0 ? "" : ",", labels[i]);
+        (void)fprintf(out, "%s%s=\"", i == 0 ? "{" : ",", labels[i]);
         for (const char *at = labels[i + 1]; *at != '\0'; at++) {
             if (strchr("\"\\\n", *at) != NULL) (void)fputc('\\', out);
             (void)fputc(*at == '\n' ? 'n' : *at, out);
         }
         (void)fputc('"', out);
     }
-    (void)fprintf(out, "} %" PRIu64 "\n", value);
+    if (labels[0] != NULL) (void)fputc('}', out);
+}
+
+void metrics_put_series(FILE *out, const char *prefix, const struct metrics_family *family,
+                        const char *const *labels, uint64_t value)
+{
+    put_name(out, prefix, family, labels);
+    (void)fprintf(out, " %" PRIu64 "\n", value);
+}
+
+void metrics_put_seconds(FILE *out, const char *prefix, const struct metrics_family *family,
+                         const char *const *labels, uint64_t ms)
+{
+    put_name(out, prefix, family, labels);
+    (void)fprintf(out, " %.15g\n", (double)ms / 1000);
 }
 
 void metrics_put_free_space(FILE *out, const char *folder)

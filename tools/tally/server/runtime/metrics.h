@@ -21,5 +21,8 @@ void metrics_begin(FILE *out, const char *prefix, const struct metrics_family *f
  * be any text. */
 void metrics_put_series(FILE *out, const char *prefix, const struct metrics_family *family,
                         const char *const *labels, uint64_t value);
+/* The same for a time in milliseconds, which it writes in seconds. */
+void metrics_put_seconds(FILE *out, const char *prefix, const struct metrics_family *family,
+                         const char *const *labels, uint64_t ms);
 
 #endif

@@ -1,0 +1,172 @@
+#include "command/everyday/exec.h"
+
+#include <string.h>
+#include <tally/watch.h>
+
+#include "base/os/clock.h"
+#include "base/text/duration.h"
+#include "base/text/text.h"
+#include "command/options.h"
+
+enum {
+    GRACE_S = 10,
+    LEASE_MS_MIN = 5000,
+    STUCK_MS = 5000, /* after SIGKILL, before a note says that a process is left */
+    VARIABLES_MAX = 6,
+};
+
+/* ---- preparing ---- */
+
+/* A suspended process confirms nothing, so it gets as long as an outage does. check_run()
+ * reports an invalid --max-age. */
+static uint64_t lease_ms(const struct cli *cli)
+{
+    const char *text = cli_text(cli, "max-age");
+    uint64_t ms = 0;
+
+    if (text == NULL || !duration_parse(text, &ms)) return TALLY_WATCH_MAX_AGE_MS;
+    return ms < LEASE_MS_MIN ? LEASE_MS_MIN : ms;
+}
+
+static size_t list_variables(struct cli *cli, const struct exec_paths *paths,
+                             struct supervisor_variable to[VARIABLES_MAX])
+{
+    size_t count = 0;
+
+    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_DIR", paths->artifact};
+    to[count++] = (struct supervisor_variable){"TALLY_CHECKED_BASE_DIR", paths->base};
+    if (cli_flag(cli, "key"))
+        to[count++] = (struct supervisor_variable){"TALLY_PASSPHRASE_FILE", NULL};
+    if (!paths->is_ollama_store) return count;
+    to[count++] = (struct supervisor_variable){"OLLAMA_MODELS", paths->artifact};
+    to[count++] = (struct supervisor_variable){"OLLAMA_NOPRUNE", "1"};
+    to[count++] = (struct supervisor_variable){"OLLAMA_NO_CLOUD", "1"};
+    return count;
+}
+
+static enum tally_err open_supervisor(struct exec_server *server,
+                                      const struct exec_paths *paths)
+{
+    struct cli *cli = server->cli;
+    struct supervisor_variable variables[VARIABLES_MAX];
+    const char **argv = arena_zalloc(cli->arena, cli->program_count + 1, sizeof *argv);
+    const struct supervisor_options options = {
+        .argv = argv,
+        .variables = variables,
+        .variables_count = list_variables(cli, paths, variables),
+        .read_only = paths->read_only,
+        .read_only_count =
+            (size_t)(paths->read_only[0] != NULL) + (paths->read_only[1] != NULL),
+        .grace_ms = cli_duration_ms(cli, "grace", GRACE_S),
+        .lease_ms = lease_ms(cli)};
+    struct tally_diag diag = {""};
+
+    if (argv == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    memcpy(argv, cli->program, cli->program_count * sizeof *argv);
+    return cli_status(cli, supervisor_open(&options, &server->supervisor, &diag), &diag);
+}
+
+static enum tally_err read_observer_options(struct exec_server *server)
+{
+    struct cli *cli = server->cli;
+    char buffer[16];
+    const char *variable = text_variable("TALLY_OBSERVE_TOLERATED", buffer, sizeof buffer);
+    const char *needs_key = cli_first_given(cli, "replica", "observe-tolerated");
+
+    if (cli_flag(cli, "key") && !cli_flag(cli, "endpoint"))
+        return cli_invalid(cli,
+                           "--key records what an endpoint serves; give --endpoint instead of "
+                           "--environment");
+    if (needs_key != NULL && !cli_flag(cli, "key"))
+        return cli_invalid(cli, "--%s requires --key, which records it", needs_key);
+    if (variable != NULL && !text_word_in("0 1", variable, strlen(variable)))
+        return cli_invalid(cli, "TALLY_OBSERVE_TOLERATED is '%s'; set it to 0 or 1", variable);
+    server->observes_tolerated = cli_flag(cli, "observe-tolerated") || text_same(variable, "1");
+    return TALLY_OK;
+}
+
+static enum tally_err open_observer(struct exec_server *server)
+{
+    struct cli *cli = server->cli;
+    const struct observer_options options = {.cluster = options_cluster(cli),
+                                             .key_file = cli_text(cli, "key"),
+                                             .endpoint = cli_text(cli, "endpoint"),
+                                             .replica = cli_text(cli, "replica")};
+
+    if (options.key_file == NULL) return TALLY_OK;
+    return observer_open(cli->output, &options, &server->observer);
+}
+
+enum tally_err exec_open(struct cli *cli, const struct exec_paths *paths,
+                         struct exec_server *ret_server)
+{
+    *ret_server = (struct exec_server){.cli = cli};
+    enum tally_err err = read_observer_options(ret_server);
+
+    if (err == TALLY_OK) err = open_supervisor(ret_server, paths);
+    if (err != TALLY_OK) return err;
+    if (ret_server->supervisor.ancestors_fixed)
+        cli_note(cli,
+                 "no mount namespace is available, so Landlock protects the copy; '%s' then "
+                 "cannot create files directly in the folders above %s",
+                 cli->program[0], paths->artifact);
+    err = open_observer(ret_server);
+    if (err != TALLY_OK) supervisor_close(&ret_server->supervisor);
+    return err;
+}
+
+/* ---- running ---- */
+
+bool exec_start(struct exec_server *server)
+{
+    const int error = supervisor_start(&server->supervisor);
+
+    if (error != 0)
+        cli_note(server->cli, "cannot run '%s': %s", server->cli->program[0], strerror(error));
+    return error == 0;
+}
+
+void exec_stop(struct exec_server *server)
+{
+    server->stuck_ms =
+        clock_monotonic_ms() + cli_duration_ms(server->cli, "grace", GRACE_S) + STUCK_MS;
+    supervisor_stop(&server->supervisor);
+}
+
+bool exec_has_stopped(struct exec_server *server)
+{
+    if (supervisor_wait(&server->supervisor, EXEC_TURN_MS)) return true;
+    if (clock_monotonic_ms() < server->stuck_ms) return false;
+    server->stuck_ms = UINT64_MAX;
+    cli_note(server->cli, "warning: a process of the command has survived SIGKILL; it may "
+                          "belong to another user, or wait for a device");
+    return false;
+}
+
+enum tally_err exec_result(struct exec_server *server)
+{
+    struct cli *cli = server->cli;
+
+    if (server->supervisor.end == SUPERVISOR_EXPIRED)
+        return cli_failf(cli, TALLY_E_TIMEOUT,
+                         "'%s' was stopped, because this process was suspended for longer "
+                         "than --max-age and could not watch the answer",
+                         cli->program[0]);
+    if (server->supervisor.end == SUPERVISOR_KEEPER_LOST)
+        return cli_failf(cli, TALLY_E_IO,
+                         "'%s' was killed, because its supervising process exec-keeper was",
+                         cli->program[0]);
+    if (server->supervisor.left_orphans)
+        cli_note(cli,
+                 "'%s' exited with status %d, so the processes that it left in the background "
+                 "were stopped; a server under 'tally exec' must run in the foreground",
+                 cli->program[0], server->supervisor.status);
+    cli->program_status = server->supervisor.status;
+    return TALLY_OK;
+}
+
+bool exec_close(struct exec_server *server)
+{
+    supervisor_close(&server->supervisor);
+    return observer_close(server->observer);
+}

@@ -1,0 +1,52 @@
+/* standing - What a gate knows about one question, and when it must ask again.
+ *
+ * Invariants: only a check gives or renews a yes, which lasts as long as its lease. A node's
+ * unproven answer can end a yes or bring a check forward, and nothing else. A no is not checked
+ * again until a node answers yes, so that an idle gate reads no files.
+ *
+ * The module has no I/O and no threads. Times are in milliseconds, from clock_boot_ms(). */
+#ifndef MODELS_STANDING_H
+#define MODELS_STANDING_H
+
+#include <tally/enforcement.h>
+
+#include "client/watch/lease.h"
+
+/* How often a gate asks. */
+struct pace {
+    uint64_t max_age_ms;
+    size_t questions; /* it has so many, which share its connections */
+    bool has_cache;
+};
+
+/* A zeroed standing has not been checked, and is due. */
+struct standing {
+    bool checked;
+    bool had_yes;    /* since the last no, so the next check needs no files */
+    bool leased;     /* the yes was still valid when it was last read */
+    uint64_t due_ms; /* of the next check; UINT64_MAX: none is planned */
+
+    /* The other fields are private. */
+    struct lease lease;
+    struct tally_assessment yes;    /* the last one that renewed the lease */
+    struct tally_assessment latest; /* that yes, or what has followed it */
+    uint64_t size;                  /* the records that the last answer reflects */
+    uint64_t earliest_ms;           /* of a check that is brought forward */
+    uint64_t offer_size;            /* the records of the last node that answered yes */
+    struct tally_hash offer;        /* the summary of that yes; zeros after a later no */
+    struct tally_hash overruled;    /* a yes that the files have turned into a no, or zeros */
+    unsigned mismatches;            /* consecutive checks that found other files */
+};
+
+/* Takes the outcome of a check that began at `sent_ms`. `result` is NULL after an error.
+ * Returns true if the result is now the question's answer. */
+bool standing_take(struct standing *standing, struct pace pace, struct tally_assessment found,
+                   const struct tally_gate_result *result, uint64_t sent_ms);
+/* Takes the answer in a node's own state. Returns true if that is a new no. */
+bool standing_hear(struct standing *standing, const struct tally_answer *answer);
+/* Has a yes confirmed soon. With `forgets_position`, a proof of fewer records is acceptable. */
+void standing_doubt(struct standing *standing, bool forgets_position);
+/* Returns what is known now, after it has ended a yes whose lease has run out. */
+const struct tally_assessment *standing_read(struct standing *standing, struct pace pace);
+
+#endif
