@@ -27,6 +27,15 @@ void objections_note_response(struct objections *objections, const struct reach 
         objections_add(objections, reach, request, "the response cannot be decoded");
         return;
     }
+    /* The client repeats this check with `large_proof`. If that times out, the node is
+     * overloaded and not absent. Its own text would only advise an upgrade of the client. */
+    if (response->code == TALLY_E_TOO_LARGE && class_of(request) == 0 &&
+        !request->large_proof) {
+        objections_add(objections, reach, request,
+                       "the node responds, but sent no large status proof in time; it may be "
+                       "overloaded, so try again or allow more time");
+        return;
+    }
     switch (response->code) {
     case TALLY_OK:
         if (response->kind != request->kind)

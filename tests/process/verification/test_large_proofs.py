@@ -13,18 +13,31 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner import gate_world as world
 from runner.gate_world import MALFORMED, PRODUCTION, REVOKED, TOO_LARGE, UNVERIFIED, VERIFIED, expect
-from runner.mock_node import CHECK, CODE, FRESH, TEXT, Message, Question, Refusal, ask, encode, forward, mock_node
+from runner.mock_node import (
+    CHECK,
+    CODE,
+    FRESH,
+    TEXT,
+    Message,
+    Question,
+    Refusal,
+    Silence,
+    ask,
+    encode,
+    forward,
+    mock_node,
+)
 from runner.release import record, revoke
 from runner.status_world import Cosigner
 from runner.tile_server import free_address, tile_server
-from support import Cluster, check, digest, good, until
+from support import Cluster, check, digest, good, run, until
 
 WEEKS = 80
 LAST = f"week{WEEKS}"
 SMALL_FILE_SIZE = 100 * 1024  # 72 KiB in base64, with a checkpoint
 NO_TLS = "env", "-u", "TALLY_CA"  # for a mock node
 CACHE = "--cache=cache", "--max-age=1h"
-ACCESS = 32
+TIMEOUT, ACCESS = 10, 32
 
 
 def train() -> None:
@@ -82,6 +95,22 @@ def test_earlier_node(url: str) -> None:
             check("upgrade tallyd" in said, said)
 
 
+def test_overload(url: str) -> None:
+    """A node whose queue of large proofs is too long times out or is silent, which is no outage."""
+
+    def overloaded(failure: Exception, question: Message) -> Message:
+        if Question.LARGE_PROOF in question:
+            raise failure
+        return ask(url, question)
+
+    gate = "tally", "check", "--gate", "--enforcement=fail-open", "--cache=empty", "--max-age=1h", "--timeout=3"
+    for failure in Refusal(TIMEOUT), Silence():
+        with mock_node(url, functools.partial(overloaded, failure)) as node:
+            result = run(*NO_TLS, *gate, f"--cluster={node}", PRODUCTION, LAST)
+            check(result.status == TIMEOUT and "tolerated" not in result.text, result.text)
+            check("overloaded" in result.text, result.text)
+
+
 def test_tile_server() -> None:
     """Only an earlier release of the client is refused."""
     witness, address = Cosigner(Path.cwd()), free_address()
@@ -136,6 +165,7 @@ def main(cluster: Cluster) -> None:
     test_gates()
     test_earlier_client(cluster.urls[0])
     test_earlier_node(cluster.urls[0])
+    test_overload(cluster.urls[0])
     test_tile_server()
     test_watch(cluster.urls[0])
     test_no()
