@@ -154,7 +154,7 @@ def test_report_needs_no_usable_trust_file(
         monkeypatch.setenv("TALLY_TRUST", trust)
         assert serves(vllm.start(adapter.folder, lora=False))
         resolver = vllm.LoRAResolverRegistry.register_resolver.call_args.args[1]
-        found = asyncio.run(resolver.resolve_lora("base", "adapter"))
+        found = asyncio.run(resolver.resolve_lora("TinyLlama-1.1B", "adapter"))
         assert found is not None
         assert serves(vllm.start(), found)
         assert not proxy.refusal(f"openai/model-{number}")

@@ -2,19 +2,23 @@
 
 import asyncio
 import inspect
+import json
 import os
+import re
 import shutil
 import sys
-from dataclasses import dataclass, field, replace
+import tarfile
+from collections.abc import Callable
+from dataclasses import dataclass, field, make_dataclass, replace
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import AsyncMock, MagicMock
 
 import pytest
 from support import digest, until
-from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
+from test_eligibility import PRODUCTION, approved_version, people, promote  # noqa: F401
 
-from tally_ledger import _replica, _serving, _vllm, errors, manifest_root
+from tally_ledger import _replica, _serving, _vllm, _vllm_interface, errors, manifest_root
 
 ONE_WORKER = {
     "distributed_executor_backend": "uni",
@@ -41,15 +45,35 @@ class Outputs:
 
 
 class ValidationError(Exception):
-    pass
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
 
 
 class FilesystemResolver:
     def __init__(self, folder):
         self.folder = folder
 
-    async def resolve_lora(self, _base, name):
-        return LoRARequest(name, 1, str(Path(self.folder, name)))
+
+async def resolve_lora(models: SimpleNamespace, lora_name: str) -> object:
+    """Like OpenAIServingModels.resolve_lora, which drops every cause."""
+    lora = await models.resolver.resolve_lora(models.served, lora_name)
+    if lora is None:
+        return 404, "does not exist"
+    try:
+        await models.engine_client.add_lora(lora)
+    except Exception:
+        return 400, "was found but could not be loaded"
+    return lora
+
+
+async def add_lora(client: SimpleNamespace, lora_request: LoRARequest) -> object:
+    return client.core.add_lora(replace(lora_request))
+
+
+def peft_config(**changes: object) -> str:
+    """Return an adapter_config.json that PEFT wrote."""
+    with tarfile.open(Path(__file__).parent / "real_models/models.tar.xz") as archive:
+        return json.dumps(json.load(archive.extractfile("./adapter/adapter_config.json")) | changes)
 
 
 def recording(method, parameters):
@@ -70,15 +94,23 @@ def vllm(adapter, monkeypatch):
     """One namespace that stands for all modules of vLLM."""
     fake = MagicMock(LoRARequest=LoRARequest, VLLMValidationError=ValidationError)
     fake.FilesystemResolver, fake.EngineCoreOutputs = FilesystemResolver, Outputs
-    fake.get_adapter_absolute_path = str
+    fake.get_adapter_absolute_path = os.fspath
+    fake.create_error_response = lambda message, status_code, **_: (status_code, message)
     fake.envs = SimpleNamespace(VLLM_LORA_RESOLVER_CACHE_DIR=None, VLLM_PLUGINS=None)
+    fake.envs.VLLM_ALLOW_RUNTIME_LORA_UPDATING = True
     for name in {row[1] for row in _vllm.HOOKS}:
         methods = {row[2]: recording(*row[2:4]) for row in _vllm.HOOKS if row[1] == name}
         setattr(fake, name, type(name, (), methods))
     fake.Executor.__init__ = lambda self, vllm_config: vllm_config.load()  # noqa: ARG005
     fake.Executor.shutdown = MagicMock()
-    for name in ("vllm", "vllm.lora.resolver", "vllm.plugins.lora_resolvers.filesystem_resolver"):
-        monkeypatch.setitem(sys.modules, name, fake)
+    fake.AsyncLLM.add_lora, fake.AsyncLLM.remove_lora = add_lora, MagicMock()
+    fake.OpenAIServingModels.resolve_lora = resolve_lora
+    for module, kind in (_vllm.CORE, _vllm.MODELS):
+        for name in _vllm_interface.ATTRIBUTES[f"{module}:{kind}"].split():
+            setattr(getattr(fake, kind), name, None)
+    for name in ("lora.request", "lora.resolver", "plugins.lora_resolvers.filesystem_resolver"):
+        monkeypatch.setitem(sys.modules, f"vllm.{name}", fake)
+    monkeypatch.setitem(sys.modules, "vllm", fake)
     monkeypatch.setattr(_vllm, "_vllm", lambda _: fake)
     monkeypatch.setattr(_vllm, "installed", None)
     monkeypatch.setattr(_serving, "TIMEOUT_S", 60)
@@ -93,6 +125,7 @@ def vllm(adapter, monkeypatch):
         core.mm_receiver_cache, core.scheduler = None, MagicMock()
         config = SimpleNamespace(model_config=served, lora_config=lora or None, load=load)
         config.parallel_config = SimpleNamespace(**{**ONE_WORKER, **parallel})
+        config.weight_transfer_config = None
         core.model_executor = fake.Executor(config)
         cores.append(core)
         return core
@@ -301,9 +334,101 @@ def test_a_different_vllm_does_not_start(vllm, change, monkeypatch):
     else:
         changed = subclass if change == "overridden" else vllm.WorkerLoRAManager
         changed._load_adapter = recording("_load_adapter", ["other"])
-    with pytest.raises((errors.InvalidError, ImportError), match=r"_load_adapter|resolver"):
+    with pytest.raises(errors.InvalidError, match=r"_load_adapter|resolver"):
         _vllm.load()
     assert _vllm.installed is None
+
+
+@pytest.mark.parametrize(
+    ("name", "other", "cause"),
+    [  # the first three are as in vLLM 0.32
+        ("EngineCoreRequest", make_dataclass("R", ["lora_request", "mm_features"]), "block_hashes"),
+        (
+            "EngineCoreOutput",
+            make_dataclass("O", ["request_id", "new_token_ids", "finish_reason"]),
+            "'error'",
+        ),
+        ("EngineCoreProc", object, "_handle_request_validation_error"),
+        ("RequestError", make_dataclass("E", ["code", "message", "added"]), "'added'"),
+        ("BaseMultiModalReceiverCache", object, "get_and_update_features"),
+    ],
+)
+def test_what_only_a_request_needs_is_checked_at_the_start(vllm, name, other, cause, monkeypatch):
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "report")
+    setattr(vllm, name, other)
+    with pytest.raises(errors.InvalidError, match=f"{name}.*{cause}.*install vLLM"):
+        _vllm.load()
+    assert _vllm.installed is None
+
+
+def test_the_interface_lists_what_the_hooks_use():
+    owners = "core|executor|lora|lora_request|model|models|parallel|request|types|vllm_config"
+    chains = rf'(?:(?<![."\w])(?:{owners})|_vllm\("[\w.]+"\))((?:\.\w+)+)'
+    used = "".join(re.findall(chains, inspect.getsource(_vllm))).split(".")[1:]
+    listed = re.findall(r"\w+", f"{_vllm_interface.ATTRIBUTES} {_vllm_interface.CALLS}")
+    assert set(used) - set(listed) == {"tally_engine", "get", "values"}  # ours, and of a dict
+
+
+def on_demand(vllm: MagicMock, folder: Path, base: Path) -> tuple[object, Callable]:
+    """Start vLLM. Return its engine, and a function that returns a loaded adapter or an error."""
+    vllm.envs.VLLM_LORA_RESOLVER_CACHE_DIR, vllm.envs.VLLM_PLUGINS = str(folder), ["tally"]
+    models, core = vllm.OpenAIServingModels(), vllm.start(base)
+    models.served, models.engine_client = str(base), vllm.AsyncLLM()
+    models.engine_client.core = core
+    models.resolver = vllm.LoRAResolverRegistry.register_resolver.call_args.args[1]
+    return core, lambda name: asyncio.run(models.resolve_lora(name))
+
+
+@pytest.mark.parametrize("stated", ["TinyLlama/TinyLlama-1.1B", "/trainer/base", None])
+def test_the_ledger_decides_the_base(vllm, adapter, people, tmp_path, monkeypatch, stated):  # noqa: F811
+    name = f"demanded-{len(stated or '')}"
+    folder = shutil.copytree(adapter.folder, tmp_path / name)
+    (folder / "adapter_config.json").write_text(peft_config(base_model_name_or_path=stated))
+    weights = folder / "adapter_model.safetensors"
+    weights.write_bytes(weights.read_bytes()[: -len(name)] + name.encode())
+    people.author.command("model create", model=name, owner="author", risk_tier="low")
+    people.author.register(folder, model=name, version="1", base="base/tiny-llama")
+    people.author.request(f"{name}/1", **PRODUCTION)
+    promote(people, f"{name}/1")
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other/weights").write_text("another base")
+    for mode in ("enforce", "report"):
+        monkeypatch.setenv("TALLY_ENFORCEMENT", mode)
+        core, load = on_demand(vllm, tmp_path, adapter.folder.parent / "base")
+        assert submit(core, lora := load(name))
+        assert lora.base_model_name is None
+        core, load = on_demand(vllm, tmp_path, tmp_path / "other")
+        assert re.search(r"400.*approved on base/tiny-llama", str(load(name)))
+        assert not any(one.loaded for one in _vllm._engine(core).gate._adapters.values())
+    monkeypatch.setattr(_vllm, "_served_folder", lambda _: None)
+    _, load = on_demand(vllm, tmp_path, Path("unidentified"))
+    assert "cannot check the served model" in load(name)[1]
+    monkeypatch.setattr(_vllm, "installed", None)
+    alone = sys.modules["tally_ledger.vllm"].ApprovedResolver(str(tmp_path), "production")
+    assert asyncio.run(alone.resolve_lora("base", name)) is None
+
+
+def test_only_a_missing_adapter_is_not_found(vllm, adapter, tmp_path, monkeypatch, caplog):
+    base, top = adapter.folder.parent / "base", tmp_path / "adapters"
+    vllm.envs.VLLM_ALLOW_RUNTIME_LORA_UPDATING = False
+    _, load = on_demand(vllm, top, base)
+    assert re.search(r"UPDATING=1\n.*not a folder", caplog.text)
+    config = shutil.copytree(adapter.folder, top / "a") / "adapter_config.json"
+    config.unlink()
+    assert "No such file" in load("a")[1]
+    for content, cause in (
+        ("{", "cannot read"),
+        ("[]", "not LORA"),
+        (peft_config(peft_type="IA3"), "not LORA"),
+        (peft_config(base_model_name_or_path=str(base)), "regist"),
+    ):
+        config.write_text(content)
+        assert re.search(f"400.*{cause}", str(load("a")))
+    for name in ("b", ".", "..", "../adapters/a", str(adapter.folder), "\0", "x" * 5000):
+        assert load(name) == (404, "does not exist")
+    monkeypatch.setenv("TALLY_ENFORCEMENT", "report")  # it loads what vLLM alone would load
+    core, load = on_demand(vllm, top, base)
+    assert submit(core, load("a"))
 
 
 def test_the_resolver_serves_copies_of_approved_adapters(vllm, adapter, tmp_path, monkeypatch):

@@ -23,14 +23,17 @@ import inspect
 import logging
 import os
 import threading
+from contextvars import ContextVar
 from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from . import _vllm_interface
 from ._calls import setting
 from ._enforcement import Enforcement
 from ._replica import Replica
 from ._serving import Gate, Settings, candidates_of, file_states, is_copy, roots_of, verify_copy
+from ._vllm_interface import unsupported
 from .errors import ForkedError, InvalidError, MismatchError, RefusedError, TallyError
 
 if TYPE_CHECKING:
@@ -40,7 +43,8 @@ if TYPE_CHECKING:
     from ._serving import Artifact
 
 log = logging.getLogger("tally_ledger")
-TESTED = "0.35"
+#: As the base_model_name of a LoRARequest, it lets the engine load the adapter only with a yes.
+UNCONFIRMED_BASE = "tally:unconfirmed"
 REPLACE_WEIGHTS = (
     "add_lora",
     "apply_model",
@@ -53,12 +57,17 @@ REPLACE_WEIGHTS = (
 )
 installed: Settings | None = None
 _enforcement: Enforcement  # for the hooks that have no gate; install() sets it
+_causes: ContextVar[list[str]] = ContextVar("causes")  # why this task's load on demand has failed
 
 
 def load() -> None:
     """The entry point. vLLM does not start if it raises an error, even an ImportError."""
     if setting("TALLY_ENVIRONMENT"):
-        importlib.import_module("tally_ledger.vllm").register()
+        try:
+            plugin = importlib.import_module("tally_ledger.vllm")
+        except ImportError as problem:
+            raise unsupported(f"an import failed ({problem})") from problem
+        plugin.register()
 
 
 def _vllm(module: str) -> Any:
@@ -138,6 +147,9 @@ class Engine:
         is_new = adapter is None
         if adapter is None:
             adapter = self.gate.admit(_vllm("lora.utils").get_adapter_absolute_path(lora.lora_path))
+        unconfirmed = lora.base_model_name == UNCONFIRMED_BASE
+        if unconfirmed:
+            self._confirm_base(adapter)
         with self._lock:
             own = self._ids.setdefault((adapter, lora.is_3d_lora_weight), len(self._ids) + 1)
             self._adapters[own], self._named[name] = adapter, adapter
@@ -148,9 +160,20 @@ class Engine:
             lora_name=lora.lora_name,
             lora_int_id=own,
             lora_path=adapter.path,
-            base_model_name=lora.base_model_name,
+            base_model_name=None if unconfirmed else lora.base_model_name,
             is_3d_lora_weight=lora.is_3d_lora_weight,
         )
+
+    def _confirm_base(self, adapter: Artifact) -> None:
+        """No mode tolerates this refusal, because vLLM alone would not load the adapter either."""
+        if why := self.gate.fault or adapter.objection():
+            with self._lock:
+                adapter.loaded = adapter in self._named.values()
+            raise RefusedError(
+                "base_model_name_or_path in adapter_config.json is not the served model's path, "
+                f"and the ledger does not confirm the adapter for that model ({why})",
+                "have it approved on the served base, or load it with --lora-modules",
+            )
 
     def forget(self, caller_id: int) -> int | None:
         with self._lock:
@@ -192,7 +215,7 @@ def _start(original: Any, executor: Any, vllm_config: Any, *args: Any, **kwargs:
     model, with_lora = vllm_config.model_config, vllm_config.lora_config is not None
     folder, fault = _served_folder(model), None
     try:
-        if getattr(vllm_config, "weight_transfer_config", None) is not None:
+        if vllm_config.weight_transfer_config is not None:
             raise InvalidError(
                 "weight transfer would replace the checked weights",
                 "remove --weight-transfer-config",
@@ -291,9 +314,14 @@ def _step(original: Any, core: Any) -> Any:
     outputs, executed = original(core)
     outputs, types = outputs or {}, _vllm("v1.engine")
     for request in ended:
-        error = _vllm("outputs").RequestError("validation_error", refused[request.request_id])
+        error = _vllm("outputs").RequestError(
+            code="validation_error", message=refused[request.request_id]
+        )
         output = types.EngineCoreOutput(
-            request.request_id, [], finish_reason=types.FinishReason.ERROR, error=error
+            request_id=request.request_id,
+            new_token_ids=[],
+            finish_reason=types.FinishReason.ERROR,
+            error=error,
         )
         outputs.setdefault(request.client_index, types.EngineCoreOutputs()).outputs.append(output)
     return outputs, executed
@@ -339,8 +367,8 @@ async def _load_route(original: Any, models: Any, request: Any, *args: Any, **kw
         refused = isinstance(problem, RefusedError | InvalidError)
         return _vllm("entrypoints.serve").create_error_response(
             f"the adapter '{request.lora_name}' may not be served: {problem}",
-            "PermissionDeniedError" if refused else "ServiceUnavailableError",
-            HTTPStatus.FORBIDDEN if refused else HTTPStatus.SERVICE_UNAVAILABLE,
+            err_type="PermissionDeniedError" if refused else "ServiceUnavailableError",
+            status_code=HTTPStatus.FORBIDDEN if refused else HTTPStatus.SERVICE_UNAVAILABLE,
         )
     return await original(models, request, *args, **kwargs)
 
@@ -356,6 +384,39 @@ async def _unload_route(original: Any, models: Any, request: Any, *args: Any, **
         except Exception:
             log.exception("cannot remove the adapter '%s' from the engine", request.lora_name)
     return response
+
+
+def note_cause(problem: Exception) -> None:
+    """Keep a cause for the response, if this task is loading an adapter on demand."""
+    _causes.get([]).append(str(problem))
+
+
+async def _resolve(original: Any, models: Any, lora_name: str, *args: Any, **kwargs: Any) -> Any:
+    """State why an adapter was not loaded on demand, which vLLM does not tell its client."""
+    causes: list[str] = []
+    token = _causes.set(causes)
+    try:
+        result = await original(models, lora_name, *args, **kwargs)
+    finally:
+        _causes.reset(token)
+    if isinstance(result, _vllm("lora.request").LoRARequest):
+        if result.base_model_name == UNCONFIRMED_BASE:  # the engine has now confirmed it
+            result.base_model_name = None
+    elif causes:
+        return _vllm("entrypoints.serve").create_error_response(
+            f"the adapter '{lora_name}' may not be served: {'; '.join(causes)}",
+            err_type="BadRequestError",
+            status_code=HTTPStatus.BAD_REQUEST,  # vLLM replaces any other status with a bare 404
+        )
+    return result
+
+
+async def _send_lora(original: Any, client: Any, *args: Any, **kwargs: Any) -> Any:
+    try:
+        return await original(client, *args, **kwargs)
+    except Exception as problem:
+        note_cause(problem)
+        raise
 
 
 def _check_early(settings: Settings, path: str) -> None:
@@ -385,6 +446,8 @@ HOOKS: tuple[tuple[str, str, str, tuple[str, ...], Callable[..., Any]], ...] = (
     ("lora.worker_manager", "WorkerLoRAManager", "_load_adapter", ("lora_request",), _load_adapter),
     (*MODELS, "load_lora_adapter", ("request",), _load_route),
     (*MODELS, "unload_lora_adapter", ("request",), _unload_route),
+    (*MODELS, "resolve_lora", ("lora_name",), _resolve),
+    ("v1.engine.async_llm", "AsyncLLM", "add_lora", ("lora_request",), _send_lora),
 )
 
 
@@ -398,18 +461,15 @@ def _target(module: str, name: str, method: str, parameters: tuple[str, ...]) ->
         kind: type = getattr(_vllm(module), name)
         found = tuple(inspect.signature(vars(kind)[method]).parameters)[1 : len(parameters) + 1]
     except (ImportError, AttributeError, KeyError) as problem:
-        cause = f"it is missing ({problem!r})"
+        cause = f"is missing ({problem!r})"
     else:
         if found != parameters:
-            cause = "its parameters have changed"
+            cause = "has other parameters"
         elif method not in ("__init__", "shutdown") and _overridden(kind, method):
-            cause = "a subclass overrides it"
+            cause = "is overridden by a subclass"
         else:
             return kind
-    raise InvalidError(
-        f"cannot gate vllm.{module}.{name}.{method}, because {cause}",
-        f"install vLLM {TESTED}, or a release of tally-ledger that supports this vLLM",
-    )
+    raise unsupported(f"vllm.{module}.{name}.{method} {cause}")
 
 
 def _hooked(original: Any, hook: Callable[..., Any]) -> Any:
@@ -426,6 +486,7 @@ def install(settings: Settings) -> None:
     _enforcement = Enforcement(settings.cache, settings.max_age)
     if installed is None:
         kinds = [_target(*row[:4]) for row in HOOKS]
+        _vllm_interface.check(_vllm)
         for kind, (_, _, method, _, hook) in zip(kinds, HOOKS, strict=True):
             setattr(kind, method, _hooked(vars(kind)[method], hook))
     installed = settings

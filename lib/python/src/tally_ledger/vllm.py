@@ -10,10 +10,14 @@ also finds adapters by name in that folder. TALLY_ENFORCEMENT can let it serve w
 from __future__ import annotations
 
 import asyncio
+import errno
+import json
 import logging
-from typing import TYPE_CHECKING
+import os
+from pathlib import Path
 
 from vllm import envs
+from vllm.lora.request import LoRARequest
 from vllm.lora.resolver import LoRAResolverRegistry
 from vllm.plugins.lora_resolvers.filesystem_resolver import FilesystemResolver
 
@@ -23,10 +27,35 @@ from ._enforcement import Enforcement
 from ._serving import Gate, Settings, candidates_of
 from .errors import InvalidError, TallyError
 
-if TYPE_CHECKING:
-    from vllm.lora.request import LoRARequest
-
 log = logging.getLogger(__name__)
+
+
+def _folder_of(top: str, name: str) -> Path | None:
+    """Clients choose the name and read the errors, so nothing outside `top` is looked at."""
+    folder = Path(top, name)
+    if ".." in Path(name).parts or Path(top) not in folder.parents:
+        return None
+    try:
+        os.lstat(folder)
+    except ValueError:  # no file can have this name
+        return None
+    except OSError as problem:
+        if problem.errno in (errno.ENOENT, errno.ENOTDIR, errno.ENAMETOOLONG):
+            return None
+        raise
+    return folder
+
+
+def _stated_base(folder: Path) -> object:
+    path, remedy = folder / "adapter_config.json", "name a folder with a LoRA adapter from PEFT"
+    try:
+        config = json.loads(path.read_bytes())
+    except (OSError, ValueError) as problem:
+        cause = getattr(problem, "strerror", problem)
+        raise InvalidError(f"cannot read {path} ({cause})", remedy) from problem
+    if not isinstance(config, dict) or config.get("peft_type") != "LORA":
+        raise InvalidError(f"peft_type in {path} is not LORA", remedy)
+    return config.get("base_model_name_or_path")
 
 
 class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
@@ -34,32 +63,54 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
 
     def __init__(self, folder: str, environment: str) -> None:
         super().__init__(folder)
+        self._folder = folder
         self._settings, self._base = Settings.read(environment), setting("TALLY_BASE")
         self._enforcement = Enforcement(self._settings.cache, self._settings.max_age)
         self._gate: Gate | None = None  # every process has a resolver, but few of them use it
 
     async def resolve_lora(self, base_model_name: str, lora_name: str) -> LoRARequest | None:
-        found = await super().resolve_lora(base_model_name, lora_name)
-        if found is None:
+        try:
+            found = await asyncio.to_thread(self._find, base_model_name, lora_name)
+            if found is not None:
+                await self._admit(found)
+        except (TallyError, OSError) as refusal:
+            log.error("refusing to serve the adapter: %s", refusal)
+            _vllm.note_cause(refusal)
             return None
+        return found
+
+    def _find(self, served: str, name: str) -> LoRARequest | None:
+        folder = _folder_of(self._folder, name)
+        if folder is None:
+            return None
+        found = LoRARequest(lora_name=name, lora_int_id=abs(hash(name)), lora_path=str(folder))
+        # PEFT writes what the trainer loaded: a Hub id, a path on another host, or null. Only the
+        # engine knows the served files, so it asks the ledger whether they are the base.
+        if (stated := _stated_base(folder)) != served:
+            if _vllm.installed is None:
+                raise InvalidError(
+                    f"{folder} names the base {stated}, and no gate compares that with {served}",
+                    "set TALLY_ENVIRONMENT, and include tally in VLLM_PLUGINS",
+                )
+            found.base_model_name = _vllm.UNCONFIRMED_BASE
+        return found
+
+    async def _admit(self, found: LoRARequest) -> None:
         try:
             if self._gate is None:
                 bases = await asyncio.to_thread(candidates_of, self._base) if self._base else []
                 self._gate = self._gate or Gate(self._settings, bases)
             found.lora_path = (await asyncio.to_thread(self._gate.admit, found.lora_path)).path
         except (TallyError, OSError) as refusal:
-            if self._enforcement.tolerates(lora_name, f"{found.lora_path}: {refusal}"):
-                return found
-            log.error("refusing to serve the adapter: %s", refusal)
-            return None
-        return found
+            if not self._enforcement.tolerates(found.lora_name, f"{found.lora_path}: {refusal}"):
+                raise
 
 
 def register() -> None:
     """Install the gate in this process, and register the resolver if its folder is set.
 
     The function does nothing unless TALLY_ENVIRONMENT is set. It raises `InvalidError`, so that
-    vLLM does not start, if a setting is invalid, if this release of vLLM lacks a method that the
+    vLLM does not start, if a setting is invalid, if this release of vLLM lacks anything that the
     gate needs, or if vLLM's built-in resolvers are enabled together with the plugin's resolver.
     """
     environment, folder = setting("TALLY_ENVIRONMENT"), envs.VLLM_LORA_RESOLVER_CACHE_DIR
@@ -74,6 +125,10 @@ def register() -> None:
     _vllm.install(Settings.read(environment))
     if folder:
         LoRAResolverRegistry.register_resolver("tally", ApprovedResolver(folder, environment))
+        if not envs.VLLM_ALLOW_RUNTIME_LORA_UPDATING:
+            log.warning("no adapter is loaded on demand: set VLLM_ALLOW_RUNTIME_LORA_UPDATING=1")
+        if not os.path.isdir(folder):  # noqa: PTH112 (Path.is_dir() can raise)
+            log.warning("VLLM_LORA_RESOLVER_CACHE_DIR is %s, which is not a folder", folder)
 
 
 def __getattr__(name: str) -> type:

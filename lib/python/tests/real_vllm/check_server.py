@@ -3,7 +3,6 @@
 docs/internals/testing.md has the command. The file's name keeps it out of the default test run.
 """
 
-import json
 import os
 import shutil
 import signal
@@ -17,6 +16,7 @@ import pytest
 import torch
 from safetensors.torch import save_file
 from support import until
+from test_vllm import peft_config
 from tokenizers import Tokenizer, models, pre_tokenizers
 from transformers import LlamaConfig, PreTrainedTokenizerFast
 
@@ -27,14 +27,14 @@ PRODUCTION = {"environment": "production"}
 LONG = 100_000
 
 
-def save_adapter(folder, base, value):
+def save_adapter(folder, value):
     folder.mkdir(parents=True, exist_ok=True)
     name = "base_model.model.model.layers.0.self_attn.q_proj.lora_{}.weight"
     tensors = {name.format("A"): torch.full((8, 64), value), name.format("B"): torch.ones(64, 8)}
     save_file(tensors, folder / "adapter_model.safetensors")
-    config = {"peft_type": "LORA", "r": 8, "lora_alpha": 8, "target_modules": ["q_proj"]}
-    config["base_model_name_or_path"] = str(base)
-    (folder / "adapter_config.json").write_text(json.dumps(config))
+    config = {"r": 8, "target_modules": ["q_proj"], "modules_to_save": None}
+    config |= {"task_type": "CAUSAL_LM", "base_model_name_or_path": "example/served"}
+    (folder / "adapter_config.json").write_text(peft_config(**config))
     return folder
 
 
@@ -58,7 +58,7 @@ def site(cluster, adapter, tmp_path_factory):  # noqa: ARG001
     author.command("base register", base, base="served")
 
     def approve(name, value, on="base/served"):
-        folder = save_adapter(top / "adapters" / name, base, value)
+        folder = save_adapter(top / "adapters" / name, value)
         author.command("model create", model=name, owner="author", risk_tier="low")
         author.register(folder, model=name, version="1", base=on)
         author.request(f"{name}/1", **PRODUCTION)
@@ -81,7 +81,7 @@ def site(cluster, adapter, tmp_path_factory):  # noqa: ARG001
         "TALLY_ENVIRONMENT": "production",
         "TALLY_STOP_WITHIN": "10s",
     }
-    bad = save_adapter(top / "adapters/bad", base, 9.0)
+    bad = save_adapter(top / "adapters/bad", 9.0)
     yield SimpleNamespace(top=top, base=base, env=env, bad=bad, approve=approve, approver=approver)
     for ledger in (admin, author, approver, deployer):
         ledger.close()
@@ -135,7 +135,9 @@ def test_every_route_loads_only_approved_adapters(server, site):
     assert generate(server, "static") == "t3"
     good = site.approve("good", 4.0)
     assert generate(server, "good") == "t4"
-    assert "does not exist" in generate(server, "bad")
+    assert "tally:" not in server.get("/v1/models").text
+    assert "may not be served" in generate(server, "bad")
+    assert "does not exist" in generate(server, "missing")
     assert load(server, "one", site.bad).status_code == 403
     assert load(server, "one", good).is_success
     assert load(server, "one", site.bad, load_inplace=True).status_code == 403
@@ -144,6 +146,7 @@ def test_every_route_loads_only_approved_adapters(server, site):
     assert generate(server, "one") == generate(server, "two") == "t4"
     elsewhere = site.approve("elsewhere", 5.0, on="base/tiny-llama")
     assert "load the base model" in load(server, "three", elsewhere).text
+    assert "load the base model" in generate(server, "elsewhere")
 
 
 def test_a_reload_after_an_eviction_reads_the_checked_files(server, site):
