@@ -16,7 +16,7 @@ import pytest
 from runner.mock_node import CHECK, CODE, TEXT, Message, Silence, forward, responder
 from support import until
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
-from test_litellm import proxy  # noqa: F401
+from test_litellm import approve_hosted, proxy  # noqa: F401
 from test_vllm import LoRARequest, ValidationError, endpoint, submit, vllm  # noqa: F401
 
 from tally_ledger import _enforcement, _gate, _serving, _vllm, errors, manifest_root
@@ -285,6 +285,28 @@ def test_litellm_starts_from_the_cache(proxy, link, monkeypatch, caplog):
     monkeypatch.setattr("tally_ledger._watched.PATIENCE_S", 0)
     entry.cached = entry.cached[0], 0  # the thread has come too late
     assert not proxy.refusal("hosted_vllm/a")
+
+
+def test_a_new_litellm_worker_keeps_the_hooks_refusals(proxy, link, people, tmp_path, monkeypatch):
+    approve_hosted(people, "misstated", "openai/ft:gpt-4o-mini:acme::misstated")
+    people.admin.command("endpoint register", endpoint="misplaced", kind="online", **PRODUCTION)
+    proxy.deploy("hosted_vllm/a", {"version": "misstated/1"})
+    proxy.deploy("hosted_vllm/b", {"version": "scorer/1", "endpoint": "misplaced"})
+    monkeypatch.setattr(proxy.module, "cache_settings", lambda: (str(tmp_path / "cache"), 0.001))
+
+    def new_worker(environment: str, name: str) -> str:
+        monkeypatch.setenv("TALLY_ENVIRONMENT", environment)
+        vars(proxy.module).pop("gate", None)
+        return proxy.refusal(f"hosted_vllm/{name}")
+
+    for link.state, timeout in (("up", 15), ("down", 0.1)):
+        monkeypatch.setattr("tally_ledger._watched.TIMEOUT_S", timeout)
+        assert "is the hosted model" in new_worker("production", "a")
+        assert "is in production" in new_worker("staging", "b")
+        assert not new_worker("production", "b")
+    for path in tmp_path.glob("cache/refusal-*"):
+        path.write_text("")  # as after a crash
+    assert "records a refusal" in new_worker("production", "a")
 
 
 def test_only_the_copied_candidate_is_followed(switch, adapter, tmp_path):

@@ -13,13 +13,14 @@ import threading
 import time
 import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from ._assessment import OWN_NO, Assessment
 from ._enforcement import FAILURE, REPEAT_S, explained, first_match
 from ._ledger import connect
+from ._own_refusals import OwnRefusal
 from ._present import Question, refusal
 from ._serving import RENEWALS, REPLAY_S, TIMEOUT_S, Moment, candidates_of, lease_length
 from ._tally import lib
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from ._enforcement import Enforcement
     from ._folder import Files
     from ._gate import Decision
+    from ._present import Answer
 
 log = logging.getLogger("tally_ledger")
 QUESTIONS_MAX = 32  # at the same time; half of them are reserved for calls
@@ -179,7 +181,13 @@ class Answers:
                     del self._entries[known]
         return self._entries.setdefault(model, _Entry())
 
+    def _stored(self, model: Model) -> OwnRefusal:
+        environment = self._environment.removeprefix("environment/")
+        return OwnRefusal(self._enforcement.cache, environment, *astuple(model))
+
     def _refuse(self, model: Model, entry: _Entry, problem: Exception) -> None:
+        if Assessment.of(problem).is_outage and (stored := self._stored(model).read()):
+            problem = OWN_NO.mark(InvalidError(stored))
         entry.known = entry.known.then(Assessment.of(problem), self._stop_within)
         if entry.known.is_no or isinstance(problem, AccessError):
             entry.cached = None
@@ -234,6 +242,15 @@ class Answers:
             )
         if size < entry.no_size and entry.no_since.elapsed() < REPLAY_S:
             raise StaleError("a node's yes is older than the last no", "try again")
+        try:
+            self._check_statement(model, answer)
+        except InvalidError as problem:
+            self._stored(model).write(str(problem))
+            raise
+        if not answer.cached:
+            self._stored(model).write(None)
+
+    def _check_statement(self, model: Model, answer: Answer) -> None:
         if answer.hosted and model.hosted is None:
             raise InvalidError(
                 f"the version is the hosted model {answer.hosted}, and not a self-hosted one",
