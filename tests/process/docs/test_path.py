@@ -4,7 +4,7 @@
 Method: the pages before setup.md run on their own sandboxes. setup.md and the guides after it run on seven machines
 that share no files, in one shell for each person. The guides also run on one sandbox, which needs no namespaces.
 
-Other tests run the steps that build or install something (test_demo.sh and lib/python/tests/test_pages.py), and the
+Other tests run the steps that build or install something (test_demo.py and lib/python/tests/test_pages.py), and the
 set-up by hand (test_setup.py).
 """
 
