@@ -336,7 +336,7 @@ tally_test(peers/openapi_lint 1800 THOROUGH RELEASE COMMAND ${here}/peers/openap
 foreach(peer hub locations)
   tally_test(peers/${peer} 1800 CAMPAIGN RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()
-foreach(peer examples minio_bucket open_log witnesses)
+foreach(peer examples llama_server minio_bucket ollama_store open_log witnesses)
   tally_test(peers/${peer} 1800 CAMPAIGN RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 

@@ -1,7 +1,7 @@
 """llama_model.py FILE: download SmolLM2-135M-Instruct (270 MB, Apache 2.0), and write it as GGUF.
 
 llama.cpp's own converter needs PyTorch. This one handles only this model, and needs the packages
-that llama_server.py pins.
+that llama_peers.py pins.
 """
 
 import json
@@ -70,4 +70,5 @@ def main() -> None:
     writer.close()
 
 
-main()
+if __name__ == "__main__":
+    main()
