@@ -1,6 +1,6 @@
 """Runs the shell and Python examples of the README and the tutorial, in order, on a sandbox.
 
-This test's environment replaces the `pip install` of each page. tests/process/docs/test_demo.sh
+This test's environment replaces the `pip install` of each page. tests/process/docs/test_demo.py
 runs the README's `cluster/demo`, which is slow.
 """
 

@@ -370,6 +370,8 @@ class Question:
 
     def learn(self, result: Any) -> None:
         """Keep the weight digests and the behaviour key of a struct tally_gate_result."""
+        if any(result.other_root.bytes):
+            return  # only the files give both identities of an Ollama model
         answered = result.question
         if self.artifact:
             self.artifact.behaviour = bytes(result.behaviour.bytes)
@@ -392,6 +394,16 @@ class Question:
         artifact = None if manifest is None else Files.of(manifest, copied=self.copied)
         if self._root:
             artifact = Files(self._root)
+        if isinstance(base, str) and base.startswith("ollama:") and manifest and not self.hosted:
+            # The name is also a hosted identifier. A model in Ollama's store has priority.
+            stored = None
+            with contextlib.suppress(BY_CODE[lib.TALLY_E_NOT_FOUND], InvalidError):
+                stored = next(manifests(base, stage=self._base_stage))
+            if stored:
+                self.about(artifact, Files.of(stored, copied=self.base_copied))
+                found = answer(self.struct)
+                if found.reason != "other_base" or self.base_copied:
+                    return found
         if isinstance(base, str) and not os.path.lexists(base):
             base = _hosted_base(base)
         if base is None or is_root(base):
