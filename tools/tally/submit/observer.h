@@ -28,9 +28,9 @@ TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              const struct observer_options *options,
                                              struct observer **ret_observer);
 
-/* Begins to record that the replica serves exactly these roots, at most TALLY_REPLICA_ROOTS_MAX.
- * With `tolerated`, one has no yes. Repeating a call has no effect. `trust` is the content of the
- * trust file, or empty; only that of the first call is used. */
+/* Begins to record that the replica serves exactly these roots, at most
+ * TALLY_REPLICA_ROOTS_MAX. With `tolerated`, one has no yes. Repeating a call has no effect.
+ * `trust` is the content of the trust file, or empty; only that of the first call is used. */
 void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
                     bool tolerated, struct bytes trust);
 /* Begins to record that the replica serves nothing. NULL is accepted. */

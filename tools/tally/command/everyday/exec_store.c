@@ -23,6 +23,7 @@
 
 enum {
     QUIET_MS = 300,    /* one record can change many models, which then share a restart */
+    NOTE_MS = 1000,    /* before a wait is logged */
     PENDING_MS = 5000, /* how long a restart for an addition waits for further ones */
 };
 
@@ -37,6 +38,7 @@ struct store_gate {
     struct buffer *trust; /* for the observer */
     bool restarts;        /* the command keeps a removed model loaded */
     bool running;
+    bool awaits_models;  /* an addition restarts the command */
     bool removed;        /* a model, since the command started */
     uint64_t added_ms;   /* the first addition since then, or 0 */
     uint64_t changed_ms; /* the last change of the copy */
@@ -79,6 +81,9 @@ static enum tally_err find_source(struct store_gate *gate)
     gate->restarts = strcmp(text_last_segment(gate->cli->program[0]), "ollama") != 0;
     *source = (struct model_source){gate->source,
                                     !gate->restarts || model_source_has_ollama_layout(given)};
+    /* The answer for another model's version would hide a stop of that identity. */
+    if (source->is_ollama && cli_flag(gate->cli, "model"))
+        return cli_invalid(gate->cli, "--model cannot be used with Ollama's store");
     if (source->is_ollama && setenv("OLLAMA_MODELS", source->path, 1) != 0)
         return cli_fail(gate->cli, TALLY_E_NO_MEMORY, NULL);
     struct region *region = region_open();
@@ -89,8 +94,10 @@ static enum tally_err find_source(struct store_gate *gate)
         return cli_fail(gate->cli, err, &diag);
     if (list.count == 0)
         cli_note(gate->cli, "%s has no models yet; %s", given,
-                 source->is_ollama ? "Ollama's store has the folders blobs and manifests"
-                                   : "each model is a folder or a .gguf file in it");
+                 source->is_ollama ? "--store must be the folder that contains Ollama's "
+                                     "folders blobs and manifests, usually .ollama/models"
+                                   : "--store must be the folder above the models, each of "
+                                     "which is a folder or a .gguf file");
     return TALLY_OK;
 }
 
@@ -109,11 +116,16 @@ static enum tally_err require_apart(struct cli *cli, const char *inner, const ch
 static enum tally_err make_folder(struct cli *cli, const char *option)
 {
     const char *path = cli_text(cli, option);
+    struct stat status;
     enum tally_err err = require_apart(cli, option, "store");
 
     if (err == TALLY_OK) err = require_apart(cli, option, "base");
-    if (err != TALLY_OK || path == NULL || mkdir(path, 0755) == 0 || errno == EEXIST)
-        return err;
+    if (err != TALLY_OK || path == NULL || mkdir(path, 0755) == 0) return err;
+    if (errno == EEXIST && stat(path, &status) == 0)
+        return S_ISDIR(status.st_mode)
+                   ? TALLY_OK
+                   : cli_invalid(cli, "--%s=%s is not a folder; choose another path", option,
+                                 path);
     return cli_failf(cli, TALLY_E_IO, "cannot create --%s=%s: %s%s", option, path,
                      strerror(errno), file_remedy(errno));
 }
@@ -126,6 +138,7 @@ static enum tally_err make_copies(struct cli *cli)
 
     for (size_t i = 0; i < COUNT(outside) && err == TALLY_OK; i++)
         err = require_apart(cli, outside[i], "copy");
+    if (err == TALLY_OK) err = require_apart(cli, "cache", "store");
     if (err == TALLY_OK) err = make_folder(cli, "copy-base");
     if (err == TALLY_OK) err = require_apart(cli, "copy", "copy-base");
     return err;
@@ -266,21 +279,33 @@ static void observe(struct store_gate *gate)
 
 /* ---- the command ---- */
 
-/* If checks were made and none has an answer, the settings are wrong or the ledger is down. */
-static enum tally_err require_an_answer(const struct store_gate *gate)
+/* Returns the error of a check if no model has an answer or may run, and otherwise NULL. The
+ * settings are then wrong, or the ledger is down. */
+static const struct tally_assessment *find_total_failure(const struct models_view *view)
 {
     const struct tally_assessment *failure = NULL;
 
-    for (size_t i = 0; i < gate->view.count; i++) {
-        const struct store_model *model = &gate->view.models[i];
+    for (size_t i = 0; i < view->count; i++) {
+        const struct store_model *model = &view->models[i];
 
         if (model->action != TALLY_ACTION_BLOCK ||
             model->assessment.outcome == TALLY_OUTCOME_NO)
-            return TALLY_OK;
+            return NULL;
         if (!model->is_faulty) failure = &model->assessment;
     }
-    if (failure == NULL || cli_flag(gate->cli, "wait")) return TALLY_OK;
-    return cluster_fail(gate->cli->output, failure->code, &failure->why);
+    return failure;
+}
+
+static bool lacks_an_answer(const struct models_view *view)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        const struct store_model *model = &view->models[i];
+
+        if (model->action == TALLY_ACTION_BLOCK && !model->is_faulty &&
+            model->assessment.outcome != TALLY_OUTCOME_NO)
+            return true;
+    }
+    return false;
 }
 
 static bool has_settled(const struct store_gate *gate)
@@ -288,14 +313,36 @@ static bool has_settled(const struct store_gate *gate)
     return gate->view.started;
 }
 
-static enum tally_err take_turns_until(struct store_gate *gate,
-                                       bool (*is_done)(const struct store_gate *))
+static bool has_answers(const struct store_gate *gate)
 {
-    enum tally_err err;
+    return gate->view.started && find_total_failure(&gate->view) == NULL;
+}
 
-    while ((err = take_turn(gate)) == TALLY_OK && !is_done(gate))
+/* Logs `note` unless the wait is short. */
+static enum tally_err take_turns_until(struct store_gate *gate,
+                                       bool (*is_done)(const struct store_gate *),
+                                       const char *note)
+{
+    for (uint64_t turns = 0;; turns++) {
+        const enum tally_err err = take_turn(gate);
+
+        if (err != TALLY_OK || is_done(gate)) return err;
+        if (turns == NOTE_MS / EXEC_TURN_MS) cli_note(gate->cli, "%s", note);
         (void)poll(NULL, 0, EXEC_TURN_MS);
-    return err;
+    }
+}
+
+static enum tally_err await_first_start(struct store_gate *gate)
+{
+    const enum tally_err err = take_turns_until(
+        gate, has_settled,
+        "checking and copying the models; if no node answers, this takes as long as --timeout");
+    const struct tally_assessment *failure = find_total_failure(&gate->view);
+
+    if (err != TALLY_OK || failure == NULL) return err;
+    if (!cli_flag(gate->cli, "wait"))
+        return cluster_fail(gate->cli->output, failure->code, &failure->why);
+    return take_turns_until(gate, has_answers, "waiting for an answer");
 }
 
 static bool are_additions_complete(const struct store_gate *gate)
@@ -311,9 +358,7 @@ static bool are_additions_complete(const struct store_gate *gate)
 static const char *cause_of_restart(const struct store_gate *gate)
 {
     if (gate->removed && gate->restarts) return "it may have a removed model loaded";
-    return cli_flag(gate->cli, "restart-on-add") && are_additions_complete(gate)
-               ? "a model was added"
-               : NULL;
+    return gate->awaits_models && are_additions_complete(gate) ? "a model was added" : NULL;
 }
 
 /* The copy follows the answers during the grace period too. `err` is that of the last turn. */
@@ -339,6 +384,9 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
                  count_in_copy(&gate->view), gate->view.count);
     gate->removed = *ret_again = false;
     gate->added_ms = 0;
+    /* Otherwise a server that lists its models once would stay incomplete after an outage. */
+    gate->awaits_models =
+        cli_flag(cli, "restart-on-add") || (gate->restarts && lacks_an_answer(&gate->view));
     gate->running = exec_start(&gate->server);
     while (gate->running) {
         observe(gate);
@@ -358,14 +406,13 @@ static enum tally_err run_command(struct store_gate *gate, bool *ret_again)
 
 static enum tally_err serve(struct store_gate *gate)
 {
-    enum tally_err err = take_turns_until(gate, has_settled);
+    enum tally_err err = await_first_start(gate);
 
-    if (err == TALLY_OK) err = require_an_answer(gate);
     for (bool again = true; again && err == TALLY_OK;) {
         if (!may_start(gate)) {
             observer_stop(gate->server.observer);
-            cli_note(gate->cli, "waiting until a model may run on this base");
-            err = take_turns_until(gate, may_start);
+            err =
+                take_turns_until(gate, may_start, "waiting until a model may run on this base");
         }
         if (err == TALLY_OK) err = run_command(gate, &again);
     }

@@ -110,6 +110,11 @@ static enum tally_err take_lock(const struct checked_copy *copy, struct tally_di
                     "%.130s has other files, which the gate would remove; give --copy a new or "
                     "empty folder",
                     copy->path);
+    /* Recovered files must be neither served nor removed. */
+    if (faccessat(copy->fd, "lost+found", X_OK, 0) == 0 &&
+        !disk_is_empty(join(copy->path, "lost+found").text))
+        return fail(diag, TALLY_E_CONFLICT, "%.130s/lost+found has files; move them elsewhere",
+                    copy->path);
     if (!manifest_make_parents(copy->fd, LOCK)) return refuse(copy, "create", OWN, diag);
     const int fd = openat(copy->fd, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 
@@ -147,9 +152,7 @@ static enum tally_err clear_folder(const struct checked_copy *copy, const char *
 
         if (text_among(entry.text, (const char *const[]){"./" OWN, LOCK, UNVERIFIED}, 3))
             continue;
-        /* A lost+found that the gate cannot open is closed to its server too. */
-        if (file_belongs_to_volume(name) && faccessat(copy->fd, entry.text, X_OK, 0) != 0)
-            continue;
+        if (file_belongs_to_volume(name)) continue;
         if (!remove_tree(copy, entry.text)) err = refuse(copy, "remove", entry.text, diag);
     }
     return err;

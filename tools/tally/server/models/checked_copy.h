@@ -3,7 +3,7 @@
  *   NAME, or manifests/...     A published model. A rename makes it appear and disappear.
  *   .tally/blobs, or blobs     Each content once, under its SHA-256. Folders link to these.
  *   .tally/work/NUMBER         A model that is assembled, but not published.
- *   .tally/unverified          The blobs of an earlier process, which are hashed before any use.
+ *   .tally/unverified          The blobs of an earlier process, which are hashed before use.
  *
  * Invariant: a blob gets its name only after this process has hashed it, in a file that has no
  * other name. A new process trusts nothing in the folder, so nothing needs to be synced.

@@ -73,8 +73,8 @@ static void free_model(const struct model_store *store, struct model *model)
     region_close(model->region);
 }
 
-/* Makes these files the current ones of their name. If the copy already has them, they have only
- * been touched or restored. */
+/* Makes these files the current ones of their name. If they have only been touched or restored,
+ * their model stays, with all that is known about it. */
 static void take_model(struct files *files, struct model *model)
 {
     struct model_store *store = files->store;
@@ -92,7 +92,8 @@ static void take_model(struct files *files, struct model *model)
         if (is_same && other->source == MODEL_CURRENT)
             memcpy(model->logged, other->logged, sizeof model->logged);
         other->source = MODEL_OUTDATED;
-        if (!is_same || other->copy != MODEL_PUBLISHED) continue;
+        if (!is_same || !is_new || other->identities_count == 0) continue;
+        other->fault = TALLY_OK;
         other->source = MODEL_CURRENT;
         other->entry.stamp = model->entry.stamp;
         is_new = false;

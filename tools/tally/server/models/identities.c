@@ -10,6 +10,7 @@
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
+#include "server/models/answer_state.h"
 #include "server/models/models_internal.h"
 
 /* ---- the questions ---- */
@@ -23,6 +24,7 @@ struct adding {
     struct model_store *store;
     struct model *model;
     size_t count;
+    bool has_several;
 };
 
 static void add_identity(struct adding *adding, const struct tally_hash *root,
@@ -32,13 +34,17 @@ static void add_identity(struct adding *adding, const struct tally_hash *root,
     struct identity *identities = adding->model->identities;
     struct tally_question question = adding->store->options.question;
 
+    for (size_t i = 0; i < adding->count; i++) {
+        if (!hash_equal(&identities[i].root, root)) continue;
+        tracker_renew(adding->store->tracker, identities[i].followed, base.directory);
+        return;
+    }
     if (adding->count == IDENTITIES_MAX) return;
-    for (size_t i = 0; i < adding->count; i++)
-        if (hash_equal(&identities[i].root, root)) return;
     question.check.manifest_root = root->bytes;
     question.base_root = base_root;
-    identities[adding->count++] = (struct identity){
-        *root, tracker_follow(adding->store->tracker, &question, artifact, base)};
+    identities[adding->count++] =
+        (struct identity){*root, tracker_follow(adding->store->tracker, &question, artifact,
+                                                base, adding->has_several)};
 }
 
 static struct tally_gate_files files_of(const struct model *model)
@@ -54,8 +60,9 @@ static void add_folder(struct adding *adding)
     const uint8_t *base_root = options->question.base_root;
     struct tally_hash root;
 
+    adding->has_several = base_root != NULL && prompts_weights_file(files.manifest) == NULL;
     add_identity(adding, &files.manifest->root, base_root, files, options->base);
-    if (base_root == NULL || prompts_weights_file(files.manifest) != NULL) return;
+    if (!adding->has_several) return;
     prompts_root((const void *)base_root, &files.manifest->root, &root);
     add_identity(adding, &root, base_root, files, options->base);
 }
@@ -131,7 +138,7 @@ static void add_ollama(struct adding *adding)
 
 void identities_add(struct model_store *store, struct model *model)
 {
-    struct adding adding = {store, model, model->identities_count};
+    struct adding adding = {store, model, model->identities_count, true};
 
     if (model->source != MODEL_CURRENT || model->files.manifest.files_count == 0) return;
     if (store->options.source.is_ollama)
@@ -163,7 +170,7 @@ static enum weight weight_of(const struct known *known, bool other_has_yes, bool
 
     if (found->outcome == TALLY_OUTCOME_YES) return WEIGHT_YES;
     if (found->outcome == TALLY_OUTCOME_NO) {
-        if (layers_assessment_stops(found)) return WEIGHT_STOP;
+        if (answer_state_is_stop(found)) return WEIGHT_STOP;
         return found->code == TALLY_E_ABSENT ? WEIGHT_UNKNOWN : WEIGHT_NO;
     }
     /* A new model in the store adds identities to others, and must not remove them. */

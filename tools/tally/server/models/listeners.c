@@ -1,8 +1,9 @@
 /* The listeners of tracker.h. Each has one connection to one node.
  *
  * A listener asks one question at a short interval, and the response has the node's number of
- * records. When that has changed, it asks all others. It reads the node's own state, which needs
- * no quorum, so the nearest node decides how soon a no arrives, and no other can hide it. */
+ * records. When that has changed, it asks all others. It reads the node's own state, which
+ * needs no quorum, so the nearest node decides how soon a no arrives, and no other can hide
+ * it. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,7 @@
 enum {
     PAUSE_MS = 200,
     ANSWER_MS = 2000,
-    NAMED_ENOUGH = 3, /* as for a watch: with fewer, the nodes' own URLs are used too */
+    NODES_ENOUGH = 3, /* while fewer respond, the nodes' own URLs are used too */
 };
 
 struct listener {
@@ -30,6 +31,7 @@ struct listener {
     struct tally_client *client;
     uint64_t size; /* of the node's last answer */
     uint64_t rounds, explore_ms;
+    bool is_silent;
     struct followed **round; /* the questions that it holds for this round */
     size_t count, capacity;
 };
@@ -77,14 +79,14 @@ static bool listen_to(struct listener *listener, struct followed *followed, bool
     const bool concerns_all = tally_err_retry(err) || err == TALLY_E_ACCESS;
 
     (void)pthread_mutex_lock(&tracker->lock);
-    const uint64_t due_ms = followed->standing.due_ms;
+    const uint64_t due_ms = followed->state.due_ms;
 
     if (err == TALLY_OK) listener->size = reply.answer->check.size;
     if (err == TALLY_OK && hash_equal(&asked.root, &followed->asked.root))
-        is_new_no = standing_hear(&followed->standing, reply.answer);
+        is_new_no = answer_state_hear(&followed->state, reply.answer);
     if (concerns_all) followed->heard_size[listener->number] = 0;
     if (err == TALLY_E_ACCESS) tracker_doubt_all(tracker, false);
-    if (followed->standing.due_ms != due_ms) (void)pthread_cond_broadcast(&tracker->changed);
+    if (followed->state.due_ms != due_ms) (void)pthread_cond_broadcast(&tracker->changed);
     (void)pthread_mutex_unlock(&tracker->lock);
     if (is_new_no && tracker->options.cache != NULL)
         store_no(&tracker->options, asked_question(&asked), &reply);
@@ -101,9 +103,7 @@ static void explore(struct listener *listener, const struct followed *followed)
         .kind = RPC_CHECK, .hold_ms = 1, .question = followed->given};
     struct result *result = NULL;
 
-    if (listener->number >= tracker->urls_named || tracker->urls_named >= NAMED_ENOUGH ||
-        clock_boot_ms() < listener->explore_ms)
-        return;
+    if (clock_boot_ms() < listener->explore_ms) return;
     /* A node without a quorum does not answer, and must not delay the next round for long. */
     client_set_terms(listener->client, (struct client_terms){2 * PAUSE_MS, false});
     if (client_perform(listener->client, &request, request.hold_ms, &result, NULL) ==
@@ -115,7 +115,8 @@ static void explore(struct listener *listener, const struct followed *followed)
     }
     client_set_terms(listener->client, (struct client_terms){ANSWER_MS, false});
     reach_select(client_reach(listener->client), 0); /* the node may have redirected it */
-    if (tracker->urls_named == 1) reach_redial(client_reach(listener->client));
+    if (tracker->urls_named == 1 && listener->number == 0)
+        reach_redial(client_reach(listener->client));
     listener->explore_ms = clock_boot_ms() + LEASE_TURN_MS;
 }
 
@@ -127,11 +128,26 @@ static void hold_questions(struct listener *listener, bool had_yes)
     for (size_t i = 0; i < tracker->count; i++) {
         struct followed *followed = tracker->items[i];
 
-        if (!followed->standing.checked || followed->standing.had_yes != had_yes) continue;
+        if (!followed->state.checked || followed->state.had_yes != had_yes) continue;
         ALLOCATED(ARRAY_RESERVE(listener->round, listener->capacity, listener->count + 1));
         listener->round[listener->count++] = followed;
         followed->holders++;
     }
+}
+
+/* Notes whether this listener's node responds, and returns how many do. */
+static size_t count_responding(struct listener *listener, bool responds)
+{
+    struct tracker *tracker = listener->tracker;
+
+    (void)pthread_mutex_lock(&tracker->lock);
+    if (listener->is_silent) tracker->silent--;
+    listener->is_silent = !responds;
+    if (listener->is_silent) tracker->silent++;
+    const size_t count = tracker->urls_count - tracker->silent;
+
+    (void)pthread_mutex_unlock(&tracker->lock);
+    return count;
 }
 
 /* The first question changes with each round, because time alone can change an answer. */
@@ -149,7 +165,8 @@ static void listen_once(struct listener *listener)
 
     for (size_t i = 0; responds && i < listener->count; i++)
         responds = listen_to(listener, listener->round[i], false);
-    if (responds) explore(listener, listener->round[0]);
+    if (count_responding(listener, responds) < NODES_ENOUGH && responds)
+        explore(listener, listener->round[0]);
     (void)pthread_mutex_lock(&tracker->lock);
     while (listener->count > 0) followed_release(listener->round[--listener->count]);
     (void)pthread_mutex_unlock(&tracker->lock);

@@ -1,4 +1,5 @@
-/* model_source - Lists and reads the models of a store, and notices changes without reading a file.
+/* model_source - Lists and reads the models of a store, and notices changes without reading a
+ * file.
  *
  * Anyone may write to a source at any time, so nothing from it is trusted: checked_copy.h
  * verifies every byte against the manifest. Thread-safe: no shared state. */
@@ -48,8 +49,8 @@ TALLY_NODISCARD enum tally_err model_source_list(const struct model_source *sour
                                                  struct region *region,
                                                  struct source_list *ret_list,
                                                  struct tally_diag *diag);
-/* Hashes a folder. Ollama's manifests state their digests, so a shared blob is not read for each
- * model. Errors: those of tally_gate_read() and ollama_find(). */
+/* Hashes a folder. Ollama's manifests state their digests, so a shared blob is not read for
+ * each model. Errors: those of tally_gate_read() and ollama_find(). */
 TALLY_NODISCARD enum tally_err model_source_read(const struct source_entry *entry,
                                                  struct region *region,
                                                  struct source_files *ret_files,

@@ -47,6 +47,14 @@ static void print_json(const struct turn *turn, const struct model *model, const
     (void)!out_json(turn->store->options.tracker.output, line);
 }
 
+static const char *advice(const struct turn *turn, const struct known *known)
+{
+    if (known->assessment.code != TALLY_E_ABSENT) return "";
+    if (!turn->store->options.source.is_ollama)
+        return "; if it should be one, 'tally check' shows which files differ";
+    return "; a base is not served, and prompts need their base in the store";
+}
+
 static void print_change(const struct turn *turn, const struct model *model, const char *change,
                          const struct known *known)
 {
@@ -63,11 +71,12 @@ static void print_change(const struct turn *turn, const struct model *model, con
         output_note(output, "%s: %s: tolerated under %s, without a yes: %s", name, change,
                     tally_enforcement_name(turn->mode), why);
     } else {
-        output_note(output, "%s: %s: %s", name, change, why);
+        output_note(output, "%s: %s: %s%s", name, change, why, advice(turn, known));
     }
 }
 
-/* The message of an outage names a node and an age, so it differs although the cause does not. */
+/* The message of an outage names a node and an age, so it differs although the cause does
+ * not. */
 static void log_if_changed(const struct turn *turn, struct model *model, const char *change,
                            const struct known *known)
 {
@@ -98,8 +107,14 @@ static struct known find_answer(const struct model_store *store, const struct mo
     struct known answers[IDENTITIES_MAX];
 
     if (model->identities_count == 0) return (struct known){.checked = false};
-    for (size_t i = 0; i < model->identities_count; i++)
+    for (size_t i = 0; i < model->identities_count; i++) {
+        struct tally_assessment *found = &answers[i].assessment;
+
         answers[i] = tracker_read(store->tracker, model->identities[i].followed);
+        if (answers[i].not_deployed && !model->had_yes && found->outcome == TALLY_OUTCOME_YES)
+            *found = assessment_of_no(TALLY_E_WARNING, "warning", answers[i].warning.text,
+                                      found->size);
+    }
     return *identities_decide(answers, model->identities_count, model->copy == MODEL_PUBLISHED);
 }
 

@@ -54,8 +54,8 @@ TALLY_NODISCARD enum tally_err models_turn(struct model_store *store,
                                            enum tally_enforcement mode,
                                            struct models_view *ret_view,
                                            struct tally_diag *diag);
-/* Removes all models from the copy, as far as it can, and leaves their blobs for the next start.
- * No other function may be called afterwards. */
+/* Removes all models from the copy, as far as it can, and leaves their blobs for the next
+ * start. No other function may be called afterwards. */
 void models_close(struct model_store *store);
 
 #endif

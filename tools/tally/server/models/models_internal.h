@@ -22,7 +22,8 @@ enum model_age {
 
 enum model_copy { MODEL_ABSENT, MODEL_ASSEMBLED, MODEL_PUBLISHED };
 
-/* One state of the files under a name. A name has at most one current and one published model. */
+/* One state of the files under a name. A name has at most one current and one published
+ * model. */
 struct model {
     /* These do not change once the model is listed, apart from the stamp. */
     struct region *region; /* owns this structure */

@@ -4,12 +4,14 @@
 #include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/enforcement/assessment.h"
-#include "client/gate/cache.h"
 #include "client/gate/gate.h"
+#include "client/gate/last_answer.h"
 #include "client/gate/trust_file.h"
 #include "client/terms.h"
 #include "crypto/hash.h"
+#include "governance/eligibility/mismatch.h"
 #include "program/allocated.h"
 #include "server/models/thread.h"
 #include "server/models/tracker_internal.h"
@@ -38,6 +40,11 @@ static void set_asked(struct followed *followed, const struct tally_question *qu
     followed->known.root = to->root;
 }
 
+static const uint8_t *copy_hash(struct region *region, const uint8_t *hash)
+{
+    return hash == NULL ? NULL : region_copy(region, bytes_of(hash, TALLY_HASH_BYTES)).data;
+}
+
 static struct tally_gate_files copy_files(struct region *region, struct tally_gate_files files)
 {
     const struct tally_manifest *from = files.manifest;
@@ -63,7 +70,8 @@ static struct tally_gate_files copy_files(struct region *region, struct tally_ga
 }
 
 struct followed *tracker_follow(struct tracker *tracker, const struct tally_question *question,
-                                struct tally_gate_files artifact, struct tally_gate_files base)
+                                struct tally_gate_files artifact, struct tally_gate_files base,
+                                bool has_twin)
 {
     struct region *region = region_open();
     struct followed *followed = region_zalloc(region, 1, sizeof *followed);
@@ -73,8 +81,10 @@ struct followed *tracker_follow(struct tracker *tracker, const struct tally_ques
     followed->artifact = copy_files(region, artifact);
     followed->base = copy_files(region, base);
     followed->behaviour = artifact.behaviour;
-    if (gate_question_copy(question, region_arena(region), &followed->given) != TALLY_OK)
-        alloc_stop();
+    followed->state.has_twin = has_twin;
+    followed->given = *question;
+    followed->given.check.manifest_root = copy_hash(region, question->check.manifest_root);
+    followed->given.base_root = copy_hash(region, question->base_root);
     set_asked(followed, question);
     (void)pthread_mutex_lock(&tracker->lock);
     ALLOCATED(ARRAY_RESERVE(tracker->items, tracker->capacity, tracker->count + 1));
@@ -82,6 +92,15 @@ struct followed *tracker_follow(struct tracker *tracker, const struct tally_ques
     (void)pthread_cond_broadcast(&tracker->changed);
     (void)pthread_mutex_unlock(&tracker->lock);
     return followed;
+}
+
+void tracker_renew(struct tracker *tracker, struct followed *followed, const char *base)
+{
+    (void)pthread_mutex_lock(&tracker->lock);
+    if (base != NULL && !text_same(base, followed->base.directory))
+        followed->base.directory = region_strdup(followed->region, base);
+    answer_state_retry(&followed->state);
+    (void)pthread_mutex_unlock(&tracker->lock);
 }
 
 void followed_release(struct followed *followed)
@@ -111,9 +130,9 @@ struct known tracker_read(struct tracker *tracker, struct followed *followed)
     (void)pthread_mutex_lock(&tracker->lock);
     struct known known = followed->known;
 
-    known.assessment = *standing_read(&followed->standing, pace_of(tracker));
-    known.checked = followed->standing.checked;
-    known.answered = followed->standing.had_yes || known.assessment.outcome == TALLY_OUTCOME_NO;
+    known.assessment = *answer_state_read(&followed->state, pace_of(tracker));
+    known.checked = followed->state.checked;
+    known.answered = followed->state.had_yes || known.assessment.outcome == TALLY_OUTCOME_NO;
     (void)pthread_mutex_unlock(&tracker->lock);
     return known;
 }
@@ -121,7 +140,7 @@ struct known tracker_read(struct tracker *tracker, struct followed *followed)
 void tracker_doubt_all(struct tracker *tracker, bool forgets_position)
 {
     for (size_t i = 0; i < tracker->count; i++)
-        standing_doubt(&tracker->items[i]->standing, forgets_position);
+        answer_state_doubt(&tracker->items[i]->state, forgets_position);
     (void)pthread_cond_broadcast(&tracker->changed);
 }
 
@@ -140,7 +159,7 @@ struct checker {
     bool confirms; /* it takes the questions that have had a yes, and reads no files */
     struct tally_client *client;
     struct buffer *trust;
-    bool trust_unusable, troubled;
+    bool trust_unusable;
     uint64_t rotate_ms, note_ms;
     /* Each question would wait for the same outage, so the last failure is shared. */
     struct tally_assessment failure;
@@ -153,6 +172,7 @@ struct attempt {
     struct asked asked;
     const struct tally_question *question;
     struct tally_gate gate;
+    const char *location; /* of the artifact, until the check ends */
     bool first, leased;
     uint64_t sent_ms;
     struct tally_assessment found;
@@ -206,6 +226,16 @@ static void assess(const struct checker *checker, const struct tally_gate *gate,
     check->result = NULL;
     (void)!gate_assess(cluster_of(checker->client), gate, check->question, checker->confirms,
                        &check->found, &check->result, NULL);
+    const struct tally_gate_result *result = check->result;
+
+    if (result == NULL || !result->cached || check->found.outcome != TALLY_OUTCOME_NO) return;
+    /* The proof of a lesser no stays in the cache after a stop that had no proof. */
+    const struct tally_assessment stored =
+        last_answer_assess(&(struct cache){gate, result->question});
+
+    if (stored.size != 0 && stored.size < check->found.size) return;
+    if (answer_state_is_stop(&stored) || stored.outcome == TALLY_OUTCOME_FAILURE)
+        check->found = stored;
 }
 
 /* A strict check hashes the files after any node's yes, also in an outage. A repeated one
@@ -290,11 +320,11 @@ static struct followed *await_due(const struct checker *checker)
         for (size_t i = 0; i < tracker->count; i++) {
             struct followed *each = tracker->items[i];
 
-            if (each->in_check || each->standing.had_yes != checker->confirms ||
-                each->standing.due_ms >= due_ms)
+            if (each->in_check || each->state.had_yes != checker->confirms ||
+                each->state.due_ms >= due_ms)
                 continue;
             next = each;
-            due_ms = each->standing.due_ms;
+            due_ms = each->state.due_ms;
         }
         if (next != NULL && due_ms <= now_ms) return next;
         const struct timespec until = clock_deadline(due_ms - now_ms);
@@ -316,8 +346,9 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
                                   .gate = {.cache = tracker->options.cache,
                                            .max_age_ms = tracker->options.max_age_ms,
                                            .source = TALLY_CACHE_ONLINE},
-                                  .first = !followed->standing.checked,
-                                  .leased = followed->standing.leased,
+                                  .location = followed->artifact.directory,
+                                  .first = !followed->state.checked,
+                                  .leased = followed->state.leased,
                                   .sent_ms = clock_boot_ms()};
     if (checker->confirms) {
         ret_check->question = asked_question(&ret_check->asked);
@@ -336,6 +367,7 @@ static void describe_yes(const struct tally_gate_result *yes, struct known *to)
 {
     const char *warning = yes->answer->check.warning;
 
+    to->not_deployed = yes->question->strict && mismatch_is_warned(yes->answer);
     (void)snprintf(to->version, sizeof to->version, "%s", yes->answer->check.version);
     if (warning[0] != '\0')
         tally_diag_set(&to->warning, "%s%s", yes->verified ? "" : "the yes is unverified, and ",
@@ -356,9 +388,9 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     const bool is_yes = check->found.outcome == TALLY_OUTCOME_YES;
 
     (void)pthread_mutex_lock(&tracker->lock);
-    const bool taken = standing_take(&followed->standing, pace_of(tracker), check->found,
-                                     result, check->sent_ms);
-    const bool is_ended = is_yes && !followed->standing.had_yes;
+    const bool taken = answer_state_take(&followed->state, pace_of(tracker), check->found,
+                                         result, check->sent_ms);
+    const bool is_ended = is_yes && !followed->state.had_yes;
 
     if (taken && result != NULL) {
         if (is_yes) describe_yes(result, &followed->known);
@@ -375,20 +407,14 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     return is_ended;
 }
 
-static void report_trouble(struct checker *checker, const struct attempt *check)
+/* A failure changes nothing while a yes or a no lasts, so only this note shows it. */
+static void report_failure(struct checker *checker, const struct attempt *check)
 {
-    struct output *output = checker->tracker->options.output;
-
-    if (check->result == NULL && !checker->troubled && check->sent_ms >= checker->note_ms) {
-        output_note(output, "cannot %s: %s",
-                    checker->confirms ? "confirm a yes" : "check a model",
-                    check->found.why.text);
-        checker->troubled = true;
-        checker->note_ms = check->sent_ms + NOTE_MS;
-    } else if (check->result != NULL && !check->result->cached && checker->troubled) {
-        output_note(output, "a check has succeeded again");
-        checker->troubled = false;
-    }
+    if (check->first || check->result != NULL || check->sent_ms < checker->note_ms) return;
+    output_note(checker->tracker->options.output, "cannot %s for %s: %s",
+                checker->confirms ? "confirm the yes" : "repeat the check", check->location,
+                check->found.why.text);
+    checker->note_ms = check->sent_ms + NOTE_MS;
 }
 
 static void *run_checker(void *context)
@@ -402,13 +428,13 @@ static void *run_checker(void *context)
         struct followed *followed = begin_check(checker, &check);
 
         run_check(checker, &check);
+        report_failure(checker, &check);
         if (end_check(checker, followed, &check) && check.gate.cache != NULL &&
             check.result != NULL &&
             cache_forget(&(struct cache){&check.gate, check.result->question}, NULL,
                          CACHE_ONE_ENVIRONMENT, &why) != TALLY_OK)
             output_note(checker->tracker->options.output, "the cache could not be cleared: %s",
                         why.text);
-        if (!check.first) report_trouble(checker, &check);
         tally_gate_result_free(check.result);
     }
     return NULL;

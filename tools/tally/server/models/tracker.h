@@ -29,8 +29,9 @@ struct followed; /* one question */
 
 /* What is known about a question at one moment. */
 struct known {
-    bool checked;  /* the first check has ended; until then, the assessment is a failure */
-    bool answered; /* there has been a yes or a no */
+    bool checked;      /* the first check has ended; until then, the assessment is a failure */
+    bool answered;     /* there has been a yes or a no */
+    bool not_deployed; /* a strict yes has this warning, so it lets nothing start */
     struct tally_assessment assessment;
     struct tally_hash root;               /* that the answer is about */
     char version[LIMIT_SUBJECT_SIZE + 1]; /* of the last yes */
@@ -40,9 +41,14 @@ struct known {
 /* The process stops if a thread cannot be started. */
 struct tracker *tracker_open(const struct tracker_options *options);
 
-/* Begins to follow a question that has a manifest root. Everything is copied. */
+/* Begins to follow a question that has a manifest root and no weight digests. Its names are
+ * borrowed for the life of the process, and the rest is copied. With `has_twin`, a stop
+ * overrides the yes of another question, so a lesser no needs a proof and is checked again. */
 struct followed *tracker_follow(struct tracker *tracker, const struct tally_question *question,
-                                struct tally_gate_files artifact, struct tally_gate_files base);
+                                struct tally_gate_files artifact, struct tally_gate_files base,
+                                bool has_twin);
+/* States that the files may have been repaired, and where those of the base are now, if any. */
+void tracker_renew(struct tracker *tracker, struct followed *followed, const char *base);
 struct known tracker_read(struct tracker *tracker, struct followed *followed);
 /* Ends the use of `followed`. */
 void tracker_drop(struct tracker *tracker, struct followed *followed);

@@ -6,7 +6,7 @@
 
 #include "client/reach.h"
 #include "program/region.h"
-#include "server/models/standing.h"
+#include "server/models/answer_state.h"
 #include "server/models/tracker.h"
 
 /* A question with its own hashes. The names are borrowed. */
@@ -22,14 +22,15 @@ struct followed {
     /* These never change. */
     struct region *region; /* owns this structure */
     struct tally_question given;
-    struct tally_gate_files artifact, base;
+    struct tally_gate_files artifact;
 
     /* The lock guards the rest. */
+    struct tally_gate_files base;
     unsigned holders;
     bool in_check;
     struct asked asked;          /* the question of the last answer, which needs no files */
     struct tally_hash behaviour; /* of the artifact, or zeros */
-    struct standing standing;
+    struct answer_state state;
     struct known known;
     uint64_t heard_size[REACH_NODES_MAX]; /* the records of each listener's last answer */
 };
@@ -43,6 +44,7 @@ struct tracker {
     size_t count, capacity;
     const char *urls[REACH_NODES_MAX]; /* of the listeners */
     size_t urls_count, urls_named;
+    size_t silent; /* listeners whose node did not respond in their last round */
 };
 
 /* The caller of these two functions holds the lock. */

@@ -1,12 +1,13 @@
-/* standing - What a gate knows about one question, and when it must ask again.
+/* answer_state - What a gate knows about one question, and when it must ask again.
  *
  * Invariants: only a check gives or renews a yes, which lasts as long as its lease. A node's
- * unproven answer can end a yes or bring a check forward, and nothing else. A no is not checked
- * again until a node answers yes, so that an idle gate reads no files.
+ * unproven answer can end a yes or bring a check forward, and nothing else. A no that follows
+ * from the files is not checked again until the answer of a node changes, so that an idle gate
+ * reads none.
  *
  * The module has no I/O and no threads. Times are in milliseconds, from clock_boot_ms(). */
-#ifndef MODELS_STANDING_H
-#define MODELS_STANDING_H
+#ifndef MODELS_ANSWER_STATE_H
+#define MODELS_ANSWER_STATE_H
 
 #include <tally/enforcement.h>
 
@@ -19,8 +20,9 @@ struct pace {
     bool has_cache;
 };
 
-/* A zeroed standing has not been checked, and is due. */
-struct standing {
+/* A zeroed state has not been checked, and is due. */
+struct answer_state {
+    bool has_twin; /* the caller sets it if a stop here overrides the yes of another question */
     bool checked;
     bool had_yes;    /* since the last no, so the next check needs no files */
     bool leased;     /* the yes was still valid when it was last read */
@@ -40,13 +42,18 @@ struct standing {
 
 /* Takes the outcome of a check that began at `sent_ms`. `result` is NULL after an error.
  * Returns true if the result is now the question's answer. */
-bool standing_take(struct standing *standing, struct pace pace, struct tally_assessment found,
-                   const struct tally_gate_result *result, uint64_t sent_ms);
+bool answer_state_take(struct answer_state *state, struct pace pace,
+                       struct tally_assessment found, const struct tally_gate_result *result,
+                       uint64_t sent_ms);
 /* Takes the answer in a node's own state. Returns true if that is a new no. */
-bool standing_hear(struct standing *standing, const struct tally_answer *answer);
+bool answer_state_hear(struct answer_state *state, const struct tally_answer *answer);
 /* Has a yes confirmed soon. With `forgets_position`, a proof of fewer records is acceptable. */
-void standing_doubt(struct standing *standing, bool forgets_position);
+void answer_state_doubt(struct answer_state *state, bool forgets_position);
+/* Allows further checks of files that had changed. */
+void answer_state_retry(struct answer_state *state);
+/* Is it a no that overrides the yes of a twin? */
+bool answer_state_is_stop(const struct tally_assessment *found);
 /* Returns what is known now, after it has ended a yes whose lease has run out. */
-const struct tally_assessment *standing_read(struct standing *standing, struct pace pace);
+const struct tally_assessment *answer_state_read(struct answer_state *state, struct pace pace);
 
 #endif
