@@ -309,12 +309,15 @@ groups:
   # The names of these scrape jobs must begin with "gates" or "gate-".
   - name: tally-gates
     rules:
+      # A store of models normally has some that may not run.
       - alert: TallyGateBlocks
-        expr: tally_gate_action{action="block"} == 1
+        expr: >
+          tally_gate_action{action="block"} == 1
+          unless ignoring (answer, reason, action) tally_gate_answer{answer="no", model!=""}
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The gate {{ $labels.instance }} blocks its model"
+          summary: "The gate {{ $labels.instance }} blocks its model{{ with $labels.model }} {{ . }}{{ end }}"
           do: "Find the cause in tally_gate_answer and in the gate's log. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
       - alert: TallyGateToleratesNo
         expr: >
@@ -332,7 +335,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} gates of {{ $labels.job }} run their models without an answer, and may miss a revocation"
+          summary: "{{ $value }} models of {{ $labels.job }} run without an answer, and may miss a revocation"
           do: "Run 'tally cluster status', and read a gate's log. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
       # A healthy gate with a large status proof renews its yes only at half of the maximum age.
       - alert: TallyGatesUnconfirmed
@@ -341,12 +344,12 @@ groups:
                           and ignoring (action) tally_gate_action{action="run"} == 1)
         labels: {severity: critical}
         annotations:
-          summary: "The yes of {{ $value }} gates of {{ $labels.job }} will soon reach its maximum age"
+          summary: "The yes of {{ $value }} models of {{ $labels.job }} will soon reach its maximum age"
           do: "Gates that enforce will then block. See 'When a gate has no yes' in docs/operations/troubleshooting.md."
       - alert: TallyGateModeEnds
         expr: >
           min by (job) (tally_gate_enforcement_end_timestamp_seconds - time() < 1800
-                        and ignoring (action) tally_gate_action{action="tolerate"} == 1)
+                        and ignoring (action, model) tally_gate_action{action="tolerate"} == 1)
         labels: {severity: critical}
         annotations:
           summary: "The temporary mode of {{ $labels.job }} ends in {{ $value | humanizeDuration }}, while models still run without a yes"

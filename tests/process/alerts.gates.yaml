@@ -98,3 +98,20 @@ tests:
         eval_time: 35m
         exp_samples:
           - {labels: '{alertname="TallyReadersUnchecked"}', value: 1}
+
+  - name: a store leaves out a model with a no, has no answer for another, and tolerates a third for a while
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally"}', values: "1x10"}
+      - {series: 'tally_gate_answer{job="gates", model="a", answer="no", reason="unknown"}', values: "1x10"}
+      - {series: 'tally_gate_action{job="gates", model="a", action="block"}', values: "1x10"}
+      - {series: 'tally_gate_answer{job="gates", model="b", answer="failure"}', values: "1x10"}
+      - {series: 'tally_gate_action{job="gates", model="b", action="block"}', values: "1x10"}
+      - {series: 'tally_gate_action{job="gates", model="c", action="tolerate"}', values: "1x10"}
+      - {series: 'tally_gate_enforcement_end_timestamp_seconds{job="gates"}', values: "900x10"}
+    promql_expr_test:
+      - expr: count by (alertname, model) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="TallyGateBlocks", model="b"}', value: 1}
+          - {labels: '{alertname="TallyGateModeEnds"}', value: 1}
