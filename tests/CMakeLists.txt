@@ -243,7 +243,7 @@ set(main
   behaviour_digest bucket_services class_inputs delegation documents documents_erasure hosted mistakes policy_report prompts
   root signers stops workflow
   # gates and libraries
-  enforcement exec known_links library observer python refused_stops static
+  enforcement exec known_links library observer python refused_stops static store
   # the server, the console and the notifier
   curl_example gateway gateway_keys notify officer_week serve
   # audits, witnesses and releases
@@ -252,13 +252,13 @@ set(main
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault enforcement gateway_checks halt hostile http http_client library
-  recorder root serve stop story trial workflow)
+  recorder root serve stop store story trial workflow)
 # These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop trial)
 set(long alerts chaos console_changes console_demo console_https damage enforcement_guide everything exec gate_files hostile
-  log_key_change lost notify officer_week path python readers review review_history routine_operations same_facts story stuck watchers)
+  log_key_change lost notify officer_week path python readers review review_history routine_operations same_facts store story stuck watchers)
 set(arguments_routine_operations lost-node)
 
 # A script's folder is its area (areas.cmake), and is not part of the test's name.

@@ -126,7 +126,9 @@ def clients_cannot_restore(name: str) -> None:
     Path("FromFiles").write_text(f"{BASE}\nADAPTER ./{name}.gguf")
     Path("FromModel").write_text("FROM sales\nSYSTEM Be rude.")
     check(run("ollama", "cp", name, "again").status != 0, "the revoked model was copied")
-    for words in (f"cp sales {name}", f"create {name} -f FromFiles", "create sales -f FromModel", "rm brief"):
+    for words in (f"cp sales {name}", f"create {name} -f FromFiles"):
+        check(run("ollama", *words.split()).status != 0, f"ollama {words} succeeded")
+    for words in ("cp sales again", "create again -f FromFiles", "create sales -f FromModel", "rm brief"):
         done = run("ollama", *words.split())
         unwritable = "read-only file system" in done.text or "permission denied" in done.text
         check(done.status != 0 and unwritable, f"ollama {words}: exit {done.status}\n{done.text[-500:]}")
