@@ -7,6 +7,7 @@
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
+#include "governance/eligibility/withdrawal_text.h"
 
 static bool is_weights(const struct tally_manifest_file *file)
 {
@@ -83,12 +84,10 @@ bool layers_is_stop(enum tally_err code, const char *reason)
            text_same(reason, "wrong_behaviour");
 }
 
-/* Only the text of governance/eligibility/verdict.c shows it. For a verified answer, this
- * library computes that text from the proof. */
+/* For a verified answer, this library computes the text from the proof. */
 static bool is_withdrawal(enum tally_err code, const char *why)
 {
-    return code == TALLY_E_NOT_APPROVED &&
-           strstr(why, "not approved for this environment: the approval of ") != NULL;
+    return code == TALLY_E_NOT_APPROVED && strstr(why, WITHDRAWAL_TEXT) != NULL;
 }
 
 bool layers_answer_stops(const struct tally_answer *answer)

@@ -17,6 +17,7 @@
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/eligibility/premises.h"
+#include "governance/eligibility/withdrawal_text.h"
 #include "governance/state/application.h"
 #include "governance/state/shortlist.h"
 
@@ -376,9 +377,7 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
     }
     if (verdict->terms.changed_index == 0)
         return inquiry_text(inquiry, "not approved for this environment as %s", version);
-    return inquiry_text(inquiry,
-                        "not approved for this environment: the approval of %s was withdrawn%s "
-                        "(record %" PRIu64 ")",
+    return inquiry_text(inquiry, WITHDRAWAL_TEXT "%s was withdrawn%s (record %" PRIu64 ")",
                         version, withdrawn_with(inquiry, verdict),
                         verdict->terms.changed_index);
 }
