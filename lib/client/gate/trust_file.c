@@ -1,6 +1,7 @@
 #include "client/gate/trust_file.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "base/limits.h"
 #include "base/os/file.h"
@@ -28,6 +29,11 @@ enum tally_err trust_file_reload(const char *path, struct buffer **content,
 {
     uint8_t *data = NULL;
     size_t size = 0;
+    struct stat status;
+
+    /* The caller may have emptied the pipe itself, and another read would wait for a writer. */
+    if (*content != NULL && stat(path, &status) == 0 && S_ISFIFO(status.st_mode))
+        return TALLY_OK;
     enum tally_err err = file_read_input(path, LIMIT_TRUST_FILE_SIZE, &data, &size, diag);
 
     if (err == TALLY_OK) err = adopt(bytes_of(data, size), content, diag);

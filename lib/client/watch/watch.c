@@ -20,7 +20,6 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "base/os/file.h"
 #include "base/text/text.h"
 #include "client/enforcement/assessment.h"
 #include "client/gate/cache.h"
@@ -28,6 +27,7 @@
 #include "client/gate/last_answer.h"
 #include "client/gate/layers.h"
 #include "client/gate/result.h"
+#include "client/gate/trust_file.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc/rpc.h"
@@ -244,32 +244,21 @@ enum {
 /* ---- confirming ------------------------------------------------------------------------ */
 
 /* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
- * lock. Errors: those of file_read() and trust_chain_open(). */
+ * lock. Errors: those of trust_file_reload(). */
 static enum tally_err load_trust(struct tally_watch *watch, struct tally_diag *diag)
 {
-    struct trust_chain *chain = NULL;
-    uint8_t *data = NULL;
-    size_t size = 0;
-    enum tally_err err =
-        file_read(watch->trust_file, LIMIT_TRUST_FILE_SIZE, &data, &size, diag);
+    struct buffer *before = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
+    const enum tally_err err = trust_file_reload(watch->trust_file, &watch->trust, diag);
 
-    if (err == TALLY_OK) err = trust_chain_open(bytes_of(data, size), &chain, diag);
-    struct buffer *content = err == TALLY_OK ? buffer_copy(bytes_of(data, size)) : NULL;
-
-    trust_chain_close(chain);
-    free(data);
-    if (content == NULL) return err == TALLY_OK ? TALLY_E_NO_MEMORY : err;
-    pthread_mutex_lock(&watch->lock);
     /* Another trust file may date the ledger's history differently. */
-    if (watch->trust == NULL ||
-        !bytes_equal(buffer_bytes(watch->trust), buffer_bytes(content))) {
+    if (watch->trust != before) {
+        pthread_mutex_lock(&watch->lock);
         watch->lease.newest = (struct lease_position){0};
         watch->lease.unchanged = false;
+        pthread_mutex_unlock(&watch->lock);
     }
-    buffer_release(watch->trust);
-    watch->trust = content;
-    pthread_mutex_unlock(&watch->lock);
-    return TALLY_OK;
+    buffer_release(before);
+    return err;
 }
 
 static void reload_trust(struct worker *worker)

@@ -5,14 +5,12 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "base/limits.h"
 #include "base/os/clock.h"
-#include "base/os/file.h"
 #include "client/enforcement/assessment.h"
 #include "client/gate/gate.h"
 #include "client/gate/layers.h"
+#include "client/gate/trust_file.h"
 #include "client/workflow/register/folder.h"
-#include "formats/receipt/trust_chain.h"
 #include "program/allocated.h"
 
 enum {
@@ -32,7 +30,7 @@ struct recheck {
     struct tally_question question; /* that of `options` */
     struct whole_folder artifact, base;
     struct tally_client *client;
-    uint8_t *trust; /* the last valid content that it has read, or NULL */
+    struct buffer *trust; /* the last valid content that it has read, or NULL */
     uint64_t pause_ms;
     pthread_t thread;
 
@@ -48,22 +46,13 @@ static enum tally_err read_trust(struct recheck *recheck, struct tally_diag *dia
 {
     const char *path = recheck->options.cluster.trust_file;
     struct tally_gate *gate = &recheck->options.gate;
-    struct trust_chain *chain = NULL;
-    uint8_t *data = NULL;
-    size_t size = 0;
 
     if (path == NULL) return TALLY_OK;
-    enum tally_err err = file_read(path, LIMIT_TRUST_FILE_SIZE, &data, &size, diag);
+    const enum tally_err err = trust_file_reload(path, &recheck->trust, diag);
 
-    if (err == TALLY_OK) err = trust_chain_open(bytes_of(data, size), &chain, diag);
-    trust_chain_close(chain);
-    if (err != TALLY_OK) {
-        free(data);
-        return gate->trust != NULL ? TALLY_OK : err;
-    }
-    free(recheck->trust);
-    gate->trust = recheck->trust = data;
-    gate->trust_size = size;
+    if (err != TALLY_OK) return gate->trust != NULL ? TALLY_OK : err;
+    gate->trust = recheck->trust->data;
+    gate->trust_size = recheck->trust->size;
     return TALLY_OK;
 }
 
@@ -258,7 +247,7 @@ bool recheck_close(struct recheck *recheck, bool waits)
     (void)pthread_cond_destroy(&recheck->changed);
     tally_manifest_free(&recheck->artifact.manifest);
     tally_manifest_free(&recheck->base.manifest);
-    free(recheck->trust);
+    buffer_release(recheck->trust);
     free(recheck);
     return true;
 }
