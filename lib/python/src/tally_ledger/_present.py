@@ -394,7 +394,7 @@ class Question:
         artifact = None if manifest is None else Files.of(manifest, copied=self.copied)
         if self._root:
             artifact = Files(self._root)
-        if isinstance(base, str) and base.startswith("ollama:") and manifest and not self.hosted:
+        if isinstance(base, str) and base.startswith("ollama:") and not self.hosted:
             # The name is also a hosted identifier. A model in Ollama's store has priority.
             stored = None
             with contextlib.suppress(BY_CODE[lib.TALLY_E_NOT_FOUND], InvalidError):
