@@ -52,7 +52,7 @@ static const char *advice(const struct turn *turn, const struct known *known)
     if (known->assessment.code != TALLY_E_ABSENT) return "";
     if (!turn->store->options.source.is_ollama)
         return "; if it should be one, 'tally check' shows which files differ";
-    return "; a base is not served, and prompts need their base in the store";
+    return ", unless as prompts for a base that the gate has not found";
 }
 
 static void print_change(const struct turn *turn, const struct model *model, const char *change,
