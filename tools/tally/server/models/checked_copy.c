@@ -99,7 +99,7 @@ static const char *next_name(DIR *folder)
 
 /* ---- opening ---- */
 
-static enum tally_err take_lock(const struct checked_copy *copy, struct tally_diag *diag)
+static enum tally_err take_lock(struct checked_copy *copy, struct tally_diag *diag)
 {
     /* A process that was killed may have made only the folder. */
     (void)unlinkat(copy->fd, OWN, AT_REMOVEDIR);
@@ -116,18 +116,12 @@ static enum tally_err take_lock(const struct checked_copy *copy, struct tally_di
         return fail(diag, TALLY_E_CONFLICT, "%.130s/lost+found has files; move them elsewhere",
                     copy->path);
     if (!manifest_make_parents(copy->fd, LOCK)) return refuse(copy, "create", OWN, diag);
-    const int fd = openat(copy->fd, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-
-    if (fd < 0) return refuse(copy, "open", LOCK, diag);
-    if (flock(fd, LOCK_EX | LOCK_NB) == 0) return TALLY_OK;
-    const enum tally_err err =
-        errno != EWOULDBLOCK
-            ? refuse(copy, "lock", LOCK, diag)
-            : fail(diag, TALLY_E_BUSY, "another gate uses %.130s; give each its own --copy",
-                   copy->path);
-
-    (void)close(fd);
-    return err;
+    copy->lock_fd = openat(copy->fd, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (copy->lock_fd < 0) return refuse(copy, "open", LOCK, diag);
+    if (flock(copy->lock_fd, LOCK_EX | LOCK_NB) == 0) return TALLY_OK;
+    if (errno != EWOULDBLOCK) return refuse(copy, "lock", LOCK, diag);
+    return fail(diag, TALLY_E_BUSY, "another gate uses %.130s; give each its own --copy",
+                copy->path);
 }
 
 /* A blob that cannot be kept is copied again. */
@@ -167,7 +161,8 @@ enum tally_err checked_copy_open(const char *path, bool is_ollama,
                                       .is_ollama = is_ollama,
                                       .fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                                       .blobs = is_ollama ? "blobs" : BLOBS};
-    enum tally_err err = copy->fd < 0 ? refuse(copy, "open", "", diag) : take_lock(copy, diag);
+    enum tally_err err =
+        copy->fd < 0 ? refuse(copy, "open", "", diag) : take_lock(ret_copy, diag);
 
     if (err != TALLY_OK) return err;
     set_blobs_aside(copy);

@@ -24,7 +24,7 @@ struct checked_copy {
     bool keeps_names;
 
     /* The other fields are private. */
-    int fd;
+    int fd, lock_fd;   /* open until the process ends, even after an error */
     const char *blobs; /* relative */
 };
 
