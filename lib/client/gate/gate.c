@@ -302,14 +302,6 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     return TALLY_OK;
 }
 
-enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
-                            const struct tally_question *question, struct gate_trace *ret_trace,
-                            struct tally_gate_result **ret_result, struct tally_diag *diag)
-{
-    return gate_check_again(cluster, gate, question, (struct gate_repeat){.watching = true},
-                            ret_trace, ret_result, diag);
-}
-
 enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
                           const struct tally_question *question, struct gate_trace *ret_trace,
                           struct tally_gate_result **ret_result, struct tally_diag *diag)

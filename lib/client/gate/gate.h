@@ -21,14 +21,7 @@ TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct t
                                           struct gate_trace *ret_trace,
                                           struct tally_gate_result **ret_result,
                                           struct tally_diag *diag);
-/* The same for a running watch, to which a mismatch is only a warning even if it is strict. */
-TALLY_NODISCARD enum tally_err gate_confirm(struct cluster cluster,
-                                            const struct tally_gate *gate,
-                                            const struct tally_question *question,
-                                            struct gate_trace *ret_trace,
-                                            struct tally_gate_result **ret_result,
-                                            struct tally_diag *diag);
-/* Works like tally_gate_assess(). With `watching`, it checks as gate_confirm() does. */
+/* Works like tally_gate_assess(). `watching` is as in struct gate_repeat. */
 TALLY_NODISCARD enum tally_err gate_assess(struct cluster cluster,
                                            const struct tally_gate *gate,
                                            const struct tally_question *question, bool watching,
@@ -38,7 +31,7 @@ TALLY_NODISCARD enum tally_err gate_assess(struct cluster cluster,
 
 /* How a caller repeats the question of an earlier result, usually without the files. */
 struct gate_repeat {
-    bool watching;                /* check as gate_confirm() does */
+    bool watching;                /* a mismatch is only a warning, even if strict */
     struct tally_hash other_root; /* that of the result, or zeros */
 };
 /* gate_check() and gate_assess() for such a question. */

@@ -241,8 +241,9 @@ static int ask_gate(bool watching)
     struct tally_gate_result *result = NULL;
 
     write_trust();
-    const enum tally_err err = (watching ? gate_confirm : gate_check)(
-        (struct cluster){&calls, NULL}, &gate, &question, NULL, &result, NULL);
+    const enum tally_err err =
+        gate_check_again((struct cluster){&calls, NULL}, &gate, &question,
+                         (struct gate_repeat){.watching = watching}, NULL, &result, NULL);
 
     return outcome(err, result);
 }

@@ -134,8 +134,8 @@ static bool take_yes(struct answer_state *state, struct pace pace,
     return true;
 }
 
-/* A twin's yes relies on the absence of a stop, so a lesser no is more than a refusal. One
- * node's word must not put it in the place of a stop or of a failed check. */
+/* A twin's yes relies on the absence of a stop, so a lesser no is more than a refusal. An
+ * unproven answer must not put it in the place of a stop or of a failed check. */
 static bool needs_proof(const struct answer_state *state, const struct tally_assessment *no)
 {
     if (!state->has_twin || state->had_yes || answer_state_is_stop(no)) return false;

@@ -193,7 +193,7 @@ void listeners_add(struct tracker *tracker, const char *urls)
     char url[LIMIT_URL_SIZE + 2];
 
     while (tracker->urls_count < COUNT(tracker->urls) && text_part(&urls, url, sizeof url)) {
-        /* A node's word must not replace TLS by a plain connection. */
+        /* A URL from a node must not replace TLS by a plain connection. */
         if (text_among(url, tracker->urls, tracker->urls_count) || url[0] == '\0' ||
             text_begins(url, "tls+") != text_begins(tracker->options.cluster.urls, "tls+"))
             continue;

@@ -26,7 +26,7 @@ const struct tally_question *asked_question(struct asked *asked)
     return &asked->question;
 }
 
-/* Adopts the hashes of a question, so that the listeners ask it anew. */
+/* Adopts the hashes of a question, which the listeners ask from then on. */
 static void set_asked(struct followed *followed, const struct tally_question *question)
 {
     struct asked *to = &followed->asked;
