@@ -13,25 +13,10 @@
 
 #include "crypto/x509/expiry.h"
 #include "output/output.h"
-#include "server/api/scope.h"
+#include "server/api/caller.h"
 
 #define TOKEN_PREFIX "tally_"
-enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64, CALLER_NAME_SIZE = 256 };
-
-/* A higher level includes the lower ones. */
-enum access { ACCESS_NONE, ACCESS_GATE, ACCESS_FULL };
-/* Returns ACCESS_NONE unless the text is "gate" or "full". It may be NULL. */
-enum access access_named(const char *text);
-const char *access_name(enum access access);
-
-struct caller {
-    enum access access;
-    bool anonymous;
-    bool browser;  /* it sends its documents with the signed event, so drafts store nothing */
-    bool by_roles; /* `name` is a principal, whose roles take the place of `scope` */
-    char name[CALLER_NAME_SIZE];
-    char scope[SCOPE_SIZE];
-};
+enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64 };
 
 struct tokens;
 

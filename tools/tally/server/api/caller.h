@@ -1,0 +1,35 @@
+/* caller - Who has sent a request, and what the server lets it do. */
+#ifndef API_CALLER_H
+#define API_CALLER_H
+
+#include <stdbool.h>
+
+#include "crypto/hash.h"
+#include "server/api/scope.h"
+
+enum { CALLER_NAME_SIZE = 256 };
+
+/* A higher level includes the lower ones. */
+enum access { ACCESS_NONE, ACCESS_GATE, ACCESS_FULL };
+/* Returns ACCESS_NONE unless the text is "gate" or "full". It may be NULL. */
+enum access access_named(const char *text);
+const char *access_name(enum access access);
+
+struct caller {
+    enum access access;
+    bool anonymous;
+    bool browser;  /* it sends its documents with the signed event, so drafts store nothing */
+    bool by_roles; /* `name` is a principal, whose roles take the place of `scope` */
+    char name[CALLER_NAME_SIZE];
+    char scope[SCOPE_SIZE];
+    /* The name of the principal to whom the credential belongs, without "principal/", if the
+     * ledger has such a principal. It is empty if the credential cannot be a person's. */
+    char person[CALLER_NAME_SIZE];
+    struct tally_hash signer; /* the id of the key that signed an access link; or zero */
+    /* These describe a credential that gives no access now. */
+    const char *refusal; /* a static sentence with the cause and the remedy; or NULL */
+    bool undecided;      /* it may be valid, but the server cannot tell: status 503 */
+    bool may_stop;       /* the caller may still submit a signed stop */
+};
+
+#endif
