@@ -32,4 +32,10 @@ struct caller {
     bool may_stop;       /* the caller may still submit a signed stop */
 };
 
+/* Returns the HTTP status of a caller's refusal. */
+static inline unsigned caller_refusal_status(const struct caller *caller)
+{
+    return caller->undecided ? 503 : 401;
+}
+
 #endif

@@ -7,10 +7,9 @@
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
-#include "formats/event/draft.h"
-#include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"
 #include "output/out.h"
+#include "server/api/key_trial.h"
 
 static struct tally_hash id_of(const struct credential *credential)
 {
@@ -115,74 +114,32 @@ enum tally_err key_callers_admit(struct call *call)
 
 /* ---- the ledger ---- */
 
-/* Encodes a note by the key's principal, which is never signed or sent. */
-static enum tally_err encode_note(struct call *call, const struct credential *credential,
-                                  const char *principal, struct bytes *ret_event)
-{
-    struct pubkey_wrapped key;
-    const struct tally_hash digest = id_of(credential);
-    const struct tally_signer signer = {.name = "caller", .public_key = key.bytes};
-    const struct draft_fill fill = {.ledger_id = &credential->ledger_id,
-                                    .signers = &signer,
-                                    .signers_count = 1,
-                                    .time_ms = clock_wall_ms()};
-    json_t *note = json_pack("{s:s, s:s, s:{s:s, s:o}}", "subject", principal, "actor",
-                             principal, "annotation_added", "kind", "access", "digest",
-                             out_json_hex(digest.bytes, TALLY_HASH_BYTES));
-
-    pubkey_wrap(pubkey_bytes(&credential->key), &key);
-    if (note == NULL) return TALLY_E_NO_MEMORY;
-    return draft_encode(call_keep(call, note), &fill, call->arena, ret_event, &call->diag);
-}
-
-/* A dry run applies the ledger's own rules about signers, which every event has to pass. The
- * other rules, such as those about roles, do not matter here. */
-static enum tally_err find_fault(struct call *call, struct bytes note, const char **ret_fault)
-{
-    const struct tally_ask_result *result = NULL;
-    const enum tally_err err =
-        tally_client_ask(call->client, note.data, note.size, &result, &call->diag);
-
-    if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < result->outcome.failed_rules_count && *ret_fault == NULL; i++) {
-        const uint16_t rule = result->outcome.failed_rules[i];
-
-        *ret_fault = rule == RULE_KEY_REVOKED   ? "the key is revoked"
-                     : rule == RULE_SUSPENDED   ? "the key's principal is suspended"
-                     : rule == RULE_UNCONFIRMED ? "the key depends on a compromised key"
-                                                : NULL;
-    }
-    tally_client_result_free(result);
-    return TALLY_OK;
-}
-
 enum tally_err key_callers_confirm(struct call *call)
 {
-    const struct tally_key_result *key = NULL;
-    char principal[LIMIT_SUBJECT_SIZE + 1];
     struct credential credential;
-    const char *fault = NULL;
-    struct bytes note;
 
     if (read_credential(call, &credential) != TALLY_OK) return TALLY_E_ACCESS;
     const struct tally_hash id = id_of(&credential);
     enum tally_err err = call_client(call);
+    struct key_trial trial = {
+        .client = call->client, .ledger_id = credential.ledger_id, .diag = &call->diag};
 
-    if (err == TALLY_OK) err = tally_client_key(call->client, id.bytes, &key, &call->diag);
-    if (err == TALLY_OK) (void)snprintf(principal, sizeof principal, "%s", key->principal);
-    tally_client_result_free(key);
-    if (err == TALLY_OK) err = encode_note(call, &credential, principal, &note);
-    if (err == TALLY_OK) err = find_fault(call, note, &fault);
+    if (err == TALLY_OK) err = key_trial_select(&trial, &id);
+    if (err == TALLY_OK) err = key_trial_note(&trial);
+    if (err == TALLY_OK) {
+        (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s",
+                       CALLER_NAME_SIZE - 1, trial.key->principal);
+        http_note_caller(call->request, call->caller.name);
+    }
+    const char *fault = key_trial_fault(&trial);
+
+    key_trial_end(&trial);
     if (err == TALLY_E_UNKNOWN_KEY) fault = "the key is not enrolled";
     if (err == TALLY_E_WRONG_LEDGER) fault = "the credential is for another ledger";
     if (fault != NULL) {
         if (err != TALLY_E_WRONG_LEDGER) set_known(&call->api->known_keys, &credential, false);
         return call_refuse(call, 401, "%s; use a valid key of this ledger, or a token", fault);
     }
-    if (err != TALLY_OK) return err;
-    set_known(&call->api->known_keys, &credential, true);
-    (void)snprintf(call->caller.name, sizeof call->caller.name, "%.*s", CALLER_NAME_SIZE - 1,
-                   principal);
-    http_note_caller(call->request, call->caller.name);
-    return TALLY_OK;
+    if (err == TALLY_OK) set_known(&call->api->known_keys, &credential, true);
+    return err;
 }

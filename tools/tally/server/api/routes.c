@@ -198,6 +198,11 @@ static bool is_by_key(const struct call *call)
     return call->route->takes_keys && key_callers_offered(call->api, call->request);
 }
 
+static enum tally_err refuse_caller(struct call *call)
+{
+    return call_refuse(call, caller_refusal_status(&call->caller), "%s", call->caller.refusal);
+}
+
 static enum tally_err admit_caller(struct call *call)
 {
     const struct route *route = call->route;
@@ -212,6 +217,8 @@ static enum tally_err admit_caller(struct call *call)
                                   .name = "an unconfirmed key"};
     }
     if (caller->access >= route->access) return TALLY_OK;
+    if (caller->may_stop && route == &route_batch) return TALLY_OK; /* the writer decides */
+    if (caller->refusal != NULL) return refuse_caller(call);
     if (caller->access == ACCESS_NONE || caller->anonymous)
         return call_refuse(call, 401,
                            "the request has no valid credentials; send 'Authorization: Bearer "
@@ -263,5 +270,8 @@ struct http_response routes_serve(struct api *api, const struct caller *caller,
     if (err == TALLY_OK && call.route->request != NULL)
         err = schema_parse_body(call.route->request, request->body, &call.body, &call.diag);
     if (err == TALLY_OK && call.route->asks_nodes) err = call_client(&call);
-    return call_end(&call, err == TALLY_OK ? call.route->handle(&call) : err);
+    if (err == TALLY_OK) err = call.route->handle(&call);
+    /* A caller that may only stop gets its refusal for anything else, even a malformed body. */
+    if (err != TALLY_OK && call.caller.access < call.route->access) err = refuse_caller(&call);
+    return call_end(&call, err);
 }

@@ -25,6 +25,7 @@
 #include "program/allocated.h"
 #include "program/region.h"
 #include "server/api/erased.h"
+#include "server/api/key_trial.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
@@ -425,6 +426,25 @@ enum tally_err writer_send_once(struct call *call, writer_build *build)
     return TALLY_OK;
 }
 
+/* A stop has the authority of its signers, whoever delivers it. A key that can sign nothing must
+ * not let its holder fill the log with denials, and read the ledger's state from them. The
+ * events of a batch share their signers. */
+static enum tally_err admit_stops(struct call *call, const struct batch *batch)
+{
+    struct key_trial trial = {0};
+
+    for (uint32_t i = 0; i < batch->events_count; i++)
+        if (!event_is_stop(&batch->events[i])) return TALLY_E_ACCESS;
+    if (call_client(call) == TALLY_OK)
+        (void)!cluster_foresee(cluster_of(call->client), batch->events[0].bytes, false,
+                               &trial.dry_run, NULL);
+    const bool futile = key_trial_fault(&trial) != NULL;
+
+    key_trial_end(&trial);
+    out_put(call->parameters, "skip_effects", json_true()); /* they name what is serving */
+    return futile ? TALLY_E_ACCESS : TALLY_OK;
+}
+
 enum tally_err writer_send_batch(struct call *call, struct bytes batch)
 {
     struct writer *writer = call->api->writer;
@@ -434,6 +454,7 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
                                          : batch_decode(batch, &call->ledger_id, call->arena,
                                                         &decoded, &call->diag);
 
+    if (err == TALLY_OK && call->caller.access < ACCESS_FULL) err = admit_stops(call, &decoded);
     for (uint32_t i = 0; err == TALLY_OK && i < decoded.events_count; i++)
         err = writer_admit(call, &decoded.events[i]);
     if (err != TALLY_OK) return err;

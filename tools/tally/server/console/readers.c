@@ -4,6 +4,7 @@
  * at once. */
 #include "server/console/readers.h"
 
+#include <ctype.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,6 +91,7 @@ bool link_verify(const char *text, const char *host,
         sign_verify(public_key, message, message_of(&link, host, message), signature,
                     sizeof signature) != TALLY_OK)
         return false;
+    pubkey_id(bytes_of(public_key, SIGN_PUBLIC_BYTES), &link.signer);
     *ret_link = link;
     return true;
 }
@@ -174,6 +176,18 @@ static bool key_of(struct console_readers *readers, size_t n, struct vkey *ret_k
     return usable;
 }
 
+struct link_signers console_readers_signers(struct console_readers *readers)
+{
+    struct link_signers signers = {0};
+    struct vkey key;
+
+    for (size_t i = 0; readers != NULL && i < readers->count; i++)
+        if (key_of(readers, i, &key))
+            pubkey_id(bytes_of(key.public_key, SIGN_PUBLIC_BYTES),
+                      &signers.ids[signers.count++]);
+    return signers;
+}
+
 /* Verifies a link's text, which ends at the next separator of a URL or a cookie. */
 static enum tally_err check_link(struct console_readers *readers, const char *from,
                                  const char *host, char ret_text[LINK_TEXT_SIZE],
@@ -188,6 +202,12 @@ static enum tally_err check_link(struct console_readers *readers, const char *fr
     return TALLY_E_SIGNATURE;
 }
 
+static const char page_head[] =
+    "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">"
+    "<meta name=\"viewport\" content=\"width=device-width\">"
+    "<title>Tally</title><link rel=\"stylesheet\" href=\"style.css\">"
+    "<main><h1>";
+
 /* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
 static struct http_response explain_refusal(struct console_readers *readers, enum tally_err err,
                                             const struct link *link, bool page)
@@ -197,11 +217,7 @@ static struct http_response explain_refusal(struct console_readers *readers, enu
     struct vkey key;
     size_t named = 0;
 
-    if (page)
-        text_put(&text, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">"
-                        "<meta name=\"viewport\" content=\"width=device-width\">"
-                        "<title>Tally</title><link rel=\"stylesheet\" href=\"style.css\">"
-                        "<main><h1>");
+    if (page) text_put(&text, "%s", page_head);
     text_put(&text, "%s%s",
              err == TALLY_E_NOT_FOUND ? "You need an access link to read this ledger."
              : err == TALLY_E_STALE   ? "This link has expired."
@@ -236,10 +252,16 @@ static enum tally_err check_cookie(struct console_readers *readers,
 void console_readers_identify(struct console_readers *readers,
                               const struct http_request *request, struct caller *caller)
 {
+    const char *opened = strcmp(request->path, "/") == 0 ? http_query(request, "link") : NULL;
+    char text[LINK_TEXT_SIZE];
     struct link link;
+    const enum tally_err err = opened != NULL
+                                   ? check_link(readers, opened, request->host, text, &link)
+                                   : check_cookie(readers, request, &link);
 
-    if (check_cookie(readers, request, &link) != TALLY_OK) return;
-    *caller = (struct caller){.access = ACCESS_FULL, .browser = true};
+    if (err != TALLY_OK) return;
+    *caller = (struct caller){.access = ACCESS_FULL, .browser = true, .signer = link.signer};
+    (void)snprintf(caller->person, sizeof caller->person, "%s", link.name);
     (void)snprintf(caller->name, sizeof caller->name, "link %s", link.name);
     memcpy(caller->scope, link.scope, SCOPE_SIZE);
 }
@@ -275,4 +297,19 @@ struct http_response console_readers_refuse(struct console_readers *readers,
     const enum tally_err err = check_cookie(readers, request, &link);
 
     return explain_refusal(readers, err, &link, strcmp(request->path, "/") == 0);
+}
+
+/* The sentence is static, so it needs no escapes. */
+struct http_response console_refuse_caller(const struct caller *caller,
+                                           const struct http_request *request)
+{
+    const bool page = strcmp(request->path, "/") == 0;
+    char buffer[1024];
+    struct text text = text_begin(buffer, sizeof buffer);
+
+    if (page) text_put(&text, "%sYou have no access to this ledger.</h1><p>", page_head);
+    text_put(&text, "%c%s.\n", toupper((unsigned char)caller->refusal[0]), caller->refusal + 1);
+    return http_response_copy(caller->undecided ? 503 : 403,
+                              page ? "text/html; charset=utf-8" : "text/plain",
+                              bytes_of(buffer, text.at));
 }

@@ -27,8 +27,15 @@ TALLY_NODISCARD enum tally_err console_readers_open(const char *files, struct ou
                                                     struct tally_diag *diag);
 void console_readers_close(struct console_readers *readers); /* NULL is accepted */
 
+/* The ids of the keys that may sign links. The unused ones are zero. */
+struct link_signers {
+    size_t count;
+    struct tally_hash ids[READERS_LINKERS_MAX];
+};
+struct link_signers console_readers_signers(struct console_readers *readers); /* NULL: none */
+
 /* If the request has the cookie of a valid link, give its caller full access with the link's
- * scope. */
+ * scope, person and signer. A link in the query of the start page takes the cookie's place. */
 void console_readers_identify(struct console_readers *readers,
                               const struct http_request *request, struct caller *caller);
 /* Answer a request for the start page that has the parameter `link`, with a redirect that sets
@@ -38,6 +45,10 @@ struct http_response console_readers_enter(struct console_readers *readers,
 /* Explain why a request has no access. `readers` is NULL if the server accepts no links. */
 struct http_response console_readers_refuse(struct console_readers *readers,
                                             const struct http_request *request);
+
+/* Likewise for a caller that has a `refusal`. */
+struct http_response console_refuse_caller(const struct caller *caller,
+                                           const struct http_request *request);
 
 /* ---- links ----------------------------------------------------------------------------- */
 
@@ -52,6 +63,7 @@ struct link {
     char name[LIMIT_NAME_SIZE + 1]; /* the reader; see keyfile_name_valid() */
     uint64_t until_s;               /* the expiry, in seconds since 1970 */
     char scope[SCOPE_SIZE];         /* valid, or empty */
+    struct tally_hash signer;       /* the key's id, which link_verify() sets */
 };
 
 /* `host` is the console's host name, as http_host() returns it. Errors: those of
