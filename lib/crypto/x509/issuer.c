@@ -17,6 +17,7 @@
 enum { BACKDATE_S = 24 * 60 * 60, CERTIFICATE_SIZE_MIN = 256 };
 static const uint64_t never_s = 253402300799; /* the end of 9999; see RFC 5280 */
 static const char scheme[] = "tally:";
+#define PERSON_PREFIX "tally:person:"
 
 struct issuer {
     EVP_PKEY *key;
@@ -100,10 +101,11 @@ bool issuer_issue(const struct issuer *issuer, struct issued *reader, uint64_t n
 {
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     X509 *cert = X509_new(), *parent = issuer->cert;
-    char names[128];
+    char names[256];
 
-    (void)snprintf(names, sizeof names, "URI:%s%s,URI:%sreader:%s", scheme, reader->access,
-                   scheme, reader->name);
+    (void)snprintf(names, sizeof names, "URI:%s%s,URI:%sreader:%s%s%s", scheme, reader->access,
+                   scheme, reader->name, reader->person[0] == '\0' ? "" : ",URI:" PERSON_PREFIX,
+                   reader->person);
     const bool good = key != NULL && cert != NULL && new_serial(&reader->serial) &&
                       begin(cert, parent, key, reader, now_s) &&
                       extend(cert, parent, NID_basic_constraints, "critical,CA:FALSE") &&
@@ -118,6 +120,20 @@ bool issuer_issue(const struct issuer *issuer, struct issued *reader, uint64_t n
     EVP_PKEY_free(key);
     ERR_clear_error();
     return good;
+}
+
+/* `name` may be NULL. */
+static void describe_person(const GENERAL_NAME *name, struct issued *reader)
+{
+    const int prefix = sizeof PERSON_PREFIX - 1;
+
+    if (name == NULL || name->type != GEN_URI) return;
+    const char *text = (const char *)ASN1_STRING_get0_data(name->d.ia5);
+    const int size = ASN1_STRING_length(name->d.ia5);
+
+    if (size > prefix && memcmp(text, PERSON_PREFIX, (size_t)prefix) == 0)
+        (void)snprintf(reader->person, sizeof reader->person, "%.*s", size - prefix,
+                       text + prefix);
 }
 
 static bool describe(const X509 *cert, struct issued *reader)
@@ -135,6 +151,7 @@ static bool describe(const X509 *cert, struct issued *reader)
         ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) == 1;
 
     if (good) {
+        describe_person(sk_GENERAL_NAME_value(names, 2), reader);
         reader->issued_s = (uint64_t)timegm(&start) + BACKDATE_S;
         reader->end_s = (uint64_t)timegm(&end);
         (void)snprintf(reader->access, sizeof reader->access, "%.*s",

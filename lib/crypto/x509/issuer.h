@@ -2,7 +2,8 @@
  *
  * OpenSSL builds and signs the certificates and the revocation list. All keys are P-256, which
  * every TLS library accepts. A reader's certificate has the reader's name as its common name,
- * and the alternative names "tally:ACCESS" and "tally:reader:NAME".
+ * and the alternative names "tally:ACCESS" and "tally:reader:NAME". If it is issued for a
+ * principal, "tally:person:NAME" follows them.
  *
  * Times are seconds since 1970. Results are PEM texts in the arena, and the caller wipes those
  * that hold a key. Functions that return false have run out of memory. An issuer belongs to one
@@ -26,6 +27,7 @@ struct issuer_files {
 /* What a reader's certificate says. */
 struct issued {
     char name[65], access[8];
+    char person[65]; /* the principal for whom it is issued; or empty */
     uint64_t serial, end_s;
     uint64_t issued_s; /* only issuer_list() sets it */
 };
@@ -39,7 +41,7 @@ TALLY_NODISCARD enum tally_err issuer_open(const struct issuer_files *files,
                                            struct issuer **ret_issuer);
 void issuer_close(struct issuer *issuer); /* NULL is accepted */
 
-/* Generate a key and a certificate for `reader`, and set its serial number. The name and the
+/* Generate a key and a certificate for `reader`, and set its serial number. The names and the
  * access level must consist of a-z 0-9 . _ - */
 TALLY_NODISCARD bool issuer_issue(const struct issuer *issuer, struct issued *reader,
                                   uint64_t now_s, struct arena *arena,

@@ -1,6 +1,7 @@
 #include "command/options.h"
 
 #include <limits.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
+#include "formats/event/event_types.h"
 #include "log/audit/audit.h"
 #include "submit/members.h"
 #include "submit/submit.h"
@@ -32,6 +34,19 @@ enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust)
                       disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, cli->arena,
                                       ret_trust, &diag),
                       &diag);
+}
+
+enum tally_err options_person(struct cli *cli, char ret_name[LIMIT_NAME_SIZE + 1])
+{
+    const char *text = cli_text_or(cli, "for", "");
+    const char *name = text_begins(text, "principal/") ? strchr(text, '/') + 1 : text;
+
+    (void)snprintf(ret_name, LIMIT_NAME_SIZE + 1, "%s", name);
+    if (!cli_flag(cli, "for") || event_segment_valid(name)) return TALLY_OK;
+    return cli_invalid(
+        cli,
+        "--for=%s is not the name of a principal; use 1 to %d of the characters a-z 0-9 . _ -",
+        text, LIMIT_NAME_SIZE);
 }
 
 enum tally_err options_load_key(struct cli *cli)

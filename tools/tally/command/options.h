@@ -22,6 +22,11 @@ uint32_t options_threads(const struct cli *cli);
  * disk_read_trust(). */
 TALLY_NODISCARD enum tally_err options_read_trust(struct cli *cli, struct bytes *ret_trust);
 
+/* Reads --for as the name of a principal, without "principal/"; it is empty without the option.
+ * Errors, printed: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err options_person(struct cli *cli,
+                                              char ret_name[LIMIT_NAME_SIZE + 1]);
+
 /* Loads --key, if it is given, into cli->key. Errors, printed: those of signers_load_own(). */
 TALLY_NODISCARD enum tally_err options_load_key(struct cli *cli);
 /* The same for a key that then also authenticates to the document store's server. */

@@ -274,16 +274,18 @@ static const char *state_of(const struct reader_folder *folder, const struct iss
 
 static json_t *json_reader(const struct reader_folder *folder, const struct issued *reader)
 {
-    return json_pack("{s:s, s:s, s:s, s:o, s:s}", "name", reader->name, "access",
-                     reader->access, "serial", SERIAL_OF(reader), "expires_ms",
-                     out_json_number(reader->end_s * 1000), "state", state_of(folder, reader));
+    return json_pack("{s:s, s:s*, s:s, s:s, s:o, s:s}", "name", reader->name, "person",
+                     text_or_null(reader->person), "access", reader->access, "serial",
+                     SERIAL_OF(reader), "expires_ms", out_json_number(reader->end_s * 1000),
+                     "state", state_of(folder, reader));
 }
 
 static void print_reader(struct cli *cli, const struct reader_folder *folder,
                          const struct issued *reader)
 {
-    cli_line(cli, state_of(folder, reader), "%s: access %s, serial %s, expiry %s", reader->name,
-             reader->access, SERIAL_OF(reader), OUT_TIME_MS(reader->end_s * 1000));
+    cli_line(cli, state_of(folder, reader), "%s: access %s, serial %s, expiry %s%s%s",
+             reader->name, reader->access, SERIAL_OF(reader), OUT_TIME_MS(reader->end_s * 1000),
+             reader->person[0] == '\0' ? "" : ", for ", reader->person);
 }
 
 /* Runs `work`, which reports its own errors, on the opened authority. */
@@ -345,7 +347,7 @@ static enum tally_err read_issue(struct cli *cli, struct issued *ret_reader)
     (void)snprintf(ret_reader->name, sizeof ret_reader->name, "%s", name);
     (void)snprintf(ret_reader->access, sizeof ret_reader->access, "%s", access);
     ret_reader->end_s = (clock_wall_ms() + valid_ms) / 1000;
-    return TALLY_OK;
+    return options_person(cli, ret_reader->person);
 }
 
 static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
@@ -569,6 +571,9 @@ static const struct cli_option issue_options[] = {
         "access", "LEVEL",
         "'full' to read and append, or 'gate' only to check whether an artifact may run",
         .required = true),
+    OPTION_TEXT("for", "PERSON",
+                "principal to whom the certificate belongs, if NAME is not that principal's "
+                "name; renewals keep it"),
     OPTION_TEXT("valid", "DURATION",
                 "how long the certificate is valid, such as 12h or 90d (default 365d)"),
     OPTION_TEXT("out", "FILE",

@@ -215,8 +215,9 @@ static enum tally_err revoke_token(struct cli *cli)
     const char *name = cli_text(cli, "name");
     struct tally_diag diag = {""};
 
-    if (cli_any(cli, "access", "expires", "scope"))
-        return cli_invalid(cli, "--revoke cannot be used with --access, --expires or --scope");
+    if (cli_any(cli, "access", "expires", "scope", "for"))
+        return cli_invalid(
+            cli, "--revoke cannot be used with --for, --access, --expires or --scope");
     const enum tally_err err = tokens_revoke(cli_text(cli, "tokens"), name, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
@@ -231,6 +232,7 @@ static enum tally_err run_token(struct cli *cli)
     const enum access access = level == NULL ? ACCESS_NONE : access_named(level);
     struct tally_diag diag = {""};
     char token[TOKEN_SIZE], scope[SCOPE_SIZE] = "";
+    char person[LIMIT_NAME_SIZE + 1];
     uint64_t expires_ms = 0;
 
     if (cli_flag(cli, "revoke")) return revoke_token(cli);
@@ -242,14 +244,16 @@ static enum tally_err run_token(struct cli *cli)
         return TALLY_E_INVALID;
     if (cli_flag(cli, "scope") && scope_read(cli_text(cli, "scope"), scope, &diag) != TALLY_OK)
         return cli_fail(cli, TALLY_E_INVALID, &diag);
+    if (options_person(cli, person) != TALLY_OK) return TALLY_E_INVALID;
     expires_ms -= expires_ms % 1000;
-    enum tally_err err =
-        tokens_add(cli_text(cli, "tokens"), name, access, scope, expires_ms, token, &diag);
+    enum tally_err err = tokens_add(cli_text(cli, "tokens"), name, person, access, scope,
+                                    expires_ms, token, &diag);
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))
-        err = cli_json(cli, "{s:s, s:s, s:s, s:s*, s:o*}", "name", name, "access", level,
-                       "token", token, "scope", text_or_null(scope), "expires",
+        err = cli_json(cli, "{s:s, s:s, s:s, s:s*, s:s*, s:o*}", "name", name, "access", level,
+                       "token", token, "person", text_or_null(person), "scope",
+                       text_or_null(scope), "expires",
                        expires_ms == 0 ? NULL : out_json_time(expires_ms));
     else
         cli_printf(cli, "%s\n", token);
@@ -269,6 +273,9 @@ static const struct cli_option token_options[] = {
     OPTION_TEXT("expires", "WHEN",
                 "date such as 2027-12-31, or duration such as 90d (default: never)"),
     OPTION_TEXT("scope", "SCOPE[,...]", SCOPE_HELP),
+    OPTION_TEXT("for", "PERSON",
+                "principal to whom the token belongs; the server refuses the token while that "
+                "principal is suspended"),
     OPTION_FLAG("revoke", "revoke the token with this name instead"),
     CLI_JSON,
 };

@@ -22,17 +22,9 @@
 #include "output/out.h"
 #include "program/allocated.h"
 
-#define SCOPE_WORD "scope="
-enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 256 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };
-
-struct token {
-    char name[LIMIT_NAME_SIZE + 1];
-    char scope[SCOPE_SIZE];
-    enum access access;
-    struct tally_hash hash;
-    uint64_t expires_ms; /* 0: never */
-    size_t offset;       /* of its line */
-};
+#define SCOPE_WORD  "scope="
+#define PERSON_WORD "for="
+enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 384 + SCOPE_SIZE, LINE_SIZE_MIN = 64 };
 
 struct list {
     struct token *items;
@@ -71,6 +63,14 @@ static bool parse_line(char *line, struct token *ret_token)
         if (scope_read(scope + strlen(SCOPE_WORD), ret_token->scope, NULL) != TALLY_OK)
             return false;
         *scope = '\0';
+    }
+    char *person = strstr(line, PERSON_WORD);
+    if (person != NULL) {
+        *person = '\0';
+        person += strlen(PERSON_WORD);
+        text_cut_end(person);
+        if (!event_segment_valid(person)) return false;
+        (void)snprintf(ret_token->person, sizeof ret_token->person, "%s", person);
     }
     for (size_t i = 0; i < COUNT(words); i++)
         words[i] = strtok_r(i == 0 ? line : NULL, " \t\r", &rest);
@@ -114,12 +114,22 @@ static enum tally_err read_list(const char *path, struct list *ret_list,
         } else if (err == TALLY_OK) {
             err = fail(diag, TALLY_E_MALFORMED,
                        "line %zu of the token file '%s' is not 'NAME full|gate SHA256 [EXPIRY] "
-                       "[scope=SCOPE]'; "
-                       "correct it or delete it",
+                       "[for=PERSON] [scope=SCOPE]'; correct it or delete it",
                        number, path);
         }
     }
     free(data);
+    return err;
+}
+
+enum tally_err tokens_list(const char *path, struct token **ret_items, size_t *ret_count,
+                           struct tally_diag *diag)
+{
+    struct list list;
+    const enum tally_err err = read_list(path, &list, diag);
+
+    *ret_items = list.items;
+    *ret_count = list.count;
     return err;
 }
 
@@ -176,6 +186,7 @@ bool tokens_find(struct tokens *tokens, const char *token, struct caller *ret_ca
         if (!found) continue;
         *ret_caller = (struct caller){.access = item->access};
         (void)snprintf(ret_caller->name, sizeof ret_caller->name, "token %s", item->name);
+        (void)snprintf(ret_caller->person, sizeof ret_caller->person, "%s", item->person);
         memcpy(ret_caller->scope, item->scope, SCOPE_SIZE);
     }
     (void)pthread_mutex_unlock(&tokens->lock);
@@ -255,9 +266,9 @@ static enum tally_err append_line(int fd, const char *path, const char *name, co
     return file_sync_directory(path, diag);
 }
 
-enum tally_err tokens_add(const char *path, const char *name, enum access access,
-                          const char *scope, uint64_t expires_ms, char ret_token[TOKEN_SIZE],
-                          struct tally_diag *diag)
+enum tally_err tokens_add(const char *path, const char *name, const char *person,
+                          enum access access, const char *scope, uint64_t expires_ms,
+                          char ret_token[TOKEN_SIZE], struct tally_diag *diag)
 {
     char line[LINE_SIZE], hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
     struct tally_hash hash;
@@ -272,9 +283,10 @@ enum tally_err tokens_add(const char *path, const char *name, enum access access
     (void)snprintf(ret_token, TOKEN_SIZE, TOKEN_PREFIX "%s", out_hex(secret, hex));
     secret_wipe(secret, sizeof secret);
     hash_sha256(ret_token, strlen(ret_token), &hash);
-    (void)snprintf(line, sizeof line, "\n%s %s %s%s%s%s%s\n", name, access_name(access),
+    (void)snprintf(line, sizeof line, "\n%s %s %s%s%s%s%s%s%s\n", name, access_name(access),
                    out_hex(hash.bytes, hex), expires_ms == 0 ? "" : " ",
                    expires_ms == 0 ? "" : out_time_s(expires_ms / 1000, time),
+                   person[0] == '\0' ? "" : " " PERSON_WORD, person,
                    scope[0] == '\0' ? "" : " " SCOPE_WORD, scope);
     const int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0) return cannot_write(path, diag);

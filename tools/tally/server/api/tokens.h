@@ -1,7 +1,7 @@
 /* tokens - The file of bearer tokens, which stores only their SHA-256 hashes.
  *
- * Each line is "NAME ACCESS HASH [EXPIRY] [scope=SCOPE]". Older releases take a line with a
- * scope for invalid. Empty lines and lines that begin with '#' are ignored. A token has 256
+ * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Older releases take a line with a
+ * person or a scope for invalid. Empty lines and lines that begin with '#' are ignored. A token has 256
  * random bits, so a fast hash without a salt is enough. The file is changed in place, which
  * keeps its owner and mode. Thread-safe. */
 #ifndef API_TOKENS_H
@@ -11,12 +11,29 @@
 #include <stdint.h>
 #include <tally/err.h>
 
+#include "base/limits.h"
 #include "crypto/x509/expiry.h"
 #include "output/output.h"
 #include "server/api/caller.h"
 
 #define TOKEN_PREFIX "tally_"
 enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64 };
+
+/* One line of the file. */
+struct token {
+    char name[LIMIT_NAME_SIZE + 1];
+    char person[LIMIT_NAME_SIZE + 1]; /* for whom it was issued; or empty */
+    char scope[SCOPE_SIZE];
+    enum access access;
+    struct tally_hash hash;
+    uint64_t expires_ms; /* 0: never */
+    size_t offset;       /* of its line */
+};
+
+/* Reads the valid lines, even after an error. The caller frees them. Errors: those of
+ * tokens_open(). */
+TALLY_NODISCARD enum tally_err tokens_list(const char *path, struct token **ret_items,
+                                           size_t *ret_count, struct tally_diag *diag);
 
 struct tokens;
 
@@ -38,12 +55,12 @@ struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size);
 void tokens_warn_unscoped(struct tokens *tokens);
 
 /* Creates a token and appends its line; a missing file is created with mode 0600. `expires_ms`
- * is 0 for no expiry, and `scope` is valid or empty. Errors: those of tokens_open(),
+ * is 0 for no expiry, and `person` and `scope` are valid or empty. Errors: those of tokens_open(),
  * TALLY_E_INVALID (the name), and TALLY_E_CONFLICT (the name is in use). */
 TALLY_NODISCARD enum tally_err tokens_add(const char *path, const char *name,
-                                          enum access access, const char *scope,
-                                          uint64_t expires_ms, char ret_token[TOKEN_SIZE],
-                                          struct tally_diag *diag);
+                                          const char *person, enum access access,
+                                          const char *scope, uint64_t expires_ms,
+                                          char ret_token[TOKEN_SIZE], struct tally_diag *diag);
 /* Turns the lines with this name into comments. Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err tokens_revoke(const char *path, const char *name,
                                              struct tally_diag *diag);
