@@ -1,0 +1,307 @@
+#!/usr/bin/env python3
+"""Goal: access follows the person. No credential outlasts a departure, a compromise or its expiry, even after a restore.
+
+Method: every kind of credential asks every kind of route after each of these. A refused one also asks every route of
+the OpenAPI description. The credentials of other people, and those of no person, must keep working.
+"""
+
+import base64
+import contextlib
+import hashlib
+import http.client
+import json
+import os
+import re
+import secrets
+import shutil
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from pathlib import Path
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).resolve().parents[2] / "support")]
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from oidc_issuer import Issuer
+from runner.http_api import DESCRIPTION, Response
+from runner.installation import certificate, install, tally
+from support import check, good, run, until
+
+HOST = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
+SITE, MAIN, PROXIED, PRESET = "https://tally.example/", 7700, 7701, 7702
+ADMINS, PEOPLE = "--key=alice --with=bob", ("alice", "bob", "carol", "dave", "erin")
+OK, REFUSED, UNDECIDED = 200, {401, 403}, 503
+DOCUMENT = b"A report."
+GATE_ROUTES = ["/v1/ledger", "/checkpoint", f"/v1/documents/{hashlib.sha256(DOCUMENT).hexdigest()}"]
+ROUTES = [*GATE_ROUTES, "/", "/api/ledger", "/v1/records", "/v1/people", "/v1/signature-requests"]
+
+
+@dataclass
+class Caller:
+    headers: dict
+    port: int = MAIN
+    routes: list = field(default_factory=lambda: ROUTES)
+    certificate: str = ""
+
+    def ask(self, path, body=None, method=None):
+        connection = http.client.HTTPConnection(HOST, self.port, timeout=60)
+        if self.port == PROXIED:
+            tls = ssl.create_default_context(cafile="ca.crt")
+            if self.certificate:
+                tls.load_cert_chain(f"{self.certificate}.crt", f"{self.certificate}.key")
+            connection = http.client.HTTPSConnection(HOST, self.port, timeout=60, context=tls)
+        kind = "octet-stream" if "/documents" in path else "json"
+        headers = {"Host": "tally.example", "Content-Type": f"application/{kind}", **self.headers}
+        with contextlib.closing(connection):
+            data = json.dumps(body) if isinstance(body, dict) else body
+            connection.request(method or ("GET" if body is None else "POST"), path, data, headers)
+            reply = connection.getresponse()
+            return Response(reply.status, reply.headers, reply.read())
+
+    def statuses(self):
+        return {self.ask(path).status for path in self.routes}
+
+
+def token(name, options="--access=full", **more):
+    text = tally(f"gateway token --tokens=tokens --scope=all --name={name} {options}").out
+    return Caller({"Authorization": f"Bearer {text.strip()}"}, **more)
+
+
+def link(signer, reader, life="1d", **more):
+    url = tally(f"console link --key={signer} --for={reader} --until={life} {SITE}").out
+    return Caller({"Cookie": "__Host-tally=" + url.strip().split("link=")[1]}, **more)
+
+
+def key_bytes(path):
+    return base64.b64decode(re.search(r"\+[0-9a-f]{8}\+(\S+)", Path(path).read_text())[1])[1:]
+
+
+def sign(name, message):
+    seed = bytes.fromhex(Path(name).read_text().split()[-1])
+    return Ed25519PrivateKey.from_private_bytes(seed).sign(message)
+
+
+class World:
+    """One node with restricted reading, and three servers that together accept every kind of credential."""
+
+    def __init__(self, stack):
+        self.stack, self.processes, self.issuer = stack, {}, stack.enter_context(Issuer())
+        line = good("tallyd", "setup", "--name=n1", f"--address={HOST}").out.strip()
+        people = ",".join(f"{name}:admin+deployer+approver" for name in PEOPLE)
+        tally(f"setup --name=acme --policy=small --restrict-reading --people={people}", line)
+        os.environ.update(TALLY_CLUSTER=f"tls+tcp://{HOST}:7500", TALLY_TRUST="ledger.trust", TALLY_CERT="alice.pem")
+        self.start_node()
+        self.robot = token("robot")
+        self.configure()
+        self.start_servers()
+        self.ledger = bytes.fromhex(self.robot.ask("/v1/ledger").json()["ledger_id"])
+        check(self.robot.ask("/v1/documents", DOCUMENT).status == OK, "the upload")
+
+    def configure(self):
+        Path("documents").mkdir()
+        install("secret", secrets.token_hex(32))
+        certificate("ca", "DNS:ca")
+        certificate("https", f"DNS:tally.example,IP:{HOST}", "ca")
+        rule = {"claims": {"groups": "ml"}, "access": "full", "scope": "all", "person_claim": "preferred_username"}
+        oidc = {"session_secret": "secret", "issuers": [self.issuer.settings([rule])]}
+        both = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": "ledger.trust", "public_url": SITE, "timeout": "5s"}
+        both |= {"documents": {"folder": "documents"}}
+        main = {"access": {"tokens": "tokens", "links_by": [f"{name}.pub" for name in PEOPLE], "oidc": oidc}}
+        proxied = {
+            "tls": {"certificate": "https.crt", "key": "https.key", "client_ca": "ca.crt"},
+            "access": {"proxy_secret": "secret", "proxy": "full", "full_clients": PEOPLE},
+        }
+        for port, config in (MAIN, main), (PROXIED, proxied):
+            install(f"{port}.yaml", json.dumps(both | config | {"listen": f"{HOST}:{port}", "state": f"state{port}"}))
+
+    def start(self, name, line):
+        with Path(f"{name}.log").open("ab") as log:
+            process = self.stack.enter_context(subprocess.Popen(line.split(), stdout=subprocess.PIPE, stderr=log))
+        self.stack.callback(process.kill)
+        self.processes[name] = process
+        check(name == "node" or process.stdout.readline(), f"{line}: {Path(f'{name}.log').read_text()}")
+
+    def stop(self, *names):
+        for name in names:
+            check(self.processes[name].poll() is None, f"{name}: {Path(f'{name}.log').read_text()}")
+            self.processes[name].kill()
+            self.processes[name].wait()
+
+    def start_node(self):
+        self.start("node", "tallyd run --config=n1.yaml")
+        until(lambda: run("tally", "cluster", "status", "--timeout=3").status == 0, "the node leads")
+
+    def start_servers(self):
+        for port in MAIN, PROXIED:
+            self.start(port, f"tally serve --config={port}.yaml")
+        self.start(PRESET, f"tally console --listen={HOST}:{PRESET} --public-url={SITE} --links-by=alice.pub")
+
+    def by_key(self, name, life=600):
+        origin, fixed = SITE.rstrip("/").encode(), self.ledger + int(time.time() + life).to_bytes(8, "big")
+        signature = sign(name, b"tally/documents/v1\0" + fixed + hashlib.sha256(origin).digest())
+        text = base64.b64encode(fixed + b"\x20" + key_bytes(f"{name}.pub") + signature + origin).decode()
+        return Caller({"Authorization": f"Bearer tally_key.{text}"}, routes=GATE_ROUTES[-1:])
+
+    def signed_in(self, name, **claims):
+        claims |= {"groups": ["ml"], "preferred_username": name}
+        session = self.issuer.session(SITE, f"{HOST}:{MAIN}", **claims)
+        return {"JWT": Caller(self.issuer.bearer(**claims)), "session": Caller(session)}
+
+    def credentials_of(self, name):
+        certificate(name, f"DNS:{name}", "ca")
+        secret = {"X-Tally-Proxy-Secret": Path("secret").read_text()}
+        return self.signed_in(name) | {
+            "token by name": token(name),
+            "token for": token(f"{name}-laptop", f"--access=full --for={name}"),
+            "gate token": token(f"{name}-gate", f"--access=gate --for={name}", routes=GATE_ROUTES),
+            "link for": link("alice", name),
+            "link by": link(name, "visitor"),
+            "link at a preset": link("alice", name, port=PRESET, routes=["/api/ledger", "/v1/records"]),
+            "certificate": Caller(secret, PROXIED, certificate=name),
+            "proxy": Caller(secret | {"X-Forwarded-User": name}, PROXIED),
+            "key": self.by_key(name),
+        }
+
+    def signed(self, name, command="incident-open"):
+        """Return a batch with a new event, by default a stop."""
+        public, new = key_bytes(f"{name}.pub").hex(), "x" + secrets.token_hex(4)
+        options = {"incident": new, "severity": "high", "kind": "harm"}
+        if command != "incident-open":
+            options = {"environment": new, "kind": "production"}
+        body = {"options": options, "actor": name, "signers": [{"public_key": public}]}
+        event = self.robot.ask(f"/v1/drafts/{command}", body).json()["event"]
+        leaf = hashlib.sha256(b"\0" + base64.b64decode(event)).digest()
+        signature = sign(name, b"tally/sign/v1\n" + self.ledger + b"\1" + (1).to_bytes(8, "big") + leaf)
+        return {"events": [event], "signatures": [{"public_key": public, "signature": signature.hex()}]}
+
+
+def admitted(callers):
+    for kind, caller in callers.items():
+        until(lambda caller=caller: caller.statuses() == {OK}, f"'{kind}' is admitted")
+
+
+def refused(callers):
+    for kind, caller in callers.items():
+        until(lambda caller=caller: caller.statuses() <= REFUSED, f"'{kind}' is refused")
+
+
+def part(callers, *kinds, inverted=False):
+    return {kind: caller for kind, caller in callers.items() if (kind in kinds) != inverted}
+
+
+def no_route_answers(callers):
+    paths = DESCRIPTION["paths"]
+    for kind, caller in callers.items():
+        check(caller.port == PRESET or caller.ask("/tile/entries/000.p/1").status in REFUSED, kind)
+        for path, operations in paths.items():
+            if "{" not in path and path.rsplit("/", 1)[0] + "/{name}" in paths:
+                continue
+            for method in operations:
+                reply = caller.ask(re.sub(r"\{.*", "0" * 64, path), b"", method.upper())
+                check(reply.status in REFUSED or path in ("/v1/health", "/v1/openapi.json"), (kind, path, reply))
+
+
+def only_stops_pass(world, callers):
+    other, futile = world.signed("bob", "environment-register"), world.signed("carol")
+    for kind, caller in callers.items():
+        reply = caller.ask("/v1/batches", world.signed("bob"))
+        check(reply.status in (REFUSED if kind in ("gate token", "key") else {OK}), (kind, reply))
+        for batch in other, futile:
+            check(caller.ask("/v1/batches", batch).status in REFUSED, kind)
+
+
+def departure(world, carol, others):
+    end = world.robot.ask("/v1/ledger").json()["records"]
+    with ThreadPoolExecutor() as pool:
+        poll = pool.submit(carol["session"].ask, f"/v1/records?from={end}&type=incident.opened&wait=25")
+        recorded = tally(f"principal suspend {ADMINS} --principal=carol --cause=departure --json").json()
+        refused(carol)
+        only_stops_pass(world, carol)
+        check(poll.result().status in REFUSED, f"an open long poll ends too: {poll.result()}")
+    no_route_answers(carol)
+    admitted(others)
+    entered = Caller({}).ask("/?link=" + carol["link for"].headers["Cookie"].split("=")[1])
+    check(b"suspended" in entered.body and "Set-Cookie" not in entered.headers, entered)
+    check("refused token carol from" in Path(f"{MAIN}.log").read_text(), "the refusal is logged")
+    both = f"{carol['link by'].headers['Cookie']}; {others['session'].headers['Cookie']}"
+    admitted({"a session beside an ended link": Caller({"Cookie": both})})
+    return recorded["event_hash"]
+
+
+def compromise(world, carol, dave):
+    """Dave's stolen key reinstates Carol. Erin's key is rotated, and only its successor is declared."""
+    since = tally("principal reinstate --key=dave --with=bob --principal=carol --json").json()["index"]
+    admitted(carol)
+    tally("keygen --name=erin --out=erin2")
+    tally("key rotate --key=erin --principal=erin --public-key=erin2.pub")
+    tally(f"key revoke {ADMINS} --principal=dave --public-key=dave.pub --compromised-since={since}")
+    refused(carol)
+    refused(part(dave, "link by", "key") | {"a new link": link("dave", "thief")})
+    admitted(part(dave, "link by", "key", inverted=True) | {"a rotated key's link": link("erin", "visitor")})
+    check("compromised" in Path(f"{MAIN}.log").read_text(), "the refusal is logged")
+    tally(f"key revoke {ADMINS} --principal=erin --public-key=erin2.pub --compromised-since={since + 2}")
+    refused({"a link of the same rotation chain": link("erin", "visitor")})
+    check(world.robot.statuses() == {OK}, "a token of no person")
+
+
+def restore(world, ended, others):
+    """The backup is older than the departure and the compromise."""
+    world.stop("node")
+    check(others["link for"].ask("/checkpoint").status == OK, "an outage ends nothing")
+    check(ended["link for"].ask("/checkpoint").status in REFUSED, "an outage restores nothing")
+    world.stop(MAIN, PROXIED, PRESET)
+    for port in MAIN, PROXIED:
+        shutil.rmtree(f"state{port}")
+        Path(f"backup{port}").rename(f"state{port}")
+    world.start_servers()
+    until(lambda: world.robot.ask("/checkpoint").status == OK, "a token of no person works as before")
+    personal = [caller for caller in ended.values() if "/checkpoint" in caller.routes]
+    with ThreadPoolExecutor(len(personal)) as pool:
+        statuses = set(pool.map(lambda caller: caller.ask("/checkpoint").status, personal))
+    check(statuses == {UNDECIDED}, statuses)
+    world.start_node()
+    for kind, caller in ended.items():
+        check(OK not in {caller.ask(path).status for path in caller.routes if path != "/"}, kind)
+    refused(ended)
+    admitted(others)
+
+
+def gateway_that_may_not_read(world, others):
+    tally("reader issue edge --access=gate")
+    world.stop(MAIN)
+    world.start(MAIN, f"tally gateway --listen={HOST}:{MAIN} --public-url={SITE} --tokens=tokens --cert=edge.pem")
+    check(world.robot.ask("/v1/ledger").status == OK, "a token without a person works as before")
+    reply = others["gate token"].ask("/v1/ledger")
+    check(reply.status == UNDECIDED and b"full access" in reply.body, reply)
+
+
+def main(stack):
+    os.chdir(stack.enter_context(tempfile.TemporaryDirectory(prefix="tally-access-")))
+    world = World(stack)
+    carol, dave, others = (world.credentials_of(name) for name in ("carol", "dave", "bob"))
+    others |= {"no person's token": world.robot, "a similar name": token("carol2"), "a guest": link("alice", "guest")}
+    expired = world.signed_in("bob", iat=int(time.time()) - 900, exp=int(time.time()) - 600)
+    expired |= {"token": token("brief", "--access=full --expires=2s"), "link": link("alice", "bob", "2s")}
+    expired["key"] = world.by_key("bob", -1)
+    for callers in carol, dave, others:
+        admitted(callers)
+    world.stop(MAIN, PROXIED, PRESET)
+    for port in MAIN, PROXIED:
+        shutil.copytree(f"state{port}", f"backup{port}")
+    world.start_servers()
+    suspension = departure(world, carol, others)
+    compromise(world, carol, dave)
+    restore(world, carol | {"a stolen key's link": dave["link by"]}, others)
+    refused(expired)
+    no_route_answers(expired)
+    tally(f"principal reinstate {ADMINS} --principal=carol --suspension={suspension}")
+    admitted(carol)
+    gateway_that_may_not_read(world, others)
+
+
+if __name__ == "__main__":
+    with contextlib.ExitStack() as resources:
+        main(resources)
