@@ -67,9 +67,9 @@ static bool parse_line(char *line, struct token *ret_token)
     char *person = strstr(line, PERSON_WORD);
     if (person != NULL) {
         *person = '\0';
-        person += strlen(PERSON_WORD);
-        text_cut_end(person);
-        if (!event_segment_valid(person)) return false;
+        person = strtok_r(person + strlen(PERSON_WORD), " \t\r", &rest);
+        if (person == NULL || !event_segment_valid(person)) return false;
+        if (strtok_r(NULL, " \t\r", &rest) != NULL) return false;
         (void)snprintf(ret_token->person, sizeof ret_token->person, "%s", person);
     }
     for (size_t i = 0; i < COUNT(words); i++)
