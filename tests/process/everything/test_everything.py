@@ -37,7 +37,7 @@ OTHER_COMMANDS = """
     policy compile, setup, serve init, genesis new, genesis sign, genesis seal, trust require, trust witness,
     trust documents, reader init, reader issue, reader renew, reader open, cluster add, cluster promote, cluster remove,
     cluster move, cluster transfer, snapshot restore, cluster recover, cluster acknowledge, bench, gateway token,
-    witness init, witness accept, sign, outbox, sandbox start, sandbox stop, import"""
+    witness init, witness accept, sign, outbox, sandbox start, sandbox stop, import, principal offboard"""
 # Event types that no command of `tally help --signatures` records, and that are not stops.
 OTHER_EVENTS = {"ledger.genesis", "ledger.member_changed", "ledger.upgraded", "ledger.recovered"}
 OLDER_LEVELS_ONLY = {"next_level"}

@@ -255,7 +255,7 @@ def revocation(machines):
     check("has expired" in until(lambda: brief.refusal("log"), "brief expires"), "another reason")
     listed = json.loads(machines.type("n1", "tally reader list --json"))["certificates"]
     states = {one["name"]: one["state"] for one in listed}
-    expected = {"alice": "valid", "bob": "revoked", "serving": "valid", "brief": "expired"}
+    expected = {"alice": "valid", "bob": "revoking", "serving": "valid", "brief": "expired"}
     check(states == expected, f"the list has {states}")
 
     machines.type("n1", "tally reader init --authority=other")

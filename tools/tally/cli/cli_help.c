@@ -47,7 +47,8 @@ static const struct cli_section sections[] = {
      "report compromised, report compute, report exports, report times"},
     {"people", "Manage people, keys and roles",
      "keygen, key passphrase, principal register, principal update, principal name, "
-     "principal suspend, principal reinstate, organisation register, key invite, key show, "
+     "principal suspend, principal reinstate, principal offboard, "
+     "organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
      "delegation revoke, delegation list, root rotate"},
     {"policies", "Write policies and approval recipes",

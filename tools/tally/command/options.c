@@ -166,8 +166,8 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
     char *to = cli->receipt;
     char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16], variable[PATH_MAX];
 
-    if (text_same(cli_text(cli, "ack"), "committed")) return;
-    if (cli_flag(cli, "out") && cli_text(cli, "out") != to) return; /* not an earlier default */
+    if (text_same(cli_text_if_any(cli, "ack"), "committed")) return;
+    if (cli_any(cli, "out") && cli_text(cli, "out") != to) return; /* not an earlier default */
     const char *folder = receipts_folder(cli, type, variable);
 
     (void)snprintf(name, sizeof name, "%.150s", subject); /* a file name is at most 255 long */
@@ -184,7 +184,7 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
                                  : !disk_exists(to))
             break;
     }
-    cli_default(cli, "out", to);
+    if (cli_has(cli, "out")) cli_default(cli, "out", to);
 }
 
 static struct submit_options submit_options_of(struct cli *cli)

@@ -16,6 +16,7 @@
 #include "base/text/text.h"
 #include "client/stops.h"
 #include "client/workflow/register/register.h"
+#include "command/offboard/offboard.h"
 #include "command/old_observations.h"
 #include "command/options.h"
 #include "command/version_list.h"
@@ -400,7 +401,11 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
     submit->extra =
         cli_keep(cli, json_pack("{s:s, s:s}", "event", type, "subject", run->subject));
     submit->next = run->next;
-    return submit_send(submit);
+    err = submit_send(submit);
+    if (run->row->type == EVENT_PRINCIPAL_SUSPENDED &&
+        (err == TALLY_OK || err == TALLY_E_QUORUM))
+        offboard_tell_remaining(cli, submit->client, run->subject);
+    return err;
 }
 
 /* Will this command neither print a draft nor wait for an absent signer? */

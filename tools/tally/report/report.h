@@ -126,7 +126,9 @@ struct report {
     struct tally_diag refusal;       /* why the kind refused to produce a report */
     struct report_documents documents;
     struct mirror_matches adverse; /* see `lists_adverse`; only the indexes are set */
-    struct pack_work *work;        /* of `report pack` */
+    const struct read_credentials *credentials; /* of `report access`; or NULL */
+    const char *reading, *unseen; /* its sentences: who may read, and what it cannot list */
+    struct pack_work *work;       /* of `report pack` */
 };
 
 struct report_kind {

@@ -1,10 +1,13 @@
-/* The report `access`: who had which keys, roles and delegations, and when. */
+/* The report `access`: who had which keys, roles, delegations and read access, and when. */
+#include "report/report_access.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "base/text/out_values.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
+#include "crypto/x509/issuer.h"
 #include "governance/state/people.h"
 #include "ledger/views/delegations.h"
 #include "report/report.h"
@@ -17,12 +20,23 @@ enum held {
     HELD_ROOT_KEY,
     HELD_ROLE,
     HELD_DELEGATION,
-    HELD_SUSPENSION
+    HELD_SUSPENSION,
+    HELD_AUTHORITY,
+    HELD_REVOCATION,
+    HELD_CERTIFICATE,
+    HELD_TOKEN
 };
 static const char *const held_words[] = {
-    [HELD_PRINCIPAL] = "principal",   [HELD_KEY] = "key",
-    [HELD_ROOT_KEY] = "root key",     [HELD_ROLE] = "role",
-    [HELD_DELEGATION] = "delegation", [HELD_SUSPENSION] = "suspension",
+    [HELD_PRINCIPAL] = "principal",
+    [HELD_KEY] = "key",
+    [HELD_ROOT_KEY] = "root key",
+    [HELD_ROLE] = "role",
+    [HELD_DELEGATION] = "delegation",
+    [HELD_SUSPENSION] = "suspension",
+    [HELD_AUTHORITY] = "reader authority",
+    [HELD_REVOCATION] = "reader revocation",
+    [HELD_CERTIFICATE] = "reader certificate",
+    [HELD_TOKEN] = "token",
 };
 
 /* What a span is about. A text that does not apply is "". */
@@ -74,6 +88,7 @@ struct access {
     MAP_OF(struct span *) open; /* by name; NULL once it has ended */
     struct span *first, *last;
     struct bound now; /* borrows from the record that is being read */
+    bool restricted;  /* the ledger restricts reading */
     char name[KEY_SIZE];
 };
 
@@ -222,6 +237,69 @@ static void begin_root_keys(struct report *report, const uint8_t (*keys)[SIGN_PU
         begin_key(report, HELD_ROOT_KEY, "", bytes_of(keys[i], sizeof keys[i]));
 }
 
+/* Returns NULL unless a span with this one name is open. */
+static const struct span *open_span(struct report *report, enum held what, const char *name)
+{
+    const struct access *access = report->state;
+    struct span *const *open = MAP_GET(&access->open, name_of(report, what, name, "", ""));
+
+    return open == NULL ? NULL : *open;
+}
+
+/* They replace the previous ones. Without any, reading is open. */
+static void begin_authorities(struct report *report, struct bytes certificates)
+{
+    struct access *access = report->state;
+    char label[AUTHORITY_LABEL_SIZE];
+    text_set admitted = {0};
+
+    access->restricted = certificates.size > 0;
+    for (size_t n = 0; authority_label(certificates, n, label); n++) {
+        (void)text_set_add(report->region, &admitted, label);
+        if (open_span(report, HELD_AUTHORITY, label) == NULL)
+            begin_span(report, name_of(report, HELD_AUTHORITY, label, "", ""),
+                       (struct holding){HELD_AUTHORITY, "", label, "", 0});
+    }
+    MAP_EACH (&access->open, span)
+        if (*span != NULL && (*span)->holding.what == HELD_AUTHORITY &&
+            MAP_GET(&admitted, (*span)->holding.name) == NULL)
+            end_span(report, map_key(span),
+                     access->restricted ? "no longer admitted"
+                                        : "reading was opened to anyone");
+}
+
+static const char *serial_text(struct report *report, uint64_t serial)
+{
+    return region_printf(report->region, "%016llx", (unsigned long long)serial);
+}
+
+static void begin_revocations(struct report *report, struct bytes serials)
+{
+    struct bytes_reader reader = bytes_reader(serials.data, serials.size);
+
+    for (size_t i = 0; i < serials.size / sizeof(uint64_t); i++) {
+        const char *serial = serial_text(report, bytes_get_u64(&reader));
+
+        if (open_span(report, HELD_REVOCATION, serial) != NULL) continue;
+        begin_span(report, name_of(report, HELD_REVOCATION, serial, "", ""),
+                   (struct holding){HELD_REVOCATION, "", serial, "", 0});
+    }
+}
+
+static void change_reading(struct report *report, const struct event *event)
+{
+    if (event->type == EVENT_LEDGER_RECOVERED) {
+        if (event->recovered.reader_authorities.size > 0)
+            begin_authorities(report, event->recovered.reader_authorities);
+        begin_revocations(report, event->recovered.revoked_readers);
+    } else if (event->type == EVENT_READING_CHANGED) {
+        begin_authorities(report, event->reading.authorities);
+        begin_revocations(report, event->reading.revoked);
+    } else if (event->type == EVENT_READER_REVOKED) {
+        begin_revocations(report, event->reading.revoked);
+    }
+}
+
 static void begin_genesis(struct report *report, const struct event_genesis *genesis)
 {
     begin_root_keys(report, genesis->root_keys, genesis->root_keys_count);
@@ -238,6 +316,7 @@ static void begin_genesis(struct report *report, const struct event_genesis *gen
         for (uint32_t r = 0; r < from->roles_count; r++)
             begin_role(report, principal, from->roles[r], "", 0);
     }
+    begin_authorities(report, genesis->reader_authorities);
 }
 
 static enum tally_err access_record(struct report *report, const struct replay_item *item)
@@ -303,6 +382,7 @@ static enum tally_err access_record(struct report *report, const struct replay_i
                  "revoked");
         break;
     default:
+        change_reading(report, event);
         break;
     }
     return TALLY_OK;
@@ -370,12 +450,90 @@ static enum tally_err access_state(struct report *report)
     return err;
 }
 
+/* Returns principal/NAME if the ledger has that principal, or else "". */
+static const char *principal_named(struct report *report, const char *name)
+{
+    const char *subject = region_printf(report->region, "principal/%s", name);
+
+    return open_span(report, HELD_PRINCIPAL, subject) == NULL ? "" : subject;
+}
+
+/* Ends the span of a certificate that the ledger revokes, and returns the start of its note. */
+static const char *judge_certificate(struct report *report, const struct read_credential *one,
+                                     struct span *span)
+{
+    const char *serial = serial_text(report, one->serial);
+    const struct span *revocation = open_span(report, HELD_REVOCATION, serial);
+    const char *state = "";
+
+    if (revocation != NULL) {
+        span->until = revocation->from;
+        state = "revoked; ";
+    } else if (one->in_revocation_list) {
+        state = "only readers.crl revokes it, so the nodes may still admit it; ";
+    } else if (open_span(report, HELD_AUTHORITY, one->authority) == NULL) {
+        state = "the ledger does not list its authority now; ";
+    }
+    return region_printf(report->region, "%sserial %s; ", state, serial);
+}
+
+static void add_credential(struct report *report, const struct read_credential *one,
+                           const text_set *suspended)
+{
+    struct access *access = report->state;
+    const enum held what = one->authority == NULL ? HELD_TOKEN : HELD_CERTIFICATE;
+    const char *person = principal_named(report, one->person),
+               *namesake = principal_named(report, one->name), *warning = "";
+
+    access->now = (struct bound){.time_ms = one->issued_ms, .actor = ""};
+    begin_span(report, name_of(report, what, one->name, "", ""),
+               (struct holding){what, person[0] == '\0' ? namesake : person, one->name,
+                                one->scope, one->expires_ms});
+    struct span *span = access->last;
+    const char *state = what == HELD_TOKEN ? "" : judge_certificate(report, one, span);
+
+    if (end_ms(span) > report_now(report) &&
+        (MAP_GET(suspended, person) != NULL || MAP_GET(suspended, namesake) != NULL))
+        warning = what == HELD_TOKEN ? "refused while its holder is suspended; "
+                                     : "its holder is suspended, which does not end it; ";
+    span->note =
+        region_printf(report->region, "%s%sunproven, from %s", warning, state, one->file);
+}
+
+static const char *unseen_files(struct report *report, const char *paths, const char *option)
+{
+    return paths == NULL ? option : region_printf(report->region, "outside %s", paths);
+}
+
+static void add_read_access(struct report *report, const struct read_credentials *all)
+{
+    const struct access *access = report->state;
+    text_set suspended = {0};
+
+    for (const struct span *span = access->first; span != NULL; span = span->next)
+        if (span->holding.what == HELD_SUSPENSION && !span->until.index.present)
+            (void)text_set_add(report->region, &suspended, span->holding.principal);
+    for (size_t i = 0; i < all->count; i++) add_credential(report, &all->items[i], &suspended);
+    report->reading =
+        access->restricted
+            ? "restricted at the end of the log: the nodes require a reader certificate"
+            : "open at the end of the log: anyone who reaches a node reads it, unless the "
+              "node's configuration has 'readers'";
+    report->unseen =
+        region_printf(report->region,
+                      "reader certificates %s, tokens %s, revoked tokens, access links, "
+                      "sign-ins, and whomever the configuration of a node or server admits",
+                      unseen_files(report, all->authorities, "(pass --authority)"),
+                      unseen_files(report, all->token_files, "(pass --tokens)"));
+}
+
 /* Keeps only the spans that overlap the interval. */
 static enum tally_err access_end(struct report *report)
 {
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
+    if (report->credentials != NULL) add_read_access(report, report->credentials);
     for (struct span *span = access->first; span != NULL && err == TALLY_OK;
          span = span->next) {
         if (report->has_to && span->from.time_ms >= report->to_ms) continue;
@@ -385,13 +543,23 @@ static enum tally_err access_end(struct report *report)
     return err;
 }
 
-static const enum event_type types[] = {EVENT_LEDGER_GENESIS,       EVENT_ROOT_ROTATED,
-                                        EVENT_PRINCIPAL_REGISTERED, EVENT_PRINCIPAL_UPDATED,
-                                        EVENT_PRINCIPAL_SUSPENDED,  EVENT_PRINCIPAL_REINSTATED,
-                                        EVENT_KEY_ENROLLED,         EVENT_KEY_ROTATED,
-                                        EVENT_KEY_REVOKED,          EVENT_ROLE_GRANTED,
-                                        EVENT_ROLE_REVOKED,         EVENT_DELEGATION_GRANTED,
-                                        EVENT_DELEGATION_REVOKED,   0};
+static const enum event_type types[] = {EVENT_LEDGER_GENESIS,
+                                        EVENT_ROOT_ROTATED,
+                                        EVENT_PRINCIPAL_REGISTERED,
+                                        EVENT_PRINCIPAL_UPDATED,
+                                        EVENT_PRINCIPAL_SUSPENDED,
+                                        EVENT_PRINCIPAL_REINSTATED,
+                                        EVENT_KEY_ENROLLED,
+                                        EVENT_KEY_ROTATED,
+                                        EVENT_KEY_REVOKED,
+                                        EVENT_ROLE_GRANTED,
+                                        EVENT_ROLE_REVOKED,
+                                        EVENT_DELEGATION_GRANTED,
+                                        EVENT_DELEGATION_REVOKED,
+                                        EVENT_READING_CHANGED,
+                                        EVENT_READER_REVOKED,
+                                        EVENT_LEDGER_RECOVERED,
+                                        0};
 const struct report_kind report_access = {.command = "report access",
                                           .layout = &layout,
                                           .state_size = sizeof(struct access),

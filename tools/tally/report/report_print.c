@@ -101,6 +101,8 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         "reason", why, "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
 
     out_put(covers, "current", json_boolean(source_is_current(source)));
+    out_set_text(covers, "reading", report->reading);
+    out_set_text(covers, "unseen", report->unseen);
     out_put(covers, "recoveries", recoveries_json(&report->recoveries));
     if (report->kind == &report_inventory)
         out_put(covers, "filters", json_filters(&report->filter_options));
@@ -172,6 +174,10 @@ static void print_covers(const struct report *report, const struct source *sourc
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
     print_filters(report, to);
+    if (report->unseen != NULL) {
+        out_line(&(struct output){.out = to}, "reading", "%s", report->reading);
+        out_line(&(struct output){.out = to}, "unseen", "%s", report->unseen);
+    }
     if (report->of_moment)
         (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");

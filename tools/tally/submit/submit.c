@@ -469,6 +469,7 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
 
 static void wipe_signers(struct submit *submit)
 {
+    if (submit->borrows_keys) submit->signers_count = 0;
     while (submit->signers_count > 0)
         keyfile_user_wipe(&submit->signers[--submit->signers_count].key);
 }
@@ -477,7 +478,7 @@ void submit_close(struct submit *submit)
 {
     wipe_signers(submit);
     lend_key(submit, NULL);
-    keyfile_user_wipe(&submit->key);
+    if (!submit->borrows_keys) keyfile_user_wipe(&submit->key);
     json_decref(submit->notes);
     json_decref(submit->warnings);
     json_decref(submit->effects);

@@ -69,6 +69,7 @@ struct submit {
     struct arena *arena;
     struct tally_client *client;
     bool has_key, has_trust, has_pending;
+    bool borrows_keys;           /* the command owns `key` and those of `signers` */
     bool resumed;                /* OUT.pending existed before this command */
     bool has_own_id;             /* the user supplied the event's id */
     enum tally_err unreadable;   /* the error of reading OUT.pending, if a stop may go on */

@@ -159,8 +159,8 @@ static const char variables[] =
     "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
     "  TALLY_SANDBOX          directory that 'tally sandbox stop' removes\n\n"
     "TALLY_KEY signs events, and opens the document store's server. It never stands for a\n"
-    "root key, and does not replace --key in exec, gateway, bench, reader revoke, pending,\n"
-    "status, policy explain, or the append of an event that lists its signers.\n";
+    "root key, and does not replace --key in exec, gateway, bench, pending, status,\n"
+    "policy explain, or the append of an event that lists its signers.\n";
 
 #define X(name, value, retry, text) "  " #value "\t" text "\n"
 static const char exit_codes[] =

@@ -6,24 +6,20 @@
  * the folder first and then the ledger, and repeating the command completes it. If the
  * ledger decides who may read and lacks the revocation, the command fails. A restriction
  * that would lock out its own caller needs --force. */
-#include <errno.h>
+#include "command/readers/cmd_reader.h"
+
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "command/options.h"
-#include "command/readers/reader_folder.h"
+#include "command/readers/reader_ledger.h"
 #include "config/node_config.h"
-#include "crypto/secret.h"
 #include "crypto/x509/issuer.h"
 #include "crypto/x509/pem.h"
 #include "formats/event/event_types.h"
@@ -257,39 +253,30 @@ const struct cli_command command_reader_open = {
 
 /* ---- the authority: init, issue, revoke, list ------------------------------------------ */
 
-enum { SERIAL_SIZE = 17, DAY_S = 24 * 60 * 60, VALID_DAYS_MAX = 36500 };
+enum { VALID_DAYS_MAX = 36500 };
 
-static const char *serial_of(const struct issued *reader, char ret_text[SERIAL_SIZE])
+const char *reader_serial(const struct issued *reader, char ret_text[SERIAL_SIZE])
 {
     (void)snprintf(ret_text, SERIAL_SIZE, "%016llx", (unsigned long long)reader->serial);
     return ret_text;
 }
-#define SERIAL_OF(reader) serial_of(reader, (char[SERIAL_SIZE]){""})
 
-static const char *state_of(const struct reader_folder *folder, const struct issued *reader)
-{
-    if (issuer_revoked(folder->issuer, reader->serial)) return "revoked";
-    return reader->end_s <= clock_wall_ms() / 1000 ? "expired" : "valid";
-}
-
-static json_t *json_reader(const struct reader_folder *folder, const struct issued *reader)
+static json_t *json_reader(const struct issued *reader, const char *state)
 {
     return json_pack("{s:s, s:s*, s:s, s:s, s:o, s:s}", "name", reader->name, "person",
                      text_or_null(reader->person), "access", reader->access, "serial",
                      SERIAL_OF(reader), "expires_ms", out_json_number(reader->end_s * 1000),
-                     "state", state_of(folder, reader));
+                     "state", state);
 }
 
-static void print_reader(struct cli *cli, const struct reader_folder *folder,
-                         const struct issued *reader)
+static void print_reader(struct cli *cli, const struct issued *reader, const char *state)
 {
-    cli_line(cli, state_of(folder, reader), "%s: access %s, serial %s, expiry %s%s%s",
-             reader->name, reader->access, SERIAL_OF(reader), OUT_TIME_MS(reader->end_s * 1000),
+    cli_line(cli, state, "%s: access %s, serial %s, expiry %s%s%s", reader->name,
+             reader->access, SERIAL_OF(reader), OUT_TIME_MS(reader->end_s * 1000),
              reader->person[0] == '\0' ? "" : ", for ", reader->person);
 }
 
-/* Runs `work`, which reports its own errors, on the opened authority. */
-static enum tally_err with_folder(struct cli *cli,
+enum tally_err reader_with_folder(struct cli *cli,
                                   enum tally_err (*work)(struct cli *cli,
                                                          struct reader_folder *folder))
 {
@@ -357,17 +344,17 @@ static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
     char own[sizeof reader.name + 8] = "";
     const char *out = cli_text_or(cli, "out", own);
 
-    recorded_warn(cli->output, folder);
     enum tally_err err = read_issue(cli, &reader);
 
+    if (err == TALLY_OK) err = reader_ledger_check(cli, folder, &reader);
     if (err != TALLY_OK) return err;
     (void)snprintf(own, sizeof own, "%s.pem", reader.name);
     err = reader_folder_issue(folder, &reader, out, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:o}", "file", out, "certificate",
-                        json_reader(folder, &reader));
-    print_reader(cli, folder, &reader);
+                        json_reader(&reader, "valid"));
+    print_reader(cli, &reader, "valid");
     cli_line(cli, "file", "%s (it includes the private key; the reader sets TALLY_CERT to it)",
              out);
     return TALLY_OK;
@@ -382,20 +369,57 @@ static bool is_selected(const struct cli *cli, const struct issued *reader)
             strcmp(cli_text(cli, "serial"), SERIAL_OF(reader)) == 0);
 }
 
-static enum tally_err list(struct cli *cli, struct reader_folder *folder)
+/* `recorded` is NULL if the ledger has just recorded the certificate's revocation. */
+static const char *state_of(const struct reader_folder *folder, const struct recorded *recorded,
+                            const struct issued *reader)
 {
-    json_t *all = cli_flag(cli, "json") ? json_array() : NULL;
+    const bool expired = reader->end_s <= clock_wall_ms() / 1000;
 
-    for (size_t i = 0; i < folder->count; i++) {
-        if (!is_selected(cli, &folder->list[i])) continue;
-        if (cli_flag(cli, "json"))
-            out_push(all, json_reader(folder, &folder->list[i]));
-        else
-            print_reader(cli, folder, &folder->list[i]);
+    if (recorded == NULL || recorded_revokes(recorded, reader->serial)) return "revoked";
+    if (issuer_revoked(folder->issuer, reader->serial)) return expired ? "revoked" : "revoking";
+    return expired ? "expired" : "valid";
+}
+
+/* Only the ledger can confirm a revocation. Unless it is known to decide, the JSON keeps the
+ * released state of readers.crl, and `confirmed` tells the difference. */
+static enum tally_err list(struct cli *cli, const struct reader_folder *folder,
+                           const struct recorded *recorded)
+{
+    const bool ledger_decides = recorded == NULL || recorded->restricted;
+    json_t *all = cli_keep(cli, json_array());
+
+    for (const struct issued *one = folder->list; one < folder->list + folder->count; one++) {
+        if (!is_selected(cli, one)) continue;
+        const char *state = state_of(folder, recorded, one);
+        const bool revoking = text_same(state, "revoking");
+        json_t *item = json_reader(one, revoking && !ledger_decides ? "revoked" : state);
+
+        if (revoking || text_same(state, "revoked"))
+            out_put(item, "confirmed", json_boolean(!revoking));
+        out_push(all, item);
+        if (cli_flag(cli, "json")) continue;
+        print_reader(cli, one, state);
+        if (revoking && ledger_decides)
+            cli_line(cli, "",
+                     "the nodes may still admit it; run 'tally reader revoke %s --serial=%s'",
+                     one->name, SERIAL_OF(one));
+        else if (revoking)
+            cli_line(cli, "", "it is in readers.crl, but the nodes may still admit it");
     }
-    if (cli_flag(cli, "json")) return cli_json(cli, "{s:o}", "certificates", all);
+    if (cli_flag(cli, "json")) return cli_json(cli, "{s:O}", "certificates", all);
     if (folder->count == 0) cli_line(cli, NULL, "the authority has issued no certificate");
     return TALLY_OK;
+}
+
+static enum tally_err list_all(struct cli *cli, struct reader_folder *folder)
+{
+    struct reader_ledger ledger = reader_ledger_read(cli, folder);
+
+    if (ledger.unknown != NULL)
+        cli_note(cli, "the ledger's revocations are unknown: %s", ledger.unknown);
+    if (ledger.unknown != NULL && cli_flag(cli, "cluster"))
+        ledger.recorded.restricted = true; /* it may be */
+    return list(cli, folder, &ledger.recorded);
 }
 
 /* Appends a reader.revoked with the command's --key, and sets *ret_index, if the ledger records
@@ -479,14 +503,20 @@ static void warn_of_other_authorities(struct cli *cli, const struct reader_folde
 
 static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *folder)
 {
-    const bool signs = cli_flag(cli, "key");
+    const char *variable =
+        cli_flag(cli, "as-root")
+            ? NULL
+            : text_variable("TALLY_KEY", region_alloc(cli->region, DISK_PATH_MAX),
+                            DISK_PATH_MAX);
+    const bool may_sign = cli_flag(cli, "key") || variable != NULL;
     struct cluster_options nodes = options_cluster(cli);
     struct tally_diag diag = {""};
     struct recorded recorded;
     uint64_t index = 0;
 
-    if (!signs) nodes.timeout_ms = options_timeout_ms(cli, RECORDED_TIMEOUT_S);
-    const enum tally_err asked = recorded_ask(&nodes, signs, folder->arena, &recorded, &diag);
+    if (!may_sign) nodes.timeout_ms = options_timeout_ms(cli, RECORDED_TIMEOUT_S);
+    const enum tally_err asked =
+        recorded_ask(&nodes, may_sign, folder->arena, &recorded, &diag);
 
     if (recorded_excludes(&recorded, folder))
         return cli_failf(
@@ -498,9 +528,16 @@ static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *fol
 
     if (err != TALLY_OK) return err;
     warn_of_other_authorities(cli, folder, &recorded);
+    /* $TALLY_KEY is opened only if the ledger may need an event. */
+    if (variable != NULL &&
+        (asked != TALLY_OK ||
+         (recorded.restricted && !ledger_revokes_selected(cli, folder, &recorded))))
+        cli_default(cli, "key", variable);
+    const bool signs = cli_flag(cli, "key");
+
     if (!signs && recorded.restricted)
         return ledger_revokes_selected(cli, folder, &recorded)
-                   ? list(cli, folder)
+                   ? list(cli, folder, &recorded)
                    : cli_invalid(
                          cli,
                          "the members may still admit '%s', because the ledger decides who "
@@ -510,7 +547,7 @@ static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *fol
     if (signs)
         err = asked == TALLY_OK ? record_selected(cli, folder, &index)
                                 : cluster_fail(cli->output, asked, &diag);
-    if (err == TALLY_OK) err = list(cli, folder);
+    if (err == TALLY_OK) err = list(cli, folder, index != 0 ? NULL : &recorded);
     if (index != 0)
         cli_note(cli,
                  "the ledger has the revocation as record %llu, so every member refuses the "
@@ -527,7 +564,7 @@ static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *fol
 
 static enum tally_err run_issue(struct cli *cli)
 {
-    return with_folder(cli, issue);
+    return reader_with_folder(cli, issue);
 }
 
 static enum tally_err run_revoke(struct cli *cli)
@@ -536,19 +573,15 @@ static enum tally_err run_revoke(struct cli *cli)
         return cli_invalid(cli,
                            "nothing was revoked, because --key records the revocation in the "
                            "ledger and no node is named; pass --cluster, or set TALLY_CLUSTER");
-    return with_folder(cli, revoke_selected);
+    return reader_with_folder(cli, revoke_selected);
 }
 
 static enum tally_err run_list(struct cli *cli)
 {
-    return with_folder(cli, list);
+    return reader_with_folder(cli, list_all);
 }
 
-#define AUTHORITY                                                                              \
-    OPTION_TEXT("authority", "DIR",                                                            \
-                "directory of the certificate authority (default: " READER_FOLDER ")")
-
-static const struct cli_option plain_options[] = {AUTHORITY, CLI_JSON};
+static const struct cli_option plain_options[] = {READER_AUTHORITY, CLI_JSON};
 static const struct cli_exit init_exits[] = {
     {TALLY_E_IO, "the files cannot be written"},
     {TALLY_E_CONFLICT, "the directory exists and is not empty"},
@@ -578,13 +611,15 @@ static const struct cli_option issue_options[] = {
                 "how long the certificate is valid, such as 12h or 90d (default 365d)"),
     OPTION_TEXT("out", "FILE",
                 "file for the certificate and its private key (default: NAME.pem)"),
-    AUTHORITY,
-    CLI_JSON,
+    READER_AUTHORITY,
+    CLI_CLUSTER_AS(.required = false),
+    CLI_CLIENT,
 };
 static const struct cli_exit issue_exits[] = {
     {TALLY_E_INVALID, "the name, the level or the duration is invalid"},
     {TALLY_E_NOT_FOUND, "the authority does not exist"},
     {TALLY_E_CONFLICT, "FILE already exists"},
+    {TALLY_E_DENIED, "NAME or PERSON is a suspended principal"},
 };
 const struct cli_command command_reader_issue = {
     .name = "reader issue",
@@ -605,12 +640,12 @@ const struct cli_command command_reader_issue = {
 
 static const struct cli_option revoke_options[] = {
     OPTION_TEXT("serial", "HEX", "revoke only the certificate with this serial number"),
-    AUTHORITY,
+    READER_AUTHORITY,
     CLI_CLUSTER_AS(.required = false),
     OPTION_TEXT(
         "key", "FILE",
         "secret key of a principal with the admin role, who records the revocation in the "
-        "ledger"),
+        "ledger (default: $TALLY_KEY)"),
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
     SUBMIT_OPTIONS,
@@ -618,7 +653,7 @@ static const struct cli_option revoke_options[] = {
 };
 static const struct cli_exit revoke_exits[] = {
     {TALLY_E_INVALID,
-     "--key is given without --cluster, or the ledger restricts reading and --key is missing"},
+     "--key is given without --cluster, or the ledger restricts reading and no key is set"},
     {TALLY_E_NOT_FOUND, "the authority does not exist, or it issued no such certificate"},
     {TALLY_E_CONFLICT, "the ledger records only other authorities"},
 };
@@ -628,7 +663,8 @@ const struct cli_command command_reader_revoke = {
     CLI_OPTIONS(revoke_options),
     .summary = "revoke the certificates of a reader",
     .description = "Adds every certificate that was issued to NAME to the authority's "
-                   "readers.crl. With --key, it also records a reader.revoked event, for which "
+                   "readers.crl. If the ledger restricts reading, it also records a "
+                   "reader.revoked event, for which "
                    "one administrator is enough. Every present and future member then refuses "
                    "the reader, on open connections too.\n\n"
                    "If only the nodes' configuration restricts reading, copy readers.crl to "
@@ -638,291 +674,20 @@ const struct cli_command command_reader_revoke = {
     .run = run_revoke,
 };
 
+static const struct cli_option list_options[] = {READER_AUTHORITY,
+                                                 CLI_CLUSTER_AS(.required = false), CLI_CLIENT};
 static const struct cli_exit list_exits[] = {
     {TALLY_E_NOT_FOUND, "the authority does not exist"}};
 const struct cli_command command_reader_list = {
     .name = "reader list",
-    CLI_OPTIONS(plain_options),
+    CLI_OPTIONS(list_options),
     .summary = "list the reader certificates that an authority has issued",
     .description =
         "Prints whether each certificate is valid, expired or revoked, and its name, access "
-        "level, serial number and expiry. The oldest certificate comes first.",
+        "level, serial number and expiry. The oldest certificate comes first. A certificate is "
+        "'revoking' if readers.crl lists it and the ledger does not confirm that, so that the "
+        "nodes may still admit it; --json then has \"confirmed\": false.",
     .examples = "tally reader list",
     CLI_EXITS(list_exits),
     .run = run_list,
-};
-
-/* ---- renew: new certificates for the readers whose own expire soon ----------------------- */
-
-enum {
-    WITHIN_S = 30 * DAY_S,
-    PEM_FILE_SIZE_MAX = 64 * 1024,
-    PATH_SIZE = DISK_PATH_MAX + 96,
-};
-#define DURATION_MAX_S (UINT64_C(36500) * DAY_S)
-
-/* The unrevoked certificate of one name and access level that expires last. */
-struct holder {
-    const struct issued *current;
-    bool has_twin; /* the name also has the other access level */
-    bool due;
-};
-
-struct renewing {
-    struct cli *cli;
-    const char *out;
-    uint64_t now_s;
-    struct reader_folder *folder;
-    struct holder *holders;
-    size_t count, renewed_count;
-    json_t *renewed, *expired; /* for --json */
-    struct tally_diag diag;
-};
-
-/* ---- renew: choosing ---- */
-
-static void find_holders(struct renewing *renewing)
-{
-    const struct reader_folder *folder = renewing->folder;
-
-    for (const struct issued *one = folder->list; one < folder->list + folder->count; one++) {
-        struct holder *same = NULL, *twin = NULL;
-
-        if (issuer_revoked(folder->issuer, one->serial)) continue;
-        for (size_t i = 0; i < renewing->count; i++) {
-            struct holder *holder = &renewing->holders[i];
-
-            if (strcmp(holder->current->name, one->name) != 0) continue;
-            *(strcmp(holder->current->access, one->access) == 0 ? &same : &twin) = holder;
-        }
-        if (same == NULL) same = &renewing->holders[renewing->count++];
-        if (same->current == NULL || one->end_s >= same->current->end_s) same->current = one;
-        if (twin != NULL) same->has_twin = twin->has_twin = true;
-    }
-}
-
-/* An operator may have let a certificate expire on purpose, so only its name renews it. */
-static enum tally_err choose_holders(struct renewing *renewing)
-{
-    const struct cli *cli = renewing->cli;
-    const uint64_t until_s = renewing->now_s + cli_duration_ms(cli, "within", WITHIN_S) / 1000;
-
-    for (size_t i = 0; i < renewing->count && cli->arguments_count == 0; i++) {
-        const uint64_t end_s = renewing->holders[i].current->end_s;
-
-        renewing->holders[i].due = end_s > renewing->now_s && end_s <= until_s;
-    }
-    for (uint32_t k = 0; k < cli->arguments_count; k++) {
-        bool found = false;
-
-        for (size_t i = 0; i < renewing->count; i++)
-            if (strcmp(renewing->holders[i].current->name, cli->arguments[k]) == 0)
-                found = renewing->holders[i].due = true;
-        if (found) continue;
-        return fail(&renewing->diag, TALLY_E_NOT_FOUND,
-                    "nothing was renewed, because '%.64s' has no certificate that is not "
-                    "revoked; see 'tally reader list', or use 'tally reader issue'",
-                    cli->arguments[k]);
-    }
-    return TALLY_OK;
-}
-
-/* ---- renew: the files ---- */
-
-static const char *path_of(const struct renewing *renewing, const struct holder *holder,
-                           const char *suffix, char ret_path[PATH_SIZE])
-{
-    (void)snprintf(ret_path, PATH_SIZE, "%.*s/%s%s%s.pem%s", DISK_PATH_MAX, renewing->out,
-                   holder->current->name, holder->has_twin ? "@" : "",
-                   holder->has_twin ? holder->current->access : "", suffix);
-    return ret_path;
-}
-
-/* Does the file hold just a certificate that this authority issued to this holder? */
-static bool is_own_file(const struct reader_folder *folder, const struct holder *holder,
-                        const char *path)
-{
-    struct issued *found = NULL;
-    uint8_t *data = NULL;
-    size_t size = 0, count = 0;
-
-    if (file_read(path, PEM_FILE_SIZE_MAX, &data, &size, NULL) != TALLY_OK) return false;
-    const enum tally_err err = issuer_list(bytes_of(data, size), folder->arena, &found, &count);
-
-    secret_wipe(data, size);
-    free(data);
-    for (size_t i = 0; err == TALLY_OK && count == 1 && i < folder->count; i++)
-        if (folder->list[i].serial == found->serial)
-            return strcmp(found->name, holder->current->name) == 0 &&
-                   strcmp(found->access, holder->current->access) == 0;
-    return false;
-}
-
-static enum tally_err prepare_files(struct renewing *renewing)
-{
-    char path[PATH_SIZE];
-
-    for (const struct holder *holder = renewing->holders;
-         holder < renewing->holders + renewing->count; holder++) {
-        if (!holder->due) continue;
-        if (mkdir(renewing->out, 0700) != 0 && errno != EEXIST)
-            return fail(&renewing->diag, TALLY_E_IO,
-                        "cannot create the directory %.100s: %s; choose another with --out",
-                        renewing->out, strerror(errno));
-        if (!disk_exists(path_of(renewing, holder, "", path)) ||
-            is_own_file(renewing->folder, holder, path))
-            continue;
-        return fail(&renewing->diag, TALLY_E_CONFLICT,
-                    "nothing was renewed, because %.100s exists and is not this reader's "
-                    "certificate; choose another directory with --out",
-                    path);
-    }
-    return TALLY_OK;
-}
-
-/* A running program may read the file, so it is replaced at once and keeps its permissions. */
-static enum tally_err put_in_place(const char *draft, const char *path, struct tally_diag *diag)
-{
-    struct stat old;
-
-    if ((stat(path, &old) == 0 && (chown(draft, old.st_uid, old.st_gid) != 0 ||
-                                   chmod(draft, old.st_mode & 0777) != 0)) ||
-        rename(draft, path) != 0)
-        return fail(diag, TALLY_E_IO,
-                    "cannot replace %.80s: %s; the new certificate is in %.80s", path,
-                    strerror(errno), draft);
-    return file_sync_directory(path, diag);
-}
-
-/* ---- renew: the command ---- */
-
-static void report_renewal(struct renewing *renewing, const struct issued *reader,
-                           const char *path)
-{
-    const char *time = OUT_TIME_MS(reader->end_s * 1000);
-
-    if (cli_flag(renewing->cli, "json"))
-        out_push_pack(path != NULL ? renewing->renewed : renewing->expired,
-                      "{s:s, s:s, s:s, s:o, s:s*}", "name", reader->name, "access",
-                      reader->access, "serial", SERIAL_OF(reader), "expires_ms",
-                      out_json_number(reader->end_s * 1000), "file", path);
-    else if (path != NULL)
-        cli_line(renewing->cli, "renewed", "%s: access %s, expiry %s, file %s", reader->name,
-                 reader->access, time, path);
-    else
-        cli_line(renewing->cli, "expired",
-                 "%s: access %s, expiry %s (not renewed unless you name it)", reader->name,
-                 reader->access, time);
-}
-
-static enum tally_err renew(struct renewing *renewing, const struct holder *holder)
-{
-    struct issued reader = *holder->current;
-    const uint64_t valid_s =
-        reader.end_s > reader.issued_s ? reader.end_s - reader.issued_s : 1;
-    char draft[PATH_SIZE], path[PATH_SIZE];
-    enum tally_err err = disk_remove(path_of(renewing, holder, ".new", draft), &renewing->diag);
-
-    reader.end_s =
-        clock_wall_ms() / 1000 + cli_duration_ms(renewing->cli, "valid", valid_s) / 1000;
-    if (err == TALLY_OK)
-        err = reader_folder_issue(renewing->folder, &reader, draft, &renewing->diag);
-    if (err == TALLY_OK)
-        err = put_in_place(draft, path_of(renewing, holder, "", path), &renewing->diag);
-    if (err != TALLY_OK) return err;
-    renewing->renewed_count++;
-    report_renewal(renewing, &reader, path);
-    return TALLY_OK;
-}
-
-static enum tally_err renew_all(struct renewing *renewing)
-{
-    renewing->holders = arena_zalloc(renewing->folder->arena, renewing->folder->count + 1,
-                                     sizeof *renewing->holders);
-    if (renewing->holders == NULL) return TALLY_E_NO_MEMORY;
-    find_holders(renewing);
-    enum tally_err err = choose_holders(renewing);
-
-    if (err == TALLY_OK) err = prepare_files(renewing);
-    for (size_t i = 0; i < renewing->count && err == TALLY_OK; i++) {
-        const struct holder *holder = &renewing->holders[i];
-
-        if (holder->due)
-            err = renew(renewing, holder);
-        else if (renewing->cli->arguments_count == 0 &&
-                 holder->current->end_s <= renewing->now_s)
-            report_renewal(renewing, holder->current, NULL);
-    }
-    return err;
-}
-
-static enum tally_err renew_in(struct cli *cli, struct reader_folder *folder)
-{
-    struct renewing renewing = {.cli = cli,
-                                .out = cli_text_or(cli, "out", "renewed"),
-                                .now_s = clock_wall_ms() / 1000,
-                                .folder = folder,
-                                .renewed = cli_keep(cli, json_array()),
-                                .expired = cli_keep(cli, json_array())};
-
-    recorded_warn(cli->output, folder);
-    const enum tally_err err = renew_all(&renewing);
-
-    if (err != TALLY_OK && renewing.renewed_count > 0)
-        cli_note(cli, "%zu certificates were renewed before the error; deliver them from %s",
-                 renewing.renewed_count, renewing.out);
-    if (err != TALLY_OK) return cli_fail(cli, err, &renewing.diag);
-    if (cli_flag(cli, "json"))
-        return cli_json(cli, "{s:O, s:O}", "renewed", renewing.renewed, "expired",
-                        renewing.expired);
-    if (renewing.renewed_count == 0)
-        cli_line(cli, NULL, "no certificate was renewed; --within sets how far to look ahead");
-    else
-        (void)fputs(
-            "\nEach file includes a private key. Rename it over the file that its reader's "
-            "TALLY_CERT\nor reader_certificate names, and keep that file's owner and mode. "
-            "Running programs need\nno restart. The nodes need no change, because the "
-            "authority and its revocation list\nnever expire.\n",
-            cli->output->out);
-    return TALLY_OK;
-}
-
-static enum tally_err run_renew(struct cli *cli)
-{
-    return with_folder(cli, renew_in);
-}
-
-static const struct cli_option renew_options[] = {
-    OPTION_DURATION(
-        "within", "DURATION", 1, DURATION_MAX_S,
-        "without a NAME, renew the certificates that expire this soon (default 30d)"),
-    OPTION_DURATION(
-        "valid", "DURATION", 1, DURATION_MAX_S,
-        "how long the new certificates are valid (default: as long as the old ones were)"),
-    OPTION_TEXT("out", "DIR", "directory for the new files (default: renewed)"),
-    AUTHORITY,
-    CLI_JSON,
-};
-static const struct cli_exit renew_exits[] = {
-    {TALLY_E_NOT_FOUND, "the authority does not exist, or a NAME has no unrevoked certificate"},
-    {TALLY_E_IO, "the files cannot be written"},
-    {TALLY_E_CONFLICT, "a file in DIR would be replaced, but is not that reader's certificate"},
-};
-const struct cli_command command_reader_renew = {
-    .name = "reader renew",
-    .arguments = "[NAME...]",
-    CLI_OPTIONS(renew_options),
-    .summary = "renew the reader certificates that expire soon",
-    .description =
-        "Issues a new key and certificate, with the same name and access level, to each NAME, "
-        "or else to every reader whose last certificate expires soon. A revoked certificate is "
-        "never renewed, and an expired one only if you name it. The old certificates stay "
-        "valid until they expire.\n\n"
-        "Each reader gets the file DIR/NAME.pem, or NAME@LEVEL.pem if the name has both access "
-        "levels. An earlier certificate of that reader in the file is replaced, and the file "
-        "keeps its owner and mode. The authority and its revocation list never expire. The "
-        "command warns if the ledger of $TALLY_CLUSTER records only other authorities.",
-    .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
-    CLI_EXITS(renew_exits),
-    .run = run_renew,
 };

@@ -37,6 +37,8 @@ enum tally_err recorded_read(struct tally_client *client, struct arena *arena,
     *ret_recorded = (struct recorded){.restricted = false};
     if (err != TALLY_OK) return err;
     ret_recorded->restricted = (status->reading_flags & TALLY_READING_RECORDED) != 0;
+    ret_recorded->local_rules = (status->reading_flags & TALLY_READING_LOCAL_RULES) != 0;
+    (void)snprintf(ret_recorded->ledger, sizeof ret_recorded->ledger, "%s", status->ledger);
     tally_client_result_free(status);
     if (!ret_recorded->restricted) return TALLY_OK;
     err = history_read_types(cluster_of(client), NULL, types, arena, &events, diag);
@@ -108,24 +110,6 @@ bool recorded_excludes(const struct recorded *recorded, const struct reader_fold
 {
     return recorded->authorities.size > 0 &&
            !authority_signed(recorded->authorities, folder->certificate);
-}
-
-void recorded_warn(struct output *output, const struct reader_folder *folder)
-{
-    const struct cluster_options options = {.urls = text_or_null(getenv("TALLY_CLUSTER")),
-                                            .ca_file = text_or_null(getenv("TALLY_CA")),
-                                            .trust_file = text_or_null(getenv("TALLY_TRUST")),
-                                            .timeout_ms = RECORDED_TIMEOUT_S * 1000};
-    struct tally_diag diag = {""};
-    struct recorded recorded;
-
-    if (recorded_ask(&options, false, folder->arena, &recorded, &diag) == TALLY_OK &&
-        recorded_excludes(&recorded, folder))
-        output_note(output,
-                    "warning: the ledger does not record the authority in %s, so its members "
-                    "refuse that authority's certificates; name the current one with "
-                    "--authority, or admit this one with 'tally reader restrict'",
-                    folder->path);
 }
 
 /* ---- the folder ------------------------------------------------------------------------ */
@@ -209,6 +193,20 @@ enum tally_err reader_folder_public(const char *paths, struct arena *arena, cons
                 "or start a new one with 'tally reader init'",
                 holder, LIMIT_READER_AUTHORITIES_SIZE,
                 LIMIT_READER_SERIALS_SIZE / sizeof(uint64_t));
+}
+
+enum tally_err reader_folder_issued(const char *path, struct arena *arena,
+                                    struct issued **ret_list, size_t *ret_count,
+                                    struct tally_diag *diag)
+{
+    char file[PATH_SIZE];
+    struct bytes text = {0};
+    enum tally_err err =
+        disk_read(path_in(path, "issued.pem", file), FILE_SIZE_MAX, arena, &text, diag);
+
+    if (err == TALLY_OK) err = issuer_list(text, arena, ret_list, ret_count);
+    if (err != TALLY_E_MALFORMED) return err;
+    return fail(diag, err, "%.140s is damaged; restore it from a backup", file);
 }
 
 static enum tally_err read_files(struct reader_folder *folder, struct tally_diag *diag)

@@ -45,6 +45,11 @@ TALLY_NODISCARD enum tally_err reader_folder_public(const char *paths, struct ar
                                                     struct bytes *ret_certificates,
                                                     struct bytes *ret_serials,
                                                     struct tally_diag *diag);
+/* List issued.pem, without the authority's key. Errors: those of disk_read() and
+ * issuer_list(). */
+TALLY_NODISCARD enum tally_err reader_folder_issued(const char *path, struct arena *arena,
+                                                    struct issued **ret_list, size_t *ret_count,
+                                                    struct tally_diag *diag);
 /* Call reader_folder_close() even after an error. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED,
  * and those of file_read_private(). */
 TALLY_NODISCARD enum tally_err reader_folder_open(const char *path,
@@ -75,8 +80,10 @@ TALLY_NODISCARD enum tally_err reader_folder_publish(struct reader_folder *folde
 enum { RECORDED_TIMEOUT_S = 5 }; /* for commands that also work without the ledger */
 
 struct recorded {
-    bool restricted;          /* the ledger restricts reading; may be set despite an error */
-    struct bytes authorities; /* PEM; size 0: none, or unknown */
+    bool restricted;  /* the ledger restricts reading; may be set despite an error */
+    bool local_rules; /* the responding node has rules that the ledger lacks */
+    char ledger[LIMIT_NAME_SIZE + 1]; /* its name */
+    struct bytes authorities;         /* PEM; size 0: none, or unknown */
     struct history events;
 };
 
@@ -96,7 +103,5 @@ bool recorded_has_serial(struct bytes serials, uint64_t serial);
 bool recorded_has_label(struct bytes certificates, const char *label);
 /* Is the ledger known to admit only other authorities than that of the folder? */
 bool recorded_excludes(const struct recorded *recorded, const struct reader_folder *folder);
-/* Warn if that holds for the ledger of $TALLY_CLUSTER. Silent if no node answers. */
-void recorded_warn(struct output *output, const struct reader_folder *folder);
 
 #endif

@@ -15,6 +15,8 @@
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/readers/reader_folder.h"
+#include "command/reports/read_credentials.h"
 #include "formats/event/event_types.h"
 #include "log/audit/audit.h"
 #include "log/mirror/mirror.h"
@@ -145,6 +147,8 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
             cli, "--max-age=%s is not a valid duration; use a form such as 90d or 12h",
             cli_text(cli, "max-age"));
     if (err == TALLY_OK && report->kind == &report_inventory) err = read_filters(cli, report);
+    if (err == TALLY_OK && report->kind == &report_access)
+        err = read_credentials_load(cli, &report->credentials);
     if (err != TALLY_OK) return err;
     report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
     report->documents.folder = cli_text(cli, "documents");
@@ -381,6 +385,14 @@ static const struct cli_option overdue_options[] = {
                 "limits (default " MONITORING_MAX_AGE " where the policy has none)"),
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
+static const struct cli_option access_options[] = {
+    INTERVAL_OPTIONS,
+    OPTION_TEXT("authority", "DIR[,DIR]",
+                "list the reader certificates of these authorities (default: " READER_FOLDER
+                ", if it can be read)"),
+    OPTION_TEXT("tokens", "FILE[,FILE]",
+                "list the tokens in these files (default: " TOKENS_FILE ", if it can be read)"),
+    COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
                                                        COMMON_OPTIONS};
 static const struct cli_option events_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
@@ -509,11 +521,14 @@ REPORT(command_report_derived, "derived", derived_options,
        "describe a past state. The interval applies only to "
        "the time at which the version was registered." INTERVAL,
        " --base=base/llama-3");
-REPORT(command_report_access, "access", interval_options,
-       "list the principals, keys and roles, and when each was valid",
+REPORT(command_report_access, "access", access_options,
+       "list the principals, keys, roles and readers, and when each was valid",
        "Lists each key and role with the times at which it became valid and ended, and who "
        "made those changes. With --from or --to, lists only those that were valid at some time "
-       "in the interval." INTERVAL,
+       "in the interval.\n\n"
+       "The log also proves which authorities' readers were admitted, and which certificates "
+       "were revoked. The rows of certificates and tokens come from files, and are not proven. "
+       "The line 'unseen' names the read access that the report cannot list." INTERVAL,
        "");
 REPORT(command_report_compromised, "compromised", interval_options,
        "list the events affected by compromised keys",

@@ -172,7 +172,10 @@ static const struct cli_option link_options[] = {
     OPTION_TEXT("key", "FILE",
                 "secret key whose public key is listed in the console's --links-by option",
                 .required = true, .variable = "TALLY_KEY"),
-    OPTION_TEXT("for", "NAME", "name of the person who receives the link", .required = true),
+    OPTION_TEXT("for", "NAME",
+                "name of the person who receives the link; use the principal's name, so that a "
+                "suspension ends the link",
+                .required = true),
     OPTION_TEXT("until", "TIME",
                 "expiry of the link: a date such as 2027-12-31, or a duration such as 30d",
                 .required = true),
@@ -192,7 +195,9 @@ const struct cli_command command_console_link = {
                    "the link expires, so send it as carefully as a password. The command works "
                    "offline: it contacts neither the console nor a node.\n\n"
                    "A single link cannot be revoked. Removing your key from the console's "
-                   "--links-by option invalidates all the links that you signed.",
+                   "--links-by option invalidates all the links that you signed. The server "
+                   "also refuses a link while its holder or its signer is suspended, and once "
+                   "the signing key is declared compromised.",
     .examples = "tally console link --key=alice --for=carol --until=30d "
                 "https://console.acme.example:7700/",
     CLI_EXITS(link_exits),

@@ -1,9 +1,9 @@
 /* tokens - The file of bearer tokens, which stores only their SHA-256 hashes.
  *
- * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Older releases take a line with a
- * person or a scope for invalid. Empty lines and lines that begin with '#' are ignored. A token has 256
- * random bits, so a fast hash without a salt is enough. The file is changed in place, which
- * keeps its owner and mode. Thread-safe. */
+ * * Each line is "NAME ACCESS HASH [EXPIRY] [for=PERSON] [scope=SCOPE]". Older releases take a
+ * line with a person or a scope for invalid. Empty lines and lines that begin with '#' are
+ * ignored. A token has 256 random bits, so a fast hash without a salt is enough. The file is
+ * changed in place, which keeps its owner and mode. Thread-safe. */
 #ifndef API_TOKENS_H
 #define API_TOKENS_H
 
@@ -17,6 +17,7 @@
 #include "server/api/caller.h"
 
 #define TOKEN_PREFIX "tally_"
+#define TOKENS_FILE  "server/tokens" /* where `tally setup` creates it */
 enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64 };
 
 /* One line of the file. */
@@ -55,8 +56,8 @@ struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size);
 void tokens_warn_unscoped(struct tokens *tokens);
 
 /* Creates a token and appends its line; a missing file is created with mode 0600. `expires_ms`
- * is 0 for no expiry, and `person` and `scope` are valid or empty. Errors: those of tokens_open(),
- * TALLY_E_INVALID (the name), and TALLY_E_CONFLICT (the name is in use). */
+ * is 0 for no expiry, and `person` and `scope` are valid or empty. Errors: those of
+ * tokens_open(), TALLY_E_INVALID (the name), and TALLY_E_CONFLICT (the name is in use). */
 TALLY_NODISCARD enum tally_err tokens_add(const char *path, const char *name,
                                           const char *person, enum access access,
                                           const char *scope, uint64_t expires_ms,

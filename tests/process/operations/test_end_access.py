@@ -1,0 +1,244 @@
+#!/usr/bin/env python3
+"""Goal: offboarding ends all of a person's access and nobody else's, and says truthfully what is left.
+
+Method: the commands of docs/operations/end-access.md run against one node and a server. Afterwards each
+credential is tried.
+"""
+
+import contextlib
+import os
+import re
+import secrets
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from machines import commands
+from support import Result, check, run, until
+
+INVALID, MALFORMED, NOT_FOUND, TIMEOUT, DENIED, SIGNERS, ACCESS = 1, 2, 7, 10, 16, 25, 32
+NET = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}"
+SITE = f"https://{NET}.9:7700/"
+CURL = "curl -sSf --retry 4 --noproxy '*' --cacert https.crt -o /dev/null"
+TOKEN = "tally gateway token --tokens=server/tokens --access=full --scope=all"
+PEOPLE = "alice:admin+author,bob:admin,carol:admin+author+approver,dan:admin+author,erin:admin,fay:author,gus:author"
+
+
+def attempt(line: str) -> Result:
+    return run("bash", "-c", f"if [ -f alice.env ]; then . ./alice.env; fi; {line}")
+
+
+def sh(line: str, status: int = 0) -> Result:
+    result = attempt(line)
+    check(result.status == status, f"{line}: exit {result.status}\n{result.text}")
+    return result
+
+
+def page(heading: str, person: str) -> list[str]:
+    return [
+        line.replace("carol", person).replace("https://tally.acme.example/", SITE)
+        for _, line in commands("docs/operations/end-access.md", heading)
+    ]
+
+
+def offboard(options: str, status: int = 0) -> Any:
+    return sh(f"tally principal offboard --json --principal={options}", status).json()
+
+
+def kinds(findings: list[dict[str, Any]]) -> list[str]:
+    return [finding["what"] for finding in findings]
+
+
+def state() -> str:
+    return sh("tally log --json; cat server/tokens readers/*; find . -name '*.tlog-proof*'").out
+
+
+@contextlib.contextmanager
+def running(line: str) -> Iterator[None]:
+    with subprocess.Popen(line.split(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+def opening(link: str) -> str:
+    return f"rm -f jar; {CURL} -c jar '{link.strip()}'; {CURL} -b jar {SITE}v1/records"
+
+
+def credentials(person: str) -> list[str]:
+    """Issue a person's credentials, and return a command that reads with each."""
+    _, token = (sh(line).out.strip() for line in page("End access: a leaver or a lost laptop", person))
+    sh(f"tally reader renew {person}-laptop")
+    probes = [
+        *(f"tally log --cert={name}.pem" for name in (person, f"{person}-laptop", f"renewed/{person}-laptop")),
+        f"{CURL} -H 'Authorization: Bearer {token}' {SITE}v1/records",
+        opening(sh(f"tally console link --for={person} --until=1d {SITE}").out),
+    ]
+    for probe in probes:
+        sh(probe)
+    return probes
+
+
+def have_ended(probes: list[str]) -> None:
+    refusals = (ACCESS, 22)  # of tally and of curl
+    until(lambda: all(attempt(probe).status in refusals for probe in probes), "the credentials are refused", 20)
+
+
+def give_carol_work() -> None:
+    sh("""set -e; mkdir base one two; echo 0 >base/w; echo 1 >one/w; echo 2 >two/w
+        tally environment register --with=bob --environment=production --kind=production
+        tally base register --base=tiny base
+        tally model create --model=scorer --owner=carol --risk-tier=low
+        tally register scorer/1 --base=tiny --any-files one; tally request scorer/1 --environment=production
+        tally register scorer/2 --base=tiny --any-files two
+        tally request scorer/2 --environment=production --key=carol; tally approve scorer/1 --key=carol
+        tally role grant --with=bob --principal=carol --role=evaluator --scope=model/scorer
+        tally principal register --with=bob --principal=ci --kind=service
+        tally principal update --principal=ci --responsible=carol
+        tally delegation grant --key=carol --principal=ci --expires=9d --scope='model/s*' --events=train""")
+
+
+def a_leaver() -> None:
+    probes = credentials("carol")
+    sh(f"{TOKEN} --name=carol && {TOKEN} --name=caroline && tally reader issue caroline --access=full")
+    give_carol_work()
+    before = state()
+    plan = offboard("carol --with=bob.pub --dry-run")
+    check(set(kinds(plan["depends"])) == {"quorum", "model", "service", "delegation", "request", "vote", "links"}, plan)
+    check(not plan["done"] and not plan["complete"] and state() == before, "the dry run changed something")
+    for refused in ("carol --key=fay", "carol", "caroline --with=bob"):
+        check(not offboard(refused, DENIED)["done"], f"{refused}: a revocation without a suspension")
+    for line in page("Remove a leaver", "carol"):
+        sh(line)
+    have_ended(probes)
+    sh("tally log --cert=caroline.pem")
+
+    rows = sh("tally report access --json").json()["rows"]
+    held = kinds([row for row in rows if row["principal"] == "principal/carol" and not row["until"]])
+    check(held == ["principal", "suspension"], held)
+    check([row["name"] for row in rows if row["what"] == "token"] == ["caroline"], rows)
+    check(kinds(rows).count("reader revocation") == 3 and "reader authority" in kinds(rows), rows)
+    before = state()
+    again = offboard("carol")
+    check(again["complete"] and not again["done"] and state() == before, again)
+    for kind in ("model", "service", "delegation"):
+        sh(next(one for one in again["depends"] if one["what"] == kind)["command"].replace("NAME", "alice"))
+    check(kinds(offboard("ci")["done"]) == ["suspension", "delegation"], "a service keeps its delegation")
+
+
+def a_lost_laptop() -> None:
+    probes = credentials("dan")
+    since = sh("tally model create --key=dan --model=forged --owner=dan --risk-tier=low --json").json()["index"]
+    suspension = sh("tally principal suspend --principal=gus --cause=misuse --json").json()["event_hash"]
+    sh("tally principal reinstate --principal=gus --key=dan --with=bob")
+    said = [sh(line.replace("SINCE", str(since))).out for line in page("Stop the laptop", "dan")]
+    check("certificates still read" in said[0] and "which does not end it" in said[2], said)
+    have_ended(probes)
+    sh("tally reader renew gus", DENIED)  # the reinstatement was forged
+    sh(f"tally principal reinstate --principal=gus --with=bob --suspension={suspension}")
+    said = [sh(line).out for part in ("End its links and sessions", "Restore her access") for line in page(part, "dan")]
+    until(lambda: attempt(opening(said[-1])).status == 0, "the new link works")
+    sh("tally model create --key=dan-new --cert=dan-new.pem --model=new --owner=dan --risk-tier=low")
+    have_ended(probes)
+
+
+def the_second_admin_is_elsewhere() -> None:
+    first, sign, last = page("If the second admin is elsewhere", "erin")
+    sh(first, SIGNERS)
+    waiting = sh(f"{first} --json", SIGNERS).json()
+    check(kinds(waiting["left"]) == ["suspension", "key", "role"] and not waiting["done"], waiting)
+    have_ended(["tally log --cert=erin.pem"])
+    sh(sign)
+    check(kinds(sh(f"{last} --json").json()["done"]) == ["suspension", "key", "role"], "a signed step is missing")
+    check(not list(Path().rglob("*.pending")), "a pending file is left")
+
+
+def the_files_are_elsewhere() -> None:
+    sh(f"{TOKEN} --name=job --for=principal/fay --expires=9d && tally reader issue pad --access=gate --for=fay")
+    sh(f"{TOKEN} --name=bad --for='a b'", INVALID)
+    sh("cp -a readers stale; mkdir away")
+    line = "cd away; cat ../alice | tally principal offboard --principal=fay --key=/dev/stdin --with=../bob.pub --json"
+    result = sh(line, NOT_FOUND).json()
+    check(kinds(result["done"]) == ["suspension", "key", "role"] and kinds(result["left"]) == ["authority"], result)
+    check("tokens" in kinds(result["unchecked"]), result)
+    check("pass --authority" in sh("cd away; tally report access --csv").err, "the report hides what it cannot see")
+    for words in ("issue fay --access=full --out=new.pem", "issue new --access=full --for=fay", "renew pad"):
+        sh(f"tally reader {words}", DENIED)
+    renewal = sh("tally reader renew --within=400d --json").json()
+    check(renewal["suspended"] == ["fay", "pad"] and not Path("renewed/fay.pem").exists(), renewal)
+    check("not suspended" in sh("TALLY_CLUSTER= tally reader renew pad").err, "no warning without the ledger")
+    result = offboard("fay --tokens=alice.env,server/tokens", MALFORMED)
+    check(kinds(result["done"]) == ["token", "certificates", "revocation list"], result)
+    sh("tally reader renew fay --authority=stale", NOT_FOUND)
+
+
+def a_revocation_counts_once_the_ledger_has_it() -> None:
+    sh("TALLY_KEY= tally reader revoke caroline", INVALID)
+    sh("tally log --cert=caroline.pem")
+    for prefix in ("", "TALLY_CLUSTER="):
+        check(re.search("^revoking +caroline", sh(f"{prefix} tally reader list").out, re.M), "it counts as revoked")
+    sh("tally reader revoke caroline")
+    check(re.search("^revoked +caroline", sh("tally reader list").out, re.M), "it does not count as revoked")
+    have_ended(["tally log --cert=caroline.pem"])
+
+
+def too_few_admins_would_remain() -> None:
+    sh("tally role revoke --principal=dan --role=admin --with=bob")
+    locked = offboard("bob --with=bob", DENIED)
+    check(not locked["done"] and "role grant" in locked["left"][0]["command"], locked)
+
+
+def reading_is_open() -> None:
+    sh("tally reader open --with=bob")
+    check("not restricted" in sh("tally principal suspend --principal=gus --cause=misuse").out, "no warning")
+    check("reading" in kinds(offboard("gus --as-root --key=root")["unchecked"]), "no warning")
+    check(sh("tally report access --json").json()["covers"]["reading"].startswith("open"), "not reported as open")
+
+
+def no_node_responds() -> None:
+    sh(f"{TOKEN} --name=dan")
+    result = offboard("dan --timeout=1", TIMEOUT)
+    check(kinds(result["done"]) == ["token"] and kinds(result["left"]) == ["suspension", "revocations"], result)
+
+
+def commands_honour_the_key_variable() -> None:
+    """The exceptions take root keys, read the variable only for documents, or are named in `tally help`."""
+    sections = re.split(r"^### tally ", sh("tally help --markdown").out, flags=re.M)[1:]
+    ignoring = {text.partition("\n")[0] for text in sections if "--key=FILE" in text and "TALLY_KEY" not in text}
+    ignoring = {name for name in ignoring if "TALLY_KEY" not in sh(f"tally help {name}").out}
+    exceptions = {"genesis sign", "genesis seal", "cluster recover", "console", "diff"}
+    exceptions |= {"gateway", "bench", "pending", "status", "policy explain"}
+    check(ignoring and ignoring <= exceptions, f"these commands ignore TALLY_KEY: {ignoring - exceptions}")
+
+
+def main() -> None:
+    sh(f"""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=tally \
+            -addext subjectAltName=IP:{NET}.9 -keyout https.key -out https.crt &&
+        tally setup --name=acme --policy=small --restrict-reading --server={SITE} --tls-cert=https.crt \
+            --tls-key=https.key --people={PEOPLE} "$(tallyd setup --name=n1 --address={NET}.1)" """)
+    with running("tallyd run --config=n1.yaml"):
+        until(lambda: attempt("tally cluster status").status == 0, "the node is ready")
+        with running("tally serve --config=server/server.yaml"):
+            until(lambda: attempt(f"{CURL} {SITE}v1/health").status == 0, "the server is ready", 20)
+            a_leaver()
+            a_lost_laptop()
+        os.environ["TALLY_DOCUMENTS"] = str(Path("documents").absolute())
+        the_second_admin_is_elsewhere()
+        the_files_are_elsewhere()
+        a_revocation_counts_once_the_ledger_has_it()
+        too_few_admins_would_remain()
+        reading_is_open()
+    no_node_responds()
+    commands_honour_the_key_variable()
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="tally-leaver-") as home:
+        os.chdir(home)
+        os.environ.update(XDG_DATA_HOME=f"{home}/data", TALLY_LOG_CA=f"{home}/https.crt", no_proxy="*")
+        main()

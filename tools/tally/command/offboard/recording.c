@@ -1,0 +1,281 @@
+/* Records the events of `tally principal offboard`.
+ *
+ * An event waits for an absent signer only if the ledger requires that signature. No event
+ * states an expected head, so the pending files stay valid in any order. */
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "base/os/clock.h"
+#include "base/text/text.h"
+#include "command/offboard/offboard.h"
+#include "formats/event/draft.h"
+#include "governance/rule_table/rules.h"
+#include "status/denial.h"
+#include "status/effects.h"
+
+/* The sets of signers, in the order in which they are tried. The actor alone can go on if the
+ * leaver is a cosigner, whose signature the suspension makes invalid. */
+enum signers { SIGNERS_PRESENT, SIGNERS_ACTOR, SIGNERS_ALL };
+
+/* ---- signers ---- */
+
+enum tally_err offboard_load_keys(struct offboard *offboard)
+{
+    struct cli *cli = offboard->cli;
+    const char *with = cli_text(cli, "with");
+    char text[DISK_PATH_MAX];
+    enum tally_err err = options_load_key(cli);
+
+    while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
+        if (offboard->with_count == COUNT(offboard->with))
+            return cli_invalid(
+                cli,
+                "--with lists too many keys; an event can have at most %zu additional signers",
+                COUNT(offboard->with));
+        err = signers_load(cli->output, "with", text, &offboard->with[offboard->with_count++]);
+    }
+    return err;
+}
+
+void offboard_wipe_keys(struct offboard *offboard)
+{
+    while (offboard->with_count > 0)
+        keyfile_user_wipe(&offboard->with[--offboard->with_count].key);
+}
+
+/* Lends the keys to `submit`, and lists them in the draft. */
+static enum tally_err set_signers(struct offboard *offboard, const struct offboard_step *step,
+                                  enum signers which, struct submit *submit)
+{
+    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {offboard->cli->key.signer};
+
+    submit->has_key = submit->borrows_keys = true;
+    submit->key = offboard->cli->key;
+    submit->actor.public_key = submit->key.signer.public_key;
+    submit->options.key_file = cli_text(offboard->cli, "key");
+    submit->signers =
+        region_zalloc(offboard->region, LIMIT_EVENT_SIGNERS, sizeof *submit->signers);
+    submit->signers_count = 0;
+    for (uint32_t i = 0; i < offboard->with_count && which != SIGNERS_ACTOR; i++) {
+        const struct signer *signer = &offboard->with[i];
+
+        if (!signer->signs_now && which != SIGNERS_ALL) continue;
+        submit->signers[submit->signers_count++] = *signer;
+        list[submit->signers_count] = (struct tally_signer){
+            .public_key = signer->public_key.bytes, .meaning = signer->meaning};
+    }
+    if (submit->options.as_root) out_put(step->draft, "actor", json_string(""));
+    return draft_signers(step->draft, step->type, list, submit->signers_count + 1);
+}
+
+/* ---- the ledger's prediction ---- */
+
+struct prediction {
+    enum tally_err err; /* TALLY_E_DENIED, or why there is no prediction */
+    enum signers signers;
+    bool already;       /* the principal is suspended */
+    const char *why;    /* of `err` */
+    const char *remedy; /* the command after a denial */
+    json_t *effects;
+};
+
+static bool fails(const struct tally_outcome *outcome, uint16_t rule)
+{
+    for (size_t i = 0; i < outcome->failed_rules_count; i++)
+        if (outcome->failed_rules[i] == rule) return true;
+    return false;
+}
+
+static const char *remedy_of(struct offboard *offboard, const struct tally_outcome *denial)
+{
+    if (fails(denial, RULE_PRINCIPAL_ABSENT)) return "tally report access";
+    if (fails(denial, RULE_LOCK_OUT))
+        return "tally role grant --principal=NAME --role=admin --with=ADMIN2";
+    return OFFBOARD_TEXT(offboard,
+                         "tally principal offboard --principal=%s --key=ADMIN --with=ADMIN2",
+                         offboard->name);
+}
+
+static struct prediction predict(struct offboard *offboard, const struct offboard_step *step,
+                                 enum signers which, struct submit *submit)
+{
+    const struct draft_fill fill = {.signers = &submit->actor,
+                                    .signers_count = 1,
+                                    .ledger_id = &submit->ledger_id,
+                                    .time_ms = clock_wall_ms()};
+    const struct tally_ask_result *result = NULL;
+    struct tally_diag diag = {""};
+    char decision[OUTPUT_MESSAGE_SIZE];
+    struct bytes encoded = {0};
+    struct event event;
+    enum tally_err err = set_signers(offboard, step, which, submit);
+
+    if (err == TALLY_OK)
+        err = draft_encode(cli_keep(offboard->cli, json_deep_copy(step->draft)), &fill,
+                           submit->arena, &encoded, &diag);
+    if (err == TALLY_OK) err = event_decode(encoded, submit->arena, &event, &diag);
+    if (err == TALLY_OK)
+        err = cluster_foresee(cluster_of(submit->client), encoded, offboard->dry_run, &result,
+                              &diag);
+    struct prediction prediction = {err, which,
+                                    .why = region_strdup(offboard->region, diag.text)};
+
+    if (err != TALLY_OK) return prediction;
+    prediction.already = fails(&result->outcome, RULE_SUSPENDED_ALREADY);
+    if (result->outcome.allowed) {
+        prediction.effects = cli_keep(offboard->cli, effects_json(result->effects));
+    } else {
+        prediction.err = TALLY_E_DENIED;
+        prediction.remedy = remedy_of(offboard, &result->outcome);
+        prediction.why = region_strdup(
+            offboard->region, denial_decision(submit->client, submit->arena, &event,
+                                              &result->outcome, decision, sizeof decision));
+    }
+    cluster_calls->free_result(result);
+    return prediction;
+}
+
+/* Leaves the first set of signers that suffices in `submit`, or else all of them. */
+static struct prediction choose_signers(struct offboard *offboard,
+                                        const struct offboard_step *step, struct submit *submit)
+{
+    static const enum signers fewer[] = {SIGNERS_PRESENT, SIGNERS_ACTOR};
+
+    for (size_t i = 0; i < COUNT(fewer) && offboard->with_count > 0; i++) {
+        const struct prediction prediction = predict(offboard, step, fewer[i], submit);
+
+        if (prediction.err == TALLY_OK || prediction.already) return prediction;
+        if (prediction.err == TALLY_E_TIMEOUT) break;
+    }
+    return predict(offboard, step, SIGNERS_ALL, submit);
+}
+
+/* ---- one event ---- */
+
+static enum tally_err open_submit(struct offboard *offboard, const struct offboard_step *step,
+                                  uint32_t skip, struct output *output,
+                                  struct submit *ret_submit)
+{
+    struct cli *cli = offboard->cli;
+    const struct submit_options options = {
+        .cluster = options_cluster(cli),
+        .as_root = cli_flag(cli, "as-root"),
+        .trust_file = cli_text(cli, "trust"),
+        .receipt_file = offboard->dry_run ? NULL : cli->receipt,
+        .restarts = true,
+        .dry_run = offboard->dry_run,
+        .workflow = &cli->context,
+    };
+
+    if (!offboard->dry_run)
+        options_name_receipt(cli,
+                             step->name == NULL ? offboard->subject
+                                                : OFFBOARD_TEXT(offboard, "%s.%s",
+                                                                offboard->subject, step->name),
+                             step->type, skip);
+    const enum tally_err err = submit_open(output, &options, ret_submit);
+
+    ret_submit->quiet = true;
+    return err == TALLY_OK ? submit_ledger(ret_submit) : err;
+}
+
+static void leave(struct offboard *offboard, struct finding *finding, enum tally_err err,
+                  const char *why)
+{
+    finding->state = FINDING_LEFT;
+    finding->err = err;
+    finding->text = OFFBOARD_TEXT(offboard, "%s: %s", finding->text, why);
+    finding->command = offboard->again;
+    if (err == TALLY_E_TIMEOUT) offboard->unreachable = true;
+}
+
+static void send_step(struct offboard *offboard, const struct offboard_step *step,
+                      struct submit *submit, struct finding *finding)
+{
+    enum tally_err err =
+        submit_draft(submit, cli_keep(offboard->cli, json_deep_copy(step->draft)));
+
+    if (err == TALLY_OK) err = submit_send(submit);
+    if (submit->unwitnessed) offboard->unwitnessed = true;
+    if (err == TALLY_OK) {
+        finding->index = submit->index;
+        finding->text = OFFBOARD_TEXT(offboard, "%s (record %llu)", step->action,
+                                      (unsigned long long)submit->index);
+        finding->effects = cli_keep(offboard->cli, json_incref(submit->effects));
+    } else if (err == TALLY_E_SIGNERS && submit->has_pending && !submit->expects_denial &&
+               !submit->unasked &&
+               submit->pending.signers_count < submit->pending.event.signers_count) {
+        leave(offboard, finding, err,
+              "signatures are missing; have the file signed, and run this command again");
+        finding->pending = region_strdup(offboard->region, submit->pending_path);
+        finding->command = OFFBOARD_TEXT(offboard, "tally sign --key=FILE %s",
+                                         offboard_quote(offboard, finding->pending));
+    } else {
+        leave(offboard, finding, submit->expects_denial ? TALLY_E_DENIED : err,
+              submit->expects_denial ? "the ledger denies it"
+                                     : "it is not confirmed; correct the error above");
+    }
+}
+
+/* A denied suspension is submitted like any other, which explains the denial and may record it.
+ * An event without a prediction is submitted because a stop must be tried. */
+static void run_step(struct offboard *offboard, const struct offboard_step *step,
+                     struct submit *submit, struct finding *finding)
+{
+    const struct prediction prediction = choose_signers(offboard, step, submit);
+    const bool is_futile =
+        prediction.err == TALLY_E_DENIED && step->type != EVENT_PRINCIPAL_SUSPENDED;
+
+    if (prediction.already) {
+        finding->state = FINDING_ALREADY;
+        finding->text = OFFBOARD_TEXT(offboard, "%s is suspended", offboard->subject);
+    } else if (offboard->dry_run && prediction.err == TALLY_OK) {
+        finding->state = FINDING_PLANNED;
+        finding->effects = prediction.effects;
+    } else if (offboard->dry_run || is_futile) {
+        leave(offboard, finding, prediction.err, prediction.why);
+    } else {
+        /* Each further receipt would wait for the same witnesses, and delay the next stop. */
+        if (offboard->unwitnessed && !submit->resumed &&
+            (prediction.signers != SIGNERS_ALL || offboard->with_count == 0)) {
+            submit->out = NULL;
+            submit->ack = TALLY_ACK_COMMITTED;
+        }
+        send_step(offboard, step, submit, finding);
+    }
+    if (finding->err != TALLY_E_DENIED || prediction.err != TALLY_E_DENIED) return;
+    finding->text = OFFBOARD_TEXT(offboard, "%s: %s", step->action, prediction.why);
+    finding->command = prediction.remedy;
+}
+
+struct finding offboard_record(struct offboard *offboard, struct offboard_step step)
+{
+    const struct finding start = {FINDING_DONE, step.what, step.name, .text = step.action};
+    struct finding finding = start;
+    struct output errors = *offboard->cli->output; /* the finding replaces the usual result */
+    char *discarded = NULL;
+    size_t size = 0;
+
+    errors.out = allocated(open_memstream(&discarded, &size));
+    output_begin(&errors);
+    if (offboard->unreachable)
+        leave(offboard, &finding, TALLY_E_TIMEOUT,
+              "not tried, because an earlier step timed out");
+    for (uint32_t skip = 0; !offboard->unreachable; skip++) {
+        struct submit submit;
+        const enum tally_err err = open_submit(offboard, &step, skip, &errors, &submit);
+
+        finding = start;
+        if (err == TALLY_OK)
+            run_step(offboard, &step, &submit, &finding);
+        else
+            leave(offboard, &finding, err, "nothing was sent; correct the error above");
+        submit_close(&submit);
+        if (!submit.passed_over) break;
+    }
+    (void)fclose(errors.out);
+    free(discarded);
+    json_decref(step.draft);
+    offboard_add(offboard, finding);
+    return finding;
+}

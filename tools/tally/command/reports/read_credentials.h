@@ -1,0 +1,13 @@
+/* read_credentials - Reads the files of --authority and --tokens for `tally report access`. */
+#ifndef REPORTS_READ_CREDENTIALS_H
+#define REPORTS_READ_CREDENTIALS_H
+
+#include "cli/cli.h"
+#include "report/report_access.h"
+
+/* The result lives as long as the command. A default file that cannot be read is left out.
+ * Errors, printed: those of reader_folder_public() and tokens_list(). */
+TALLY_NODISCARD enum tally_err
+read_credentials_load(struct cli *cli, const struct read_credentials **ret_credentials);
+
+#endif
