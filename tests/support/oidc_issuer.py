@@ -130,9 +130,10 @@ class Issuer:
         self._responsive = threading.Event()
         self._responsive.set()
         self._tls, self._path = tls, path.rstrip("/")
-        self._address = (host or f"127.{secrets.randbelow(250) + 1}.{secrets.randbelow(250)}.9", 0)
+        self.host = host or f"127.{secrets.randbelow(250) + 1}.{secrets.randbelow(250)}.9"
+        self._address = self.host, 0
         self._start()
-        self.url = f"{'https' if tls else 'http'}://{self._address[0]}:{self._address[1]}{path}"
+        self.url = f"{'https' if tls else 'http'}://{self.host}:{self._address[1]}{path}"
 
     def __enter__(self) -> "Issuer":
         return self
@@ -192,7 +193,7 @@ class Issuer:
         finally:
             self._responsive.set()
 
-    def _discovery(self) -> Fields:
+    def discovery(self) -> Fields:
         base = self.url.rstrip("/")
         document = {
             "issuer": self.url,
@@ -211,7 +212,8 @@ class Issuer:
         """Check a token request as RFC 6749 (2.3.1 and 4.1.3) and RFC 7636 (4.6) require."""
         client = [form.get("client_id"), None]
         if authorization.startswith("Basic "):
-            client = [urllib.parse.unquote_plus(part) for part in base64.b64decode(authorization[6:]).decode().split(":")]
+            pair = base64.b64decode(authorization.removeprefix("Basic ")).decode()
+            client = [urllib.parse.unquote_plus(part) for part in pair.split(":")]
         if client != [CLIENT, self.client_secret]:
             return HTTPStatus.UNAUTHORIZED, {"error": "invalid_client"}
         asked, tokens = self._grants.pop(form.get("code", ""), ({}, {}))
@@ -233,7 +235,7 @@ class Issuer:
         if (request.command, endpoint) == ("POST", "/token"):
             status, document = self._redeem(form, request.headers.get("Authorization", ""))
         else:
-            document = {DISCOVERY: self._discovery(), "/keys": self.jwks()}.get(endpoint, {})
+            document = {DISCOVERY: self.discovery(), "/keys": self.jwks()}.get(endpoint, {})
             status = HTTPStatus.OK if document else HTTPStatus.NOT_FOUND
         return status, {"Content-Type": "application/json"}, json.dumps(document).encode()
 
