@@ -245,14 +245,14 @@ set(main
   # gates and libraries
   enforcement exec known_links library observer python refused_stops static store
   # the server, the console and the notifier
-  curl_example gateway gateway_keys notify officer_week serve
+  curl_example gateway gateway_keys notify officer_week serve sign_in_tokens
   # audits, witnesses and releases
   export offline pack release_tools report tile_server witness)
 # `--campaigns` has long runs of faults, and the ways to install that compile third-party code.
 set(campaigns install_llhttp site_loss wheel)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault enforcement gateway_checks halt hostile http http_client library
-  recorder root serve stop store story trial workflow)
+  recorder root serve sign_in_tokens stop store story trial workflow)
 # These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
@@ -336,7 +336,7 @@ tally_test(peers/openapi_lint 1800 THOROUGH RELEASE COMMAND ${here}/peers/openap
 foreach(peer hub locations)
   tally_test(peers/${peer} 1800 CAMPAIGN RELEASE COMMAND ${here}/process/python/test_python.py ${peer})
 endforeach()
-foreach(peer examples llama_server minio_bucket ollama_store open_log witnesses)
+foreach(peer examples keycloak llama_server minio_bucket ollama_store open_log witnesses)
   tally_test(peers/${peer} 1800 CAMPAIGN RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 

@@ -157,3 +157,17 @@ def generated_file(script: Path, *requirements: str) -> Path:
             _install(python, script, folder / "partial", HF_HUB_DISABLE_TELEMETRY="1")
             (folder / "partial").rename(folder / "file")
         return folder / "file"
+
+
+def maven_archive(artifact: str) -> Path:
+    """Return the unpacked tar.gz archive `GROUP:NAME:VERSION` from Maven Central."""
+    with _entry("maven", artifact) as folder:
+        if not (folder / "complete").exists():
+            goal = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
+            _install("mvn", "-B", goal, f"-Dartifact={artifact}:tar.gz", f"-DoutputDirectory={folder}", cwd=folder)
+            archive = max(folder.glob("*.tar.gz"))
+            (folder / "files").mkdir(exist_ok=True)
+            _install("tar", "-xf", archive, "--strip-components=1", cwd=folder / "files")
+            archive.unlink()
+            (folder / "complete").touch()
+        return folder / "files"
