@@ -8,10 +8,12 @@
  * keys, and a work list replaces recursion. */
 #include "config/config.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <yaml.h>
 
 #include "base/arena.h"
@@ -295,6 +297,19 @@ void config_fault(struct config *config, struct config_location location, const 
     strcpy(config->faults[at].text, text);
 }
 
+void config_require(struct config *config, struct config_location given, bool met,
+                    const char *text)
+{
+    if (given.line != 0 && !met) config_fault(config, given, "%s", text);
+}
+
+void config_check_path(struct config *config, const struct config_text *path)
+{
+    if (path->text != NULL && access(path->text, F_OK) != 0)
+        config_fault(config, path->location, "cannot find '%s': %s", path->text,
+                     strerror(errno));
+}
+
 bool config_check_repeat(struct config *config, const struct config_text *text,
                          const struct config_text *earlier)
 {
@@ -399,15 +414,11 @@ void config_close(struct config *config)
 /* ---- values ---------------------------------------------------------------------------- */
 
 static const char *const type_texts[] = {
-    [CONFIG_TEXT] = "a string",
-    [CONFIG_CHOICE] = "a string",
-    [CONFIG_PATH] = "a path",
-    [CONFIG_NUMBER] = "a whole number",
-    [CONFIG_BOOL] = "true or false",
-    [CONFIG_TEXTS] = "a list of strings",
-    [CONFIG_PATHS] = "a list of paths",
-    [CONFIG_MAP] = "a mapping",
-    [CONFIG_MAPS] = "a list of mappings",
+    [CONFIG_TEXT] = "a string",         [CONFIG_CHOICE] = "a string",
+    [CONFIG_PATH] = "a path",           [CONFIG_NUMBER] = "a whole number",
+    [CONFIG_BOOL] = "true or false",    [CONFIG_TEXTS] = "a list of strings",
+    [CONFIG_PATHS] = "a list of paths", [CONFIG_PAIRS] = "a mapping of names to strings",
+    [CONFIG_MAP] = "a mapping",         [CONFIG_MAPS] = "a list of mappings",
 };
 
 static void wrong_type(struct config *config, const struct config_yaml_node *node,
@@ -502,7 +513,7 @@ static void read_bool(struct config *config, const struct config_yaml_node *node
 static bool list_valid(struct config *config, const struct config_yaml_node *node,
                        const struct config_field *field)
 {
-    if (node->kind != CONFIG_YAML_LIST)
+    if (node->kind != (field->type == CONFIG_PAIRS ? CONFIG_YAML_MAP : CONFIG_YAML_LIST))
         wrong_type(config, node, field);
     else if (node->count < field->min || node->count > field->max)
         config_fault(config, node->location, "'%s' must have %u to %u entries, not %u",
@@ -537,6 +548,27 @@ static void read_texts(struct config *config, const struct config_yaml_node *nod
 }
 
 /* ---- mappings -------------------------------------------------------------------------- */
+
+static void read_pairs(struct config *config, const struct config_yaml_node *node,
+                       const struct config_field *field, struct config_texts *to)
+{
+    if (!list_valid(config, node, field)) return;
+    const uint32_t count = 2 * node->count;
+    struct config_text *items = config_alloc(config, config->arena, count, sizeof *items);
+    if (items == NULL) return;
+    for (uint32_t i = 0; i < count; i++) {
+        struct config_yaml_node pair[2];
+
+        config_yaml_pair(config, node, i / 2, &pair[0], &pair[1]);
+        const char *text = take_text(config, &pair[i % 2], field, false, 1, TEXT_SIZE);
+
+        items[i] = (struct config_text){pair[i % 2].location, text == NULL ? "" : text};
+        for (uint32_t k = 0; i % 2 == 0 && k < i; k += 2)
+            (void)config_check_repeat(config, &items[i], &items[k]);
+    }
+    to->items = items;
+    to->count = count;
+}
 
 /* Add a mapping to the work list. */
 static void job_add(struct config *config, const struct config_yaml_node *node,
@@ -591,6 +623,9 @@ static void read_value(struct config *config, const struct config_yaml_node *nod
     case CONFIG_TEXTS:
     case CONFIG_PATHS:
         read_texts(config, node, field, to);
+        return;
+    case CONFIG_PAIRS:
+        read_pairs(config, node, field, to);
         return;
     case CONFIG_MAP:
         job_add(config, node, field, to);

@@ -53,6 +53,7 @@ enum config_type {
     CONFIG_BOOL,   /* struct config_number: true (1) or false (0) */
     CONFIG_TEXTS,  /* struct config_texts: a list of `min`..`max` CONFIG_TEXT (1..1024 bytes) */
     CONFIG_PATHS,  /* the same of CONFIG_PATH */
+    CONFIG_PAIRS,  /* struct config_texts: `min`..`max` free keys and their values in turn */
     CONFIG_MAP,    /* a struct that begins with a struct config_location, by `table` */
     CONFIG_MAPS,   /* struct config_maps: a list of `min`..`max` of them */
 };
@@ -111,6 +112,11 @@ bool config_refused_list(const struct config *config);
 void config_fault(struct config *config, struct config_location location, const char *format,
                   ...) __attribute__((format(printf, 3, 4)));
 
+/* Add the fault `text` if the key at `given` is present, and its condition is not `met`. */
+void config_require(struct config *config, struct config_location given, bool met,
+                    const char *text);
+/* Add a fault if the path is given, but does not exist. */
+void config_check_path(struct config *config, const struct config_text *path);
 /* Add a fault, and return true, if `text` is given and repeats `earlier`. */
 bool config_check_repeat(struct config *config, const struct config_text *text,
                          const struct config_text *earlier);
