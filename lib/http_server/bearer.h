@@ -22,9 +22,17 @@ TALLY_NODISCARD enum tally_err http_secrets_open(const char *path, const char *w
                                                  void *context,
                                                  struct http_secrets **ret_secrets,
                                                  struct tally_diag *diag);
+/* The same for the keys of http_secrets_hmac(). The file must be private (file_read_private()),
+ * and a key needs twice the length, because it can be guessed offline. */
+TALLY_NODISCARD enum tally_err http_secrets_open_keys(
+    const char *path, const char *what, void (*log)(void *context, const char *text),
+    struct http_secrets **ret_secrets, struct tally_diag *diag);
 void http_secrets_close(struct http_secrets *secrets); /* NULL is accepted */
 /* Compare in constant time. `given` may be NULL. A file that cannot be used has no secrets. */
 bool http_secrets_have(struct http_secrets *secrets, const char *given);
+/* Compute HMAC-SHA-256 with the secret at `index`. Returns false if there is none. */
+bool http_secrets_hmac(struct http_secrets *secrets, size_t index, struct bytes message,
+                       uint8_t ret_code[32]);
 
 /* Return the token of the header "Authorization: Bearer TOKEN", or NULL. */
 const char *http_bearer(const struct http_request *request);

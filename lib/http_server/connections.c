@@ -474,6 +474,7 @@ static void read_request(struct http_connection *connection)
 
         if (size > 0 && connection->reader == NULL) {
             connection->reader = http_reader_open(connection->all->options->head_max);
+            http_reader_exempt(connection->reader, connection->all->options->entry_path);
             connection->begun_ms = clock_monotonic_ms();
             set_timer(connection, connection->all->options->request_ms);
         }

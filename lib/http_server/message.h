@@ -12,7 +12,7 @@
 #include "wire/http/fields.h"
 
 enum {
-    HTTP_EXTRA_SIZE = 1024, /* the headers that a handler adds to a response */
+    HTTP_EXTRA_SIZE = 3072, /* the headers that a handler adds to a response */
     HTTP_CALLER_SIZE = 128,
     HTTP_SMALL_BODY = 256 * 1024, /* such bodies never make another request wait for memory */
 };
@@ -35,7 +35,7 @@ struct http_request {
     bool proxied;        /* the request had the proxy's secret */
     const char *user;    /* X-Forwarded-User if `proxied`, otherwise NULL */
     bool cross_site;     /* a link on another site led to "/", so strict cookies are absent */
-    bool expired;        /* in `handle`: the request was parked and must be answered now */
+    bool expired;        /* the request was parked and must be answered now */
     bool crowded;        /* `expired` is set because too many requests are parked */
     size_t body_max;     /* the server's limit in bytes, which `screen` may lower */
     char *caller_name;   /* for the access log; "" until http_note_caller() */

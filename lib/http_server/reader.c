@@ -123,7 +123,8 @@ struct http_reader {
     char previous;       /* the last byte that it has seen */
     size_t framing_size; /* the bytes of the request that are not its body */
     size_t head_max, url_max;
-    size_t limit; /* of the body */
+    const char *exempt; /* see http_reader_exempt() */
+    size_t limit;       /* of the body */
     struct evbuffer *body;
     char too_large[96];
     size_t texts_size;
@@ -160,13 +161,15 @@ static int convert_head(struct http_reader *reader)
     struct http_request *request = &reader->state.request;
     struct region *region = reader->state.region;
     char *url = reader->texts, host[HTTP_HOST_SIZE];
-    const size_t url_size = strlen(url);
+    const size_t url_size = strlen(url), path_size = strcspn(url, "?");
+    const bool exempt = reader->exempt != NULL &&
+                        memmem(url, path_size, reader->exempt, strlen(reader->exempt)) != NULL;
 
     request->headers = split_fields(region, url + url_size + 1, url + reader->texts_size);
     /* Each header has two NULs in place of ": " and CRLF. */
     if (reader->texts_size - 1 + 2 * request->headers.count > reader->head_max)
         return refuse_head_size(reader, 431);
-    if (url_size > reader->url_max)
+    if ((exempt ? path_size : url_size) > reader->url_max)
         return set_refusal(reader, 414, "the URL is longer than 2047 bytes");
     if (is_ambiguous(request))
         return set_refusal(reader, 400,
@@ -353,6 +356,11 @@ struct http_reader *http_reader_open(size_t head_max)
     llhttp_init(&reader->parser, HTTP_REQUEST, &callbacks);
     reader->parser.data = reader;
     return reader;
+}
+
+void http_reader_exempt(struct http_reader *reader, const char *part)
+{
+    reader->exempt = part;
 }
 
 void http_reader_close(struct http_reader *reader)

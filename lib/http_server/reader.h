@@ -36,6 +36,8 @@ struct http_reading {
 
 /* Begin to read a request. `head_max` is as in struct http_server_options. */
 struct http_reader *http_reader_open(size_t head_max);
+/* Exempt the query from the limit of the URL if the path contains `part`, which may be NULL. */
+void http_reader_exempt(struct http_reader *reader, const char *part);
 /* NULL is accepted. */
 void http_reader_close(struct http_reader *reader);
 struct http_reading *http_reader_state(struct http_reader *reader);

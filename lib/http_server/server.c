@@ -52,6 +52,7 @@ struct http_site {
     struct http_url public;               /* without a public URL: no host, and the path "/" */
     char origin[HTTP_AUTHORITY_SIZE + 8]; /* of the public URL, or "" */
     struct http_secrets *secrets;         /* of the proxy, or NULL */
+    const char *entry_path;               /* or NULL */
     bool any;                             /* Host and Origin are not checked */
     char url[HTTP_AUTHORITY_SIZE + 8 + HTTP_URL_SIZE]; /* see http_server_url() */
 };
@@ -91,6 +92,7 @@ static enum tally_err http_site_open(const struct http_server_options *options,
                     "add --tls-cert=FILE --tls-key=FILE",
                     options->address);
     site->public.target[0] = '/';
+    site->entry_path = options->entry_path;
     site->any = options->any_site && !http_address_is_loopback(options->address);
     if (options->public_url != NULL && !http_url_parse_base(options->public_url, &site->public))
         return fail(diag, TALLY_E_INVALID,
@@ -165,7 +167,11 @@ static const char *http_site_admit(const struct http_site *site, struct http_req
     request->cross_site =
         from != NULL && strcmp(from, "same-origin") != 0 && strcmp(from, "none") != 0;
     if (site->any) return NULL;
-    if (!is_our_origin(site, request) || (request->cross_site && strlen(request->path) > 1))
+    const bool entry =
+        strlen(request->path) <= 1 ||
+        (site->entry_path != NULL && text_is_below(request->path, site->entry_path));
+
+    if (!is_our_origin(site, request) || (request->cross_site && !entry))
         return "the request comes from a page of another site; behind a proxy, start the "
                "server with --public-url";
     return NULL;
@@ -192,6 +198,7 @@ struct job {
     uint64_t wakes;      /* the server's count when the job was last queued */
     struct event *timer; /* ends the wait; NULL until the job is first parked */
     bool late;           /* its wait has ended */
+    bool unscreened;     /* `screen` has parked it */
     bool deferred;       /* http_answer() supplies the response */
     _Atomic int holders; /* of a deferred job: its worker and the thread that answers */
     _Atomic bool abandoned;
@@ -357,6 +364,16 @@ static void dispatch(struct job *job)
     event_active(server->dispatched, 0, 0);
 }
 
+static void end_wait(struct job *job)
+{
+    if (job->timer != NULL) {
+        event_free(job->timer);
+        job->server->parked--;
+    }
+    job->timer = NULL;
+    job->late = job->request.crowded = false;
+}
+
 static void send_response(struct job *job)
 {
     struct http_server *server = job->server;
@@ -368,10 +385,7 @@ static void send_response(struct job *job)
         options->access(options->context, &job->request, job->response.status,
                         job->response.size, clock_monotonic_ms() - job->request.arrived_ms);
     http_connection_release(job->connection);
-    if (job->timer != NULL) {
-        event_free(job->timer);
-        server->parked--;
-    }
+    end_wait(job);
     server->jobs--;
     free(job);
 }
@@ -386,6 +400,27 @@ static void on_left(void *argument)
     if (job->stage != WORKING || withdraw(job)) send_response(job);
 }
 
+/* Continue a job that is asleep. It may be freed, or stay asleep. */
+static void resume(struct job *job)
+{
+    struct http_server *server = job->server;
+
+    if (job->unscreened) {
+        job->wakes = server->wakes;
+        job->request.expired = job->late;
+        if (server->options.screen(server->options.context, &job->request, &job->response)) {
+            if (job->response.park_ms > 0 && !job->late) return;
+            TAILQ_REMOVE(&server->asleep, job, link);
+            send_response(job);
+            return;
+        }
+        job->response = (struct http_response){0};
+        job->unscreened = false;
+        end_wait(job);
+    }
+    dispatch(job);
+}
+
 static void on_wait_end(evutil_socket_t fd, short what, void *argument)
 {
     struct job *job = argument;
@@ -393,7 +428,7 @@ static void on_wait_end(evutil_socket_t fd, short what, void *argument)
     (void)fd;
     (void)what;
     job->late = true;
-    if (job->stage == ASLEEP) dispatch(job);
+    if (job->stage == ASLEEP) resume(job);
 }
 
 static void park(struct job *job)
@@ -413,7 +448,7 @@ static void park(struct job *job)
     }
     job->stage = ASLEEP;
     TAILQ_INSERT_TAIL(&server->asleep, job, link);
-    if (job->late) dispatch(job);
+    if (job->late || job->unscreened) resume(job);
 }
 
 static void begin_stop(struct http_server *server)
@@ -444,7 +479,7 @@ static void on_signal(evutil_socket_t fd, short what, void *argument)
     }
     for (job = TAILQ_FIRST(&server->asleep); job != NULL; job = next) {
         next = TAILQ_NEXT(job, link);
-        if (job->wakes != server->wakes) dispatch(job);
+        if (job->wakes != server->wakes) resume(job);
     }
 }
 
@@ -486,6 +521,24 @@ static void log_user(const struct http_server *server, const struct http_request
     server->options.log(server->options.context, line);
 }
 
+/* Returns true if `screen` has answered the request. */
+static bool screen_head(struct job *job)
+{
+    const struct http_server_options *options = &job->server->options;
+    struct http_request *request = &job->request;
+
+    if (options->screen == NULL || !options->screen(options->context, request, &job->response))
+        return false;
+    if (job->response.park_ms == 0) return true;
+    const char *length = http_header(request, "Content-Length");
+
+    job->unscreened =
+        !request->has_body || (length != NULL && strtoull(length, NULL, 10) <= HTTP_SMALL_BODY);
+    if (job->unscreened) return false;
+    request->expired = true;
+    return options->screen(options->context, request, &job->response);
+}
+
 /* Returns true after setting the response to a request that needs no body and no worker. */
 static bool answer_head(struct job *job, struct http_refusal refusal)
 {
@@ -509,8 +562,7 @@ static bool answer_head(struct job *job, struct http_refusal refusal)
         http_response_header(&job->response, "Location", job->request.base);
         return true;
     }
-    return options->screen != NULL &&
-           options->screen(options->context, &job->request, &job->response);
+    return screen_head(job);
 }
 
 static void on_head(void *context, struct http_connection *connection,
@@ -530,7 +582,7 @@ static void on_head(void *context, struct http_connection *connection,
         send_response(job);
         return;
     }
-    job->response = (struct http_response){0};
+    if (!job->unscreened) job->response = (struct http_response){0};
     http_connection_accept(connection, job, job->request.body_max);
 }
 
@@ -544,7 +596,10 @@ static void on_request(void *argument, const struct http_reading *reading)
         return;
     }
     job->request.body = reading->request.body;
-    dispatch(job);
+    if (job->unscreened)
+        park(job);
+    else
+        dispatch(job);
 }
 
 /* ---- the server ------------------------------------------------------------------------ */

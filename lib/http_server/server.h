@@ -39,6 +39,9 @@ struct http_server_options {
     /* Check Host and Origin only on a loopback address. It suits a server that gives nothing to
      * a browser's cookies or network position that it would not give to any other client. */
     bool any_site;
+    /* Other sites may link to "/", and also to this path and those below it; or NULL. Only
+     * `head_max` limits their queries, which can have the code of an identity provider. */
+    const char *entry_path;
     bool plain_anywhere; /* any address may be used without a certificate */
     /* The server is a minor part of its process. It leaves the limit on open files unchanged,
      * and closes each connection after one response, so that a few connections are enough. */
@@ -61,7 +64,10 @@ struct http_server_options {
                   struct http_response *ret_response);
     /* Answer or refuse a request without a worker, or return false to pass it to `handle`. It
      * runs on the server's thread and must not block. The body has not been read: if there is
-     * one, the connection closes after the response. */
+     * one, the connection closes after the response.
+     *
+     * If the response is http_park(), the request is screened again as that function describes.
+     * Its body is read meanwhile, so one that may exceed HTTP_SMALL_BODY expires at once. */
     bool (*screen)(void *context, struct http_request *request,
                    struct http_response *ret_response);
     /* Answer a request, or return http_park(). It runs on a worker thread. */
