@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 )
@@ -23,7 +24,7 @@ const (
 type Client struct {
 	url   string
 	trust *Trust
-	token string
+	token func() ([]byte, error) // or nil
 	http  http.Client
 	now   func() time.Time
 	seen  newestPosition // of the checks so far
@@ -34,7 +35,13 @@ type Option func(*Client)
 
 // WithToken sets the bearer token, which "tally gateway token" creates.
 func WithToken(token string) Option {
-	return func(c *Client) { c.token = strings.TrimSpace(token) }
+	return func(c *Client) { c.token = func() ([]byte, error) { return []byte(token), nil } }
+}
+
+// WithTokenFile reads the bearer token from a file before each request. It suits a JWT
+// that is replaced regularly, such as that of a Kubernetes service account.
+func WithTokenFile(path string) Option {
+	return func(c *Client) { c.token = func() ([]byte, error) { return os.ReadFile(path) } }
 }
 
 // WithHTTPClient sends requests through a copy of client, for example to present a
@@ -122,8 +129,14 @@ func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*
 		}
 		header.Set("Content-Type", "application/json")
 	}
-	if c.token != "" {
-		header.Set("Authorization", "Bearer "+c.token)
+	if c.token != nil {
+		token, err := c.token()
+		if err != nil {
+			return nil, err
+		}
+		if token = bytes.TrimSpace(token); len(token) > 0 {
+			header.Set("Authorization", "Bearer "+string(token))
+		}
 	}
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
 	if err != nil {

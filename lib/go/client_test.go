@@ -38,7 +38,7 @@ func TestClientFailures(t *testing.T) {
 	}
 	t.Run("wrong token", func(t *testing.T) {
 		c := checker(t, l, l.URL)
-		c.token = "tally_wrong"
+		WithToken("tally_wrong")(c)
 		expectCheck(t, c, q, ErrAccess)
 	})
 	t.Run("cancellation", func(t *testing.T) {

@@ -376,6 +376,19 @@ static enum tally_err server_authorise(struct documents_server *server, struct t
     return err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
 }
 
+/* Reads the token again, and returns whether it has changed, as a short-lived JWT does. */
+static bool token_was_replaced(struct documents_server *server)
+{
+    char text[HTTP_TOKEN_MAX + 1] = "";
+    const bool replaced = find_token(server, text, NULL) == TALLY_OK && text[0] != '\0' &&
+                          strcmp(server->authorization + strlen("Bearer "), text) != 0;
+
+    if (replaced)
+        (void)snprintf(server->authorization, sizeof server->authorization, "Bearer %s", text);
+    secret_wipe(text, sizeof text);
+    return replaced;
+}
+
 /* ---- one request ----------------------------------------------------------------------- */
 
 enum {
@@ -497,6 +510,8 @@ static enum tally_err exchange(struct documents_server *server, const struct req
 
         introduce_key(server, request, attempt, timeout_ms / 4);
         err = send_once(server, request, timeout_ms, &cause);
+        if (server->reply.status == 401 && token_was_replaced(server))
+            err = send_once(server, request, timeout_ms, &cause);
         pause_ms = max_u64(pause_ms, UINT64_C(1000) * server->reply.retry_after_s);
         if ((err == TALLY_OK ? !is_transient(server) : err == TALLY_E_INVALID) ||
             attempt == RETRIES || clock_monotonic_ms() + pause_ms >= deadline_ms)
@@ -535,7 +550,8 @@ static const char *own_advice(const struct documents_server *server, unsigned st
                    ? "give an enrolled key with --key or TALLY_KEY; TALLY_TOKEN is sent only "
                      "if you also set " DOCUMENTS_VARIABLE " to this URL"
                    : "give an enrolled key with --key or TALLY_KEY, or set TALLY_TOKEN";
-    if (status == 401 && strstr(server->authorization, CREDENTIAL_PREFIX) == NULL)
+    /* A key's credential and a JWT have a dot, and the server says why it refuses them. */
+    if (status == 401 && strchr(server->authorization, '.') == NULL)
         return "the token of TALLY_TOKEN or TALLY_TOKEN_FILE is unknown or has expired; "
                "replace it, or unset it to use your key";
     if (status == 405) return "the server is read-only or too old; ask its operator";

@@ -9,7 +9,7 @@
 
 #include "wire/http/url.h"
 
-enum { HTTP_TOKEN_MAX = 4096 };
+enum { HTTP_TOKEN_MAX = 12 * 1024 }; /* a JWT can list many groups */
 
 /* Reads the file that the environment variable names. A line without a URL applies only with
  * `unbound`. The token is "" if there is none. Errors: TALLY_E_INVALID. */
