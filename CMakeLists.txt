@@ -91,6 +91,7 @@ if(rocksdb_version VERSION_GREATER_EQUAL 11.1 AND rocksdb_version VERSION_LESS 1
 endif()
 find_library(POPT popt REQUIRED)
 find_path(GIT2_HEADERS git2/diff.h REQUIRED) # the library is loaded at run time
+find_library(STATIC_cjose libcjose.a REQUIRED)
 find_library(STATIC_expat libexpat.a REQUIRED)
 find_library(STATIC_sqlite3 libsqlite3.a REQUIRED)
 

@@ -162,7 +162,7 @@ foreach(archive tally_support tally_cli tally_node_store tally_ledger tally_http
   target_link_libraries(eligibility_driver_small PRIVATE $<TARGET_FILE:${archive}>)
   add_dependencies(eligibility_driver_small ${archive})
 endforeach()
-target_link_libraries(eligibility_driver_small PRIVATE tally_small_caps tally_llhttp PkgConfig::CHECK ${STATIC_expat}
+target_link_libraries(eligibility_driver_small PRIVATE ${STATIC_cjose} tally_small_caps tally_llhttp PkgConfig::CHECK ${STATIC_expat}
   ${STATIC_sqlite3} ${ROCKSDB} ${POPT} m)
 add_dependencies(eligibility_driver eligibility_driver_small) # tests/eligibility/run needs both
 foreach(program eligibility_driver eligibility_driver_small)

@@ -16,7 +16,7 @@ from cyclonedx.validation.json import JsonStrictValidator
 
 CLIENT = "libevent* libjansson-dev libnng-dev libmbedtls-dev libprotobuf-c-dev libsodium-dev libssl-dev"
 PROGRAM = f"{CLIENT} libpopt-dev libsqlite3-dev libyaml-dev libzstd-dev zlib1g-dev *llhttp*"
-TALLY = f"{PROGRAM} *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
+TALLY = f"{PROGRAM} libcjose-dev *expat* markdown-it linkify-it tweetnacl libjs-cryptojs"
 EXPECTED = {
     "tally_*.deb/usr/bin/tally *.whl/*/tally": f"{TALLY} libc.so.6 libcurl.so.4 libgit2.so.1.5 libgit2.so.1.9",
     "tallyd_*.deb *.whl/*/tallyd": f"{PROGRAM} librocksdb-dev libsnappy-dev libstdc++-*-dev libgcc-*-dev",

@@ -19,7 +19,7 @@ from support import BIN, SOURCE, check, good, run
 
 SKIPPED = 77
 GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
-LIBRARIES = "event expat jansson llhttp markdown-it mbedtls nng popt protobuf-c sodium sqlite3 ssl yaml zlib zstd"
+LIBRARIES = "cjose event expat jansson llhttp markdown-it mbedtls nng popt protobuf-c sodium sqlite3 ssl yaml zlib zstd"
 NODE_LIBRARIES = "bz2 lz4 rocksdb snappy stdc++"
 ASK = "import tally_ledger; print(tally_ledger.connect().check('kept', environment='live').approved)"
 
