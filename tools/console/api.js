@@ -19,6 +19,7 @@ async function get(path, parameters = {}) {
       "the console is not responding; reload the page, or ask its operator to check that 'tally console' is running",
     );
   const { ok, status } = response;
+  if (status === 401) globalThis.dispatchEvent?.(new Event('refused')); // for session.js
   if (status === 401) throw new Error('your session has ended; reload the page to sign in again');
   if (ok) return response;
   const text = await response.text();

@@ -19,6 +19,7 @@ import { forgetMarks, startReceipts } from './receipts.js';
 import { reviewPage } from './pages/review.js';
 import { isVersion } from './pages/registry.js';
 import { searchPage } from './pages/search.js';
+import { startSession } from './session.js';
 import { subjectPage } from './pages/subject.js';
 import { showTrust } from './ui/trust.js';
 import { button, callout, pageHeader } from './ui/ui.js';
@@ -148,6 +149,7 @@ document.querySelector('.skip').addEventListener('click', (event) => {
   event.preventDefault();
   at('main').focus();
 });
+await startSession();
 askJson('ledger').then(
   ({ ledger }) => (at('ledger').textContent = ledger),
   () => {},

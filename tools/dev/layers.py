@@ -102,9 +102,10 @@ MAY = {
     "tools/tally/server/api": TOOL | LOG | ANSWERS | SERVER | tally("bucket report"),
     "tools/tally/server/console": TOOL | LOG | ANSWERS | HTTP | tally("report evidence server/api"),
     "tools/tally/server/notify": TOOL | LOG | ANSWERS | SERVER | tally("report"),
+    "tools/tally/server/sign_in": TOOL | HTTP | tally("server/runtime server/api"),
     "tools/tally/server/tiles": TOOL | LOG | HTTP | tally("server/runtime"),
     "tools/tally/server/witness": TOOL | LOG | SERVER | tally("report server/notify server/tiles"),
-    "tools/tally/server/serve": TOOL | LOG | SERVER | tally("bucket") | below("tools/tally/server", "api console notify tiles"),
+    "tools/tally/server/serve": TOOL | LOG | SERVER | tally("bucket") | below("tools/tally/server", "api console notify sign_in tiles"),
     "tools/signers": CRYPTO,
 }
 MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/tally/"))}
@@ -136,7 +137,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(sha256|digest|md5|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(sha256|digest|md5|p256|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/(static|server/sign_in/jose)\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/[\w/]+\.c|tools/verifier/platform/crypto\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
@@ -146,6 +147,7 @@ THIRD = {
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/zstandard\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
+    "cjose": r"tools/tally/server/sign_in/jose\.c",
     "expat.h": r"tools/tally/bucket/s3\.c",
     "p11-kit": r"tools/signers/\w+\.c",
     "yaml.h": r"lib/config/\w+\.c",

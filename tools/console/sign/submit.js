@@ -32,6 +32,7 @@ export async function post(route, request) {
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const { status } = response;
+    if (status === 401) globalThis.dispatchEvent?.(new Event('refused')); // for session.js
     if (status === 401) return { status, body: { detail: 'your session has ended; reload the page to sign in again' } };
     if (!response.headers.get('Content-Type')?.includes('json') && !response.ok)
       return { status, body: { detail: `the console or its proxy answered with the status ${status}` } };

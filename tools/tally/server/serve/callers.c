@@ -1,6 +1,6 @@
 /* The first of these that a request has decides who its caller is: a bearer token, a listed
  * client certificate, the proxy's secret. An invalid token therefore gets no access, whatever
- * else it has of these. The console also accepts the cookie of an access link. */
+ * else it has of these. The console also accepts the cookie of a session or a link. */
 #include "server/serve/callers.h"
 
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "http_server/bearer.h"
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
+#include "server/sign_in/sign_in.h"
 
 static bool is_listed(const char *list, const char *name)
 {
@@ -56,6 +57,7 @@ static struct caller caller_by_credentials(const struct server *server,
     const struct access_settings *settings = &server->settings->access;
     const char *token = settings->ignores_tokens ? NULL : http_bearer(request);
 
+    if (sign_in_by_token(server->sign_in, request, &caller)) return caller;
     /* A proxy may pass on its own credentials in the same header. */
     if (token != NULL && request->proxied && !text_begins(token, TOKEN_PREFIX)) token = NULL;
 
@@ -83,7 +85,7 @@ static struct caller caller_by_credentials(const struct server *server,
 bool callers_can_be_people(const struct access_settings *access)
 {
     return access->tokens != NULL || access->links_by != NULL || access->client_ca != NULL ||
-           access->proxy_secret_file != NULL;
+           access->proxy_secret_file != NULL || access->oidc != NULL;
 }
 
 /* A token or a certificate also belongs to the principal that has its name. */
@@ -102,11 +104,11 @@ static struct caller judged(const struct server *server, struct caller caller, b
 static struct caller better_of(struct caller first, struct caller second)
 {
     if (second.access > first.access) return second;
+    first.may_stop |= second.may_stop;
     if (second.refusal == NULL || first.refusal != NULL) return first;
     if (first.access == ACCESS_NONE) return second;
     first.refusal = second.refusal; /* for the routes that need more than it has */
     first.undecided = second.undecided;
-    first.may_stop = second.may_stop;
     return first;
 }
 
@@ -132,7 +134,10 @@ static struct caller identify(const struct server *server, const struct http_req
                               bool final)
 {
     struct caller caller = judged(server, caller_by_credentials(server, request), final);
+    struct caller session;
 
+    if (caller.access < ACCESS_FULL && sign_in_by_session(server->sign_in, request, &session))
+        caller = better_of(caller, judged(server, session, final));
     if (server->settings->console && caller.access < ACCESS_FULL && server->readers != NULL) {
         struct caller linked = {.access = ACCESS_NONE};
 

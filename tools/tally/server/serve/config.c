@@ -1,9 +1,7 @@
 #include "server/serve/config.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/count.h"
 #include "base/os/state_folder.h"
@@ -15,6 +13,7 @@
 #include "program/allocated.h"
 #include "program/region.h"
 #include "server/console/readers.h"
+#include "server/sign_in/settings.h"
 #include "server/tiles/cosigning_policy.h"
 #include "server/tiles/read.h"
 #include "wire/http/url.h"
@@ -38,6 +37,7 @@ struct access_keys {
     struct config_location location;
     struct config_text tokens, proxy_secret, proxy, anonymous, default_scope;
     struct config_texts links_by, full_clients, gate_clients;
+    struct sign_in_settings oidc;
 };
 struct part_keys {
     struct config_location location;
@@ -98,6 +98,7 @@ static const struct config_field access_keys_fields[] = {
     {TEXT(access_keys, proxy, CONFIG_CHOICE), .choices = levels},
     {TEXT(access_keys, anonymous, CONFIG_CHOICE), .choices = levels},
     {TEXT(access_keys, default_scope, CONFIG_TEXT)},
+    {KEY(access_keys, oidc, CONFIG_MAP), .table = &sign_in_table},
 };
 TABLE(access_keys);
 static const struct config_field part_keys_fields[] = {{KEY(part_keys, enabled, CONFIG_BOOL)}};
@@ -231,6 +232,18 @@ static void take_default_scope(struct server_config *config)
         config_fault(config->file, scope->location, "%s", diag.text);
 }
 
+static void take_sign_in(struct server_config *config)
+{
+    struct sign_in_settings *oidc = &config->keys.access.oidc;
+
+    if (oidc->location.line == 0) return;
+    oidc->public_url = config->keys.public_url.text;
+    oidc->folder = folder_or(config, NULL, "sign-in");
+    oidc->console = config->settings.console;
+    sign_in_settings_check(config->file, oidc);
+    config->settings.access.oidc = oidc;
+}
+
 static void take_tiles(struct server_config *config)
 {
     const struct tiles_keys *keys = &config->keys.tiles;
@@ -339,6 +352,7 @@ static void take_settings(struct server_config *config)
     }
     take_bucket(config);
     take_default_scope(config);
+    take_sign_in(config);
     /* Every client of a log's URL reads these variables. No other thread is running yet. */
     if (keys->log_token.text != NULL)
         ALLOCATED(setenv("TALLY_LOG_TOKEN_FILE", keys->log_token.text, 1) == 0);
@@ -362,13 +376,6 @@ static void check_address(struct config *file, const struct config_text *text)
                      "'%s' is not an IP address with a port, such as 0.0.0.0:7700", text->text);
 }
 
-/* Reports a fault if the key at `given` is present without what it needs. */
-static void require(struct config *file, struct config_location given, bool met,
-                    const char *text)
-{
-    if (given.line != 0 && !met) config_fault(file, given, "%s", text);
-}
-
 static void check_listeners(struct config *file, const struct keys *keys)
 {
     struct http_url url;
@@ -376,27 +383,22 @@ static void check_listeners(struct config *file, const struct keys *keys)
     check_address(file, &keys->listen);
     check_address(file, &keys->monitoring);
     if (keys->listen.text != NULL && keys->monitoring.text != NULL)
-        require(file, keys->monitoring.location,
-                strcmp(keys->listen.text, keys->monitoring.text) != 0,
-                "'monitoring' needs another port than 'listen'");
+        config_require(file, keys->monitoring.location,
+                       strcmp(keys->listen.text, keys->monitoring.text) != 0,
+                       "'monitoring' needs another port than 'listen'");
     if (keys->listen.text != NULL)
-        require(file, keys->listen.location,
-                keys->tls.location.line != 0 || http_address_is_loopback(keys->listen.text),
-                "other machines can reach this address, so it requires HTTPS; add 'tls' with a "
-                "certificate and its key");
+        config_require(
+            file, keys->listen.location,
+            keys->tls.location.line != 0 || http_address_is_loopback(keys->listen.text),
+            "other machines can reach this address, so it requires HTTPS; add 'tls' with a "
+            "certificate and its key");
     if (keys->public_url.text != NULL)
-        require(file, keys->public_url.location,
-                http_url_parse_base(keys->public_url.text, &url),
-                "'public_url' must have the form https://HOST[:PORT]/PATH/, with only letters, "
-                "digits and - . _ ~ in the path");
-    require(file, keys->reader_key.location, keys->reader_certificate.text != NULL,
-            "'reader_key' requires 'reader_certificate'");
-}
-
-static void check_path(struct config *file, const struct config_text *path)
-{
-    if (path->text != NULL && access(path->text, F_OK) != 0)
-        config_fault(file, path->location, "cannot find '%s': %s", path->text, strerror(errno));
+        config_require(
+            file, keys->public_url.location, http_url_parse_base(keys->public_url.text, &url),
+            "'public_url' must have the form https://HOST[:PORT]/PATH/, with only letters, "
+            "digits and - . _ ~ in the path");
+    config_require(file, keys->reader_key.location, keys->reader_certificate.text != NULL,
+                   "'reader_key' requires 'reader_certificate'");
 }
 
 static void check_paths(struct config *file, const struct keys *keys)
@@ -418,9 +420,9 @@ static void check_paths(struct config *file, const struct keys *keys)
                                                &keys->signature_requests,
                                                &keys->tiles.witness_ca};
 
-    for (size_t i = 0; i < COUNT(paths); i++) check_path(file, paths[i]);
+    for (size_t i = 0; i < COUNT(paths); i++) config_check_path(file, paths[i]);
     for (uint32_t i = 0; i < keys->access.links_by.count; i++)
-        check_path(file, &keys->access.links_by.items[i]);
+        config_check_path(file, &keys->access.links_by.items[i]);
 }
 
 static void check_access(struct config *file, const struct keys *keys,
@@ -430,29 +432,32 @@ static void check_access(struct config *file, const struct keys *keys,
     const char *public_url = settings->listen.public_url;
     const bool clients = access->full_clients != NULL || access->gate_clients != NULL;
 
-    require(file, keys->access.location, !clients || access->client_ca != NULL,
-            "'full_clients' and 'gate_clients' require 'client_ca' in 'tls'");
-    require(file, keys->tls.client_ca.location, clients,
-            "'client_ca' requires 'full_clients' or 'gate_clients' in 'access'");
-    require(file, keys->access.proxy.location, access->proxy_secret_file != NULL,
-            "'proxy' requires 'proxy_secret'");
-    require(file, keys->access.links_by.location,
-            access->links_by == NULL || settings->listen.certificate != NULL ||
-                (public_url != NULL && text_begins(public_url, "https://")),
-            "'links_by' requires 'tls' or an https 'public_url', because browsers store an "
-            "access link only over HTTPS");
+    config_require(file, keys->access.location, !clients || access->client_ca != NULL,
+                   "'full_clients' and 'gate_clients' require 'client_ca' in 'tls'");
+    config_require(file, keys->tls.client_ca.location, clients,
+                   "'client_ca' requires 'full_clients' or 'gate_clients' in 'access'");
+    config_require(file, keys->access.proxy.location, access->proxy_secret_file != NULL,
+                   "'proxy' requires 'proxy_secret'");
+    config_require(
+        file, keys->access.links_by.location,
+        access->links_by == NULL || settings->listen.certificate != NULL ||
+            (public_url != NULL && text_begins(public_url, "https://")),
+        "'links_by' requires 'tls' or an https 'public_url', because browsers store an "
+        "access link only over HTTPS");
     if (settings->listen.address == NULL) return;
-    require(file, keys->access.anonymous.location,
-            access->anonymous != ACCESS_FULL ||
-                (http_address_is_loopback(settings->listen.address) && public_url == NULL),
-            "'anonymous: full' requires a loopback address and no 'public_url'; use 'links_by' "
-            "for people and 'tokens' for programs");
-    require(file, keys->location,
-            access->tokens != NULL || access->links_by != NULL || clients ||
-                access->proxy != ACCESS_NONE || access->anonymous != ACCESS_NONE ||
-                (!settings->console && !settings->gateway),
-            "nobody could use the console or the API; add 'access' with 'links_by' for people "
-            "and 'tokens' for programs, or with 'anonymous: full' for a trial on one machine");
+    config_require(
+        file, keys->access.anonymous.location,
+        access->anonymous != ACCESS_FULL ||
+            (http_address_is_loopback(settings->listen.address) && public_url == NULL),
+        "'anonymous: full' requires a loopback address and no 'public_url'; use 'links_by' "
+        "for people and 'tokens' for programs");
+    config_require(
+        file, keys->location,
+        access->tokens != NULL || access->links_by != NULL || clients || access->oidc != NULL ||
+            access->proxy != ACCESS_NONE || access->anonymous != ACCESS_NONE ||
+            (!settings->console && !settings->gateway),
+        "nobody could use the console or the API; add 'access' with 'links_by' for people "
+        "and 'tokens' for programs, or with 'anonymous: full' for a trial on one machine");
 }
 
 /* ---- the configuration ----------------------------------------------------------------- */

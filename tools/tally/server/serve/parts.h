@@ -23,6 +23,7 @@ struct server {
     struct monitored monitored;
     struct readiness readiness;
     struct tokens *tokens;
+    struct sign_in *sign_in;
     struct http_secrets *plain_tokens;
     struct console_readers *readers; /* of access links */
     struct access_watch *watch;      /* NULL if no credential can be a person's */

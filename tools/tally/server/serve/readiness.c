@@ -20,6 +20,7 @@
 #include "server/api/uploads.h"
 #include "server/runtime/metrics.h"
 #include "server/serve/access_watch.h"
+#include "server/sign_in/sign_in.h"
 
 /* ---- readiness ------------------------------------------------------------------------- */
 
@@ -325,6 +326,7 @@ static void put_metrics(void *context, FILE *out)
         metrics_put(out, "tally_bucket_failures_total", "Failed requests to the bucket.",
                     (double)server->settings->api.bucket->failures);
     if (server->watch != NULL) access_watch_metrics(server->watch, out);
+    sign_in_metrics(server->sign_in, out);
     if (server->tiles != NULL) tile_server_metrics(server->tiles, out);
     if (server->notifier != NULL) notifier_metrics(server->notifier, out);
 }

@@ -34,6 +34,7 @@
 #include "server/serve/access_watch.h"
 #include "server/serve/callers.h"
 #include "server/serve/readiness.h"
+#include "server/sign_in/sign_in.h"
 #include "server/signatures/signature_requests.h"
 #include "server/tiles/read.h"
 
@@ -55,6 +56,19 @@ static enum part part_of(const struct server *server, const char *path)
 
 /* ---- the console ----------------------------------------------------------------------- */
 
+/* The start page's script begins the sign-in, because only it sees the address after #. */
+static struct http_response ask_to_sign_in(const struct caller *caller, bool start)
+{
+    const struct page *page = page_named("index.html");
+    const unsigned status = caller_refusal_status(caller);
+
+    if (start) return http_response_copy(status, page->type, page->text);
+    return problem_refuse(NULL, status,
+                          caller->refusal != NULL
+                              ? caller->refusal
+                              : "the request has no session; sign in first");
+}
+
 static bool screen_console(const struct server *server, const struct http_request *request,
                            struct http_response *ret_response)
 {
@@ -67,6 +81,12 @@ static bool screen_console(const struct server *server, const struct http_reques
         http_response_header(ret_response, "Allow", "GET, HEAD");
         return true;
     }
+    if (strcmp(path, SIGN_IN_STATUS_PATH) == 0) {
+        const struct caller caller = callers_presume(server, request);
+
+        *ret_response = sign_in_status(server->sign_in, request, &caller);
+        return true;
+    }
     const bool enters = start && server->readers != NULL && http_query(request, "link") != NULL;
 
     /* The files are public. A browser that comes from another site sends its cookie only with
@@ -74,6 +94,10 @@ static bool screen_console(const struct server *server, const struct http_reques
     if (enters || (start && !request->cross_site) || text_begins(path, "/api/")) {
         const struct caller caller = callers_presume(server, request);
 
+        if (!enters && caller.access < ACCESS_FULL && sign_in_has_console(server->sign_in)) {
+            *ret_response = ask_to_sign_in(&caller, start);
+            return true;
+        }
         if (enters || caller.access < ACCESS_FULL) {
             *ret_response = caller.refusal != NULL ? console_refuse_caller(&caller, request)
                             : enters ? console_readers_enter(server->readers, request)
@@ -109,8 +133,12 @@ static bool screen_api(const struct server *server, const struct http_request *r
                                          "the API of this server is switched off", NULL);
     else if (caller.access < ACCESS_FULL &&
              !(caller.access == ACCESS_NONE && caller.refusal != NULL))
-        *ret_response = problem_refuse(
-            NULL, 403, "the request has no valid access link; open one in this browser first");
+        *ret_response =
+            sign_in_has_console(server->sign_in)
+                ? ask_to_sign_in(&caller, false)
+                : problem_refuse(
+                      NULL, 403,
+                      "the request has no valid access link; open one in this browser first");
     else
         return false;
     return true;
@@ -181,10 +209,12 @@ static bool screen(void *context, struct http_request *request,
 
     const enum part part = part_of(server, request->path);
 
+    if (sign_in_hold(server->sign_in, request, ret_response)) return true;
     if (part == PART_API)
         return screen_api(server, request, ret_response) ||
                screen_body(server, request, ret_response);
     request->body_max = min_u64(request->body_max, HTTP_SMALL_BODY);
+    if (sign_in_owns(server->sign_in, request->path)) return false;
     return part == PART_TILES ? refuse_tiles(server, request, false, ret_response)
                               : screen_console(server, request, ret_response);
 }
@@ -193,6 +223,8 @@ static struct http_response handle(void *context, const struct http_request *req
 {
     const struct server *server = context;
 
+    if (sign_in_owns(server->sign_in, request->path))
+        return sign_in_handle(server->sign_in, request);
     if (part_of(server, request->path) == PART_TILES) return handle_tiles(server, request);
     const struct caller caller = callers_identify(server, request);
 
@@ -225,6 +257,7 @@ static struct http_server_options dispatch_options(struct server *server)
         .proxy_secret_file = settings->access.proxy_secret_file,
         .any_site = tiles_alone && settings->access.client_ca == NULL &&
                     settings->access.proxy_secret_file == NULL,
+        .entry_path = sign_in_has_console(server->sign_in) ? SIGN_IN_PATH : NULL,
         .body_max = body_max(settings),
         /* A slow bucket can hold only the workers that are added for it. */
         .workers = (settings->gateway ? GATEWAY_WORKERS : HTTP_WORKERS) +
@@ -256,6 +289,7 @@ static enum tally_err open_access(struct server *server)
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK) err = cluster_check_ca(&settings->api.cluster, &diag);
+    if (err == TALLY_OK) err = sign_in_open(settings->access.oidc, &server->sign_in, &diag);
     if (err == TALLY_OK && settings->access.tokens != NULL)
         err = tokens_open(settings->access.tokens, server->output, &server->tokens, &diag);
     if (err == TALLY_OK && settings->access.token_file != NULL)
@@ -352,6 +386,7 @@ static void close_parts(struct server *server)
     signature_requests_close(server->signature_requests);
     keyfile_user_wipe(&server->key);
     console_readers_close(server->readers);
+    sign_in_close(server->sign_in);
     tokens_close(server->tokens);
     http_secrets_close(server->plain_tokens);
 }
@@ -464,6 +499,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     if (listener != NULL && callers_can_be_people(&settings->access))
         server.watch = access_watch_start(&server);
     if (settings->api.documents != NULL) runtime_start(check_store, server.api);
+    if (listener != NULL) sign_in_start(server.sign_in, listener);
     mirror_sweep();
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     /* Nobody could follow the links in notifications to such an address. */
@@ -487,6 +523,8 @@ static void warn_unscoped(const struct server *server)
     const char *const callers[] = {
         access->links_by != NULL ? "access links without a scope" : NULL,
         access->proxy != ACCESS_NONE ? "the proxy's requests without " SCOPE_HEADER : NULL,
+        sign_in_has_unscoped_rule(server->sign_in) ? "callers whose rule in 'oidc' has no scope"
+                                                   : NULL,
         access->client_ca != NULL ? "callers with a certificate" : NULL,
         access->anonymous != ACCESS_NONE ? "anonymous callers" : NULL};
 

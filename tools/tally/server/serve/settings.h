@@ -27,6 +27,8 @@ struct access_settings {
     const char *links_by;   /* the files of the keys that may sign access links */
     const char *client_ca, *full_clients, *gate_clients;
     const char *proxy_secret_file;
+    const struct sign_in_settings *oidc;
+
     enum access proxy;              /* of a request with only the proxy's secret */
     enum access anonymous;          /* of a request without credentials */
     char default_scope[SCOPE_SIZE]; /* of callers without one, other than keys; or empty */

@@ -1,0 +1,73 @@
+#include "server/sign_in/browser_session.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/os/clock.h"
+#include "base/text/out_values.h"
+#include "server/sign_in/claim_rules.h"
+
+/* The cookie outlives its session, because it can still submit a stop while the provider is
+ * down. */
+enum { KEPT_S = 24 * 60 * 60 };
+
+static const struct cookie_name session_cookie = {"session", ""};
+
+void browser_session_begin(const struct relying_party *party, const struct claim_rule *rule,
+                           const char *person, struct http_response *response)
+{
+    const struct tally_hash hash = claim_rule_hash(rule);
+    json_t *content =
+        json_pack("{ss ss sI sI}", "person", person, "rule", OUT_HEX(hash.bytes), "began_ms",
+                  (json_int_t)clock_wall_ms(), "lifetime_ms", (json_int_t)party->lifetime_ms);
+
+    cookies_set(party->cookies, session_cookie, content, party->lifetime_ms / 1000 + KEPT_S,
+                response);
+}
+
+void browser_session_end(const struct relying_party *party, struct http_response *response)
+{
+    cookies_remove(party->cookies, session_cookie, response);
+}
+
+static const struct claim_rule *rule_with_hash(const struct issuer_settings *issuer,
+                                               const char *hex)
+{
+    const struct claim_rule *rules = issuer->rules.items;
+
+    for (uint32_t i = 0; i < issuer->rules.count; i++) {
+        const struct tally_hash hash = claim_rule_hash(&rules[i]);
+
+        if (strcmp(OUT_HEX(hash.bytes), hex) == 0) return &rules[i];
+    }
+    return NULL;
+}
+
+/* A shorter lifetime in the configuration applies to open sessions, and a longer one does
+ * not. */
+enum browser_session browser_session_read(const struct relying_party *party,
+                                          const struct http_request *request,
+                                          struct caller *ret_caller)
+{
+    json_t *content = cookies_get(party->cookies, session_cookie, request);
+    const struct claim_rule *rule = NULL;
+    const char *person = "", *hash = "";
+    json_int_t began_ms = 0, lifetime_ms = 0;
+
+    if (json_unpack(content, "{ss ss sI sI}", "person", &person, "rule", &hash, "began_ms",
+                    &began_ms, "lifetime_ms", &lifetime_ms) == 0)
+        rule = rule_with_hash(party->settings, hash);
+    if (rule != NULL) {
+        *ret_caller = (struct caller){.browser = true};
+        (void)snprintf(ret_caller->name, sizeof ret_caller->name, "sign-in %s", person);
+        (void)snprintf(ret_caller->person, sizeof ret_caller->person, "%s", person);
+        claim_rule_grant(rule, ret_caller);
+    }
+    json_decref(content);
+    if (rule == NULL) return BROWSER_SESSION_NONE;
+    return clock_wall_ms() <
+                   (uint64_t)began_ms + min_u64((uint64_t)lifetime_ms, party->lifetime_ms)
+               ? BROWSER_SESSION_VALID
+               : BROWSER_SESSION_EXPIRED;
+}

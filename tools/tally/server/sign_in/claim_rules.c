@@ -1,0 +1,157 @@
+#include "server/sign_in/claim_rules.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/text/decimal.h"
+#include "base/text/text.h"
+#include "crypto/keys/keyfile.h"
+
+enum { NAME_SIZE = 1024 + 1 }; /* holds any text of the configuration */
+
+/* RFC 6901 */
+static const json_t *follow_pointer(const json_t *value, const char *pointer)
+{
+    while (*pointer == '/') {
+        char name[NAME_SIZE] = "";
+        size_t size = 0;
+        uint64_t index = 0;
+
+        for (pointer++; *pointer != '\0' && *pointer != '/'; pointer++, size++) {
+            if (size + 1 == sizeof name) return NULL;
+            name[size] = *pointer;
+            if (*pointer != '~') continue;
+            pointer++;
+            if (*pointer != '0' && *pointer != '1') return NULL;
+            if (*pointer == '1') name[size] = '/';
+        }
+        value = json_is_array(value) && decimal_parse(name, size, UINT32_MAX, &index)
+                    ? json_array_get(value, index)
+                    : json_object_get(value, name);
+    }
+    return value;
+}
+
+/* Many providers let users enter any email address. */
+static const json_t *claim_named(const json_t *claims, const char *name)
+{
+    if ((strcmp(name, "email") == 0 || text_is_below(name, "/email")) &&
+        !json_is_true(json_object_get(claims, "email_verified")))
+        return NULL;
+    return name[0] == '/' ? follow_pointer(claims, name) : json_object_get(claims, name);
+}
+
+static bool value_matches(const json_t *value, const char *pattern)
+{
+    const char *text = json_string_value(value);
+    char number[32];
+
+    if (json_is_boolean(value))
+        return strcmp(pattern, json_is_true(value) ? "true" : "false") == 0;
+    if (json_is_integer(value)) {
+        (void)snprintf(number, sizeof number, "%" JSON_INTEGER_FORMAT,
+                       json_integer_value(value));
+        return strcmp(pattern, number) == 0;
+    }
+    if (text == NULL) return false;
+    return text_ends(pattern, "*") ? strncmp(text, pattern, strlen(pattern) - 1) == 0
+                                   : strcmp(text, pattern) == 0;
+}
+
+static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
+{
+    for (uint32_t i = 0; i < rule->claims.count; i += 2) {
+        const json_t *claim = claim_named(claims, rule->claims.items[i].text);
+        const char *pattern = rule->claims.items[i + 1].text;
+        bool found = value_matches(claim, pattern);
+
+        for (size_t k = 0; !found && k < json_array_size(claim); k++)
+            found = value_matches(json_array_get(claim, k), pattern);
+        if (!found) return false;
+    }
+    return true;
+}
+
+static bool copy_lower_case(const char *text, char to[CALLER_NAME_SIZE])
+{
+    if (text == NULL || strlen(text) >= CALLER_NAME_SIZE) return false;
+    for (; *text != '\0'; text++)
+        *to++ = (char)(*text >= 'A' && *text <= 'Z' ? *text - 'A' + 'a' : *text);
+    *to = '\0';
+    return true;
+}
+
+/* A name that no principal can have could never be suspended, so it is refused. */
+static bool find_person(const struct claim_rule *rule, const json_t *claims,
+                        char ret_person[CALLER_NAME_SIZE])
+{
+    char suffix[CALLER_NAME_SIZE] = "";
+
+    if (rule->person_claim.text == NULL)
+        return rule->person.text == NULL || copy_lower_case(rule->person.text, ret_person);
+    if (rule->person_suffix.text != NULL && !copy_lower_case(rule->person_suffix.text, suffix))
+        return false;
+    if (!copy_lower_case(json_string_value(claim_named(claims, rule->person_claim.text)),
+                         ret_person) ||
+        !text_ends(ret_person, suffix))
+        return false;
+    ret_person[strlen(ret_person) - strlen(suffix)] = '\0';
+    return keyfile_name_valid(ret_person);
+}
+
+const struct claim_rule *claim_rules_apply(const struct issuer_settings *issuer,
+                                           const json_t *claims, struct caller *ret_caller)
+{
+    const struct claim_rule *rules = issuer->rules.items;
+    struct caller caller = {.access = ACCESS_NONE};
+    uint32_t first = 0;
+
+    *ret_caller = caller;
+    while (first < issuer->rules.count && !rule_matches(&rules[first], claims)) first++;
+    if (first == issuer->rules.count) {
+        ret_caller->refusal =
+            "no rule of this server gives access to this account; ask the server's operator";
+        return NULL;
+    }
+    if (!find_person(&rules[first], claims, caller.person)) {
+        ret_caller->refusal =
+            "the claim that names the person is missing, unverified or not a valid name; ask "
+            "the server's operator to check 'person_claim' and 'person_suffix'";
+        return NULL;
+    }
+    claim_rule_grant(&rules[first], &caller);
+    *ret_caller = caller;
+    return &rules[first];
+}
+
+void claim_rule_grant(const struct claim_rule *rule, struct caller *caller)
+{
+    caller->access = access_named(rule->access.text);
+    if (rule->scope.text != NULL) (void)!scope_read(rule->scope.text, caller->scope, NULL);
+}
+
+struct tally_hash claim_rule_hash(const struct claim_rule *rule)
+{
+    const char *const parts[] = {rule->access.text, rule->scope.text, rule->person.text,
+                                 rule->person_claim.text, rule->person_suffix.text};
+    struct hash_state state;
+    struct tally_hash hash;
+
+    hash_begin(&state);
+    for (size_t i = 0; i < COUNT(parts) + rule->claims.count; i++) {
+        const char *text =
+            i < COUNT(parts) ? parts[i] : rule->claims.items[i - COUNT(parts)].text;
+
+        if (text == NULL) text = "";
+        hash_update(&state, text, strlen(text) + 1);
+    }
+    hash_finish(&state, &hash);
+    return hash;
+}
+
+void claim_put_quotable(struct text *to, const char *value)
+{
+    text_put_percent(to, value, strlen(value), "-._~:/@|+");
+}
