@@ -33,13 +33,13 @@ static const char usage[] =
     "Run and maintain a node of a Tally ledger.\n"
     "\n"
     "tallyd setup --name=NAME --address=HOST [--site=SITE] [--data=DIR] [--config=FILE]\n"
-    "             [--restrict-reading]\n"
+    "             [--restrict-reading] [--passphrase-file=FILE | --passphrase]\n"
     "    Create a node's configuration file (default: NAME.yaml) and key, and print its\n"
     "    member line, which `tally setup` and `tally cluster add` use to add the node to a\n"
     "    ledger. If the configuration file exists, only print the member line. With\n"
     "    --restrict-reading, the node serves only clients that have a reader certificate.\n"
     "\n"
-    "tallyd keygen --name=NAME --out=FILE\n"
+    "tallyd keygen --name=NAME --out=FILE [--passphrase-file=FILE | --passphrase]\n"
     "    Generate a node key. Write the secret key to FILE (mode 0600) and the public key\n"
     "    to FILE.pub.\n"
     "\n"
@@ -71,12 +71,18 @@ static const char usage[] =
     "tallyd version\n"
     "    Print the version and the commit of this build, as `tallyd --version` does.\n"
     "\n"
+    "With --passphrase-file=FILE, `setup` and `keygen` encrypt the new key with the first\n"
+    "line of FILE, and `setup` writes the path into the configuration. With --passphrase,\n"
+    "they read the file $TALLY_PASSPHRASE_FILE instead. Commands open an encrypted key with\n"
+    "--passphrase-file, or else `passphrase_file` in the configuration, or else that\n"
+    "variable, and never prompt. `tally key passphrase` converts an existing key.\n"
+    "\n"
     "The exit status is 0 on success, 64 for an invalid command line, and otherwise the\n"
     "error number. See exit-codes.md and configuration.md in docs/reference.\n";
 
 struct options {
-    char *name, *out, *genesis, *key, *data, *config, *address, *site;
-    int member, json, accept_loss, restrict_reading;
+    char *name, *out, *genesis, *key, *data, *config, *address, *site, *passphrase_file;
+    int member, json, accept_loss, restrict_reading, passphrase;
 };
 
 static char **restart_arguments; /* those of main() */
@@ -113,6 +119,16 @@ static int wrong_usage(const char *why, const char *what)
     return EXIT_USAGE;
 }
 
+/* Return the file whose passphrase encrypts a new key, or NULL for a plain key. */
+static const char *new_passphrase_file(const struct options *options)
+{
+    if (options->passphrase_file != NULL || options->passphrase == 0)
+        return options->passphrase_file;
+    const char *file = getenv("TALLY_PASSPHRASE_FILE");
+
+    return file == NULL ? "" : file;
+}
+
 static int keygen(const struct options *options)
 {
     struct tally_diag diag = {{0}};
@@ -121,7 +137,9 @@ static int keygen(const struct options *options)
     if (options->name == NULL || options->out == NULL) {
         return wrong_usage("keygen requires --name and --out", NULL);
     }
-    if (err == TALLY_OK) err = keyfile_node_create(options->out, options->name, &diag);
+    if (err == TALLY_OK)
+        err = keyfile_node_create_encrypted(options->out, options->name,
+                                            new_passphrase_file(options), &diag);
     if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("%s: secret key of node %s; keep it on this machine until `tallyd init` moves it "
            "into the data directory\n",
@@ -131,12 +149,14 @@ static int keygen(const struct options *options)
 }
 
 /* Read a configuration file, and print its errors to stderr. */
-static enum tally_err read_config(const char *path, struct config **ret_config,
-                                  struct node_config *ret_node, struct tally_diag *diag)
+static enum tally_err read_config(const char *path, const struct options *options,
+                                  struct config **ret_config, struct node_config *ret_node,
+                                  struct tally_diag *diag)
 {
     enum tally_err err = config_open(path, ret_config, diag);
 
     if (err == TALLY_OK) err = node_config_read(*ret_config, ret_node);
+    if (options->passphrase_file != NULL) ret_node->passphrase_file = options->passphrase_file;
     if (err == TALLY_E_MALFORMED && *ret_config != NULL) {
         print_error(config_faults(*ret_config));
         tally_diag_set(diag, "configuration file %s is invalid", path);
@@ -147,13 +167,14 @@ static enum tally_err read_config(const char *path, struct config **ret_config,
 static int init(const struct options *options)
 {
     struct config *config = NULL;
-    struct node_config node = {.data = options->data};
+    struct node_config node = {.data = options->data,
+                               .passphrase_file = options->passphrase_file};
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     if (options->config != NULL) { /* as the first start would */
-        err = read_config(options->config, &config, &node, &diag);
+        err = read_config(options->config, options, &config, &node, &diag);
         if (err == TALLY_OK && node.init.location.line == 0)
             err = fail(&diag, TALLY_E_INVALID,
                        "configuration file %s has no 'init' section; add one that names the "
@@ -197,6 +218,12 @@ static enum tally_err run_node(const struct node_config *node, uint32_t member,
 
 static int setup(const struct options *options)
 {
+    const struct setup_node wanted = {.name = options->name,
+                                      .address = options->address,
+                                      .data = options->data,
+                                      .passphrase_file = new_passphrase_file(options),
+                                      .names_passphrase = options->passphrase_file != NULL,
+                                      .restricted = options->restrict_reading != 0};
     char path[4096], line[MEMBER_LINE_SIZE];
     struct config *config = NULL;
     struct node_config node;
@@ -211,13 +238,13 @@ static int setup(const struct options *options)
     const bool made = !disk_exists(path);
     if (made && (options->name == NULL || options->address == NULL))
         return wrong_usage("a new node requires --name and --address", NULL);
-    if (err == TALLY_OK && made)
-        err = setup_write(path, options->name, options->address, options->data,
-                          options->restrict_reading != 0, &diag);
-    if (err == TALLY_OK) err = read_config(path, &config, &node, &diag);
+    if (err == TALLY_OK && made) err = setup_write(path, &wanted, &diag);
+    if (err == TALLY_OK) err = read_config(path, options, &config, &node, &diag);
     if (err == TALLY_OK && options->restrict_reading != 0 && node.readers.count == 0)
         err = fail(&diag, TALLY_E_CONFLICT,
                    "%.120s already exists and lets anyone read; add 'readers' to it", path);
+    if (err == TALLY_OK && wanted.passphrase_file != NULL)
+        err = setup_check_encrypted(&node, &diag);
     if (err == TALLY_OK) err = setup_line(&node, options->site, options->address, line, &diag);
     if (err == TALLY_OK && made) setup_explain(path, &node);
     config_close(config);
@@ -236,7 +263,7 @@ static int run_or_print(const struct options *options, bool print, const char *d
     if (options->config == NULL) return wrong_usage("--config is required", NULL);
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     is_node = !print;
-    err = read_config(options->config, &config, &node, &diag);
+    err = read_config(options->config, options, &config, &node, &diag);
     if (err == TALLY_OK && drill_key != NULL) err = run_drill_begin(&node, drill_key, &diag);
     if (err == TALLY_OK && print && node.nowhere != NULL)
         err = fail(&diag, TALLY_E_INVALID,
@@ -306,7 +333,7 @@ static int check(const struct options *options)
     enum tally_err err;
 
     if (options->data == NULL) return wrong_usage("check requires --data", NULL);
-    err = run_check(options->data, &checked, &diag);
+    err = run_check(options->data, options->passphrase_file, &checked, &diag);
     print_checked(&checked, err, diag.text, options->json != 0);
     if (err == TALLY_OK) return 0;
     if (err == TALLY_E_CORRUPT) {
@@ -326,7 +353,8 @@ static int recover(const struct options *options)
         return wrong_usage("recover requires --data and --accept-loss, which confirms that the "
                            "node may forget votes and cosignatures that its log does not show",
                            NULL);
-    const enum tally_err err = run_recover(options->data, &recovered, &diag);
+    const enum tally_err err =
+        run_recover(options->data, options->passphrase_file, &recovered, &diag);
     if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("created a new safety file in %s: the log ends at block %llu, signed up to %llu "
            "records\nWhen the ledger is running again, record the reason: tally annotate "
@@ -342,6 +370,10 @@ static int recover(const struct options *options)
 
 static int command(const char *name, const struct options *options)
 {
+    if (text_same(new_passphrase_file(options), ""))
+        return wrong_usage("name a file that contains the passphrase with --passphrase-file or "
+                           "TALLY_PASSPHRASE_FILE",
+                           NULL);
     if (strcmp(name, "setup") == 0) return setup(options);
     if (strcmp(name, "keygen") == 0) return keygen(options);
     if (strcmp(name, "init") == 0) return init(options);
@@ -366,8 +398,8 @@ static int command(const char *name, const struct options *options)
 /* Expand "~" in the options that are paths. Returns 0 or the exit status. */
 static int expand_paths(struct options *options)
 {
-    char **const paths[] = {&options->out, &options->genesis, &options->key, &options->data,
-                            &options->config};
+    char **const paths[] = {&options->out,  &options->genesis, &options->key,
+                            &options->data, &options->config,  &options->passphrase_file};
 
     for (size_t i = 0; i < COUNT(paths); i++) {
         struct tally_diag diag = {""};
@@ -398,6 +430,8 @@ int main(int argc, char **argv)
         {"json", 0, POPT_ARG_NONE, &options.json, 0, NULL, NULL},
         {"accept-loss", 0, POPT_ARG_NONE, &options.accept_loss, 0, NULL, NULL},
         {"restrict-reading", 0, POPT_ARG_NONE, &options.restrict_reading, 0, NULL, NULL},
+        {"passphrase-file", 0, POPT_ARG_STRING, &options.passphrase_file, 0, NULL, NULL},
+        {"passphrase", 0, POPT_ARG_NONE, &options.passphrase, 0, NULL, NULL},
         {"help", 0, POPT_ARG_NONE, NULL, 'h', NULL, NULL},
         {"version", 0, POPT_ARG_NONE, NULL, 'v', NULL, NULL},
         POPT_TABLEEND,

@@ -125,7 +125,7 @@ struct tls_section {
 };
 struct node_file {
     struct config_location location;
-    struct config_text data;
+    struct config_text data, passphrase_file;
     struct node_config_init init;
     struct listen_section listen;
     struct config_text advertise;
@@ -183,6 +183,8 @@ static const struct config_field tls_fields[] = {
 static const struct config_field node_fields[] = {
     FILE_PATH("data", struct node_file, data),
     CONFIG_SECTION("init", struct node_file, init, init_fields, false),
+    CONFIG_KEY("passphrase_file", struct node_file, passphrase_file, PATH, .min = 1,
+               .max = PATH_MAX_SIZE),
     CONFIG_SECTION("listen", struct node_file, listen, listen_fields, true),
     URL("advertise", false, struct node_file, advertise),
     CONFIG_KEY("peers", struct node_file, peers, MAPS, .required = true, .max = LIMIT_MEMBERS,
@@ -317,6 +319,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
     *ret_config = (struct node_config){
         .data = file.data.text,
         .init = file.init,
+        .passphrase_file = file.passphrase_file.text,
         .peer_listen = file.listen.peers.text,
         .client_listen = file.listen.clients.text,
         .advertise = node_config_everywhere(advertise) ? "" : advertise,
@@ -411,6 +414,8 @@ void node_config_print(const struct node_config *config, FILE *out)
         print_pair(out, "init:\n  genesis: ", config->init.genesis.text, "\n");
         print_pair(out, "  key: ", config->init.key.text, "\n");
     }
+    if (config->passphrase_file != NULL)
+        print_pair(out, "passphrase_file: ", config->passphrase_file, "\n");
     print_pair(out, "listen:\n  peers: ", config->peer_listen, "\n");
     print_pair(out, "  clients: ", config->client_listen, "\n");
     print_pair(out, "advertise: ", config->advertise, "\n");

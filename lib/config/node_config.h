@@ -2,6 +2,7 @@
  *
  *   data: /var/lib/tally/n1                 created by `tallyd init` or at the first start
  *   init: {genesis: ledger.genesis, key: n1.key}  lets the first start create `data`
+ *   passphrase_file: /run/secrets/n1        opens an encrypted node key
  *   listen:
  *     peers: tls+tcp://10.0.0.1:7400
  *     clients: tls+tcp://10.0.0.1:7500
@@ -117,6 +118,7 @@ struct node_config_init {
 /* Texts live in the config that was read. */
 struct node_config {
     const char *data;
+    const char *passphrase_file; /* NULL: $TALLY_PASSPHRASE_FILE */
     struct node_config_init init;
     const char *peer_listen, *client_listen;
     const char *advertise; /* "" if only a wildcard address (0.0.0.0, [::]) is known */

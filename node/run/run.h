@@ -31,7 +31,7 @@ enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR
  * `key_path` is moved into it, so that the key cannot be used for a second directory.
  *   join_as  the member id from `tally cluster add`, or 0 to take it from the genesis or,
  *            failing that, from the running members
- *   node     the configuration, of which only `data` and `peers` are used
+ *   node     the configuration, of which only `data`, `passphrase_file` and `peers` are used
  * Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no such member or key
  * file), TALLY_E_MISMATCH (the member has different keys), TALLY_E_SIGNERS, TALLY_E_MALFORMED
  * (genesis), TALLY_E_IO (including too little space). */
@@ -54,8 +54,9 @@ struct run_checked {
  * Errors: TALLY_E_CORRUPT (described in `diag`), TALLY_E_SPLIT_VIEW (signed roots differ, or
  * the node halted), TALLY_E_BUSY (a process is using the directory), TALLY_E_NOT_FOUND (no data
  * directory), TALLY_E_MISMATCH and TALLY_E_WRONG_LEDGER (files of different nodes or ledgers),
- * TALLY_E_MALFORMED (key file), TALLY_E_IO, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err run_check(const char *data, struct run_checked *ret_checked,
+ * TALLY_E_MALFORMED (key file), TALLY_E_INVALID (passphrase), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err run_check(const char *data, const char *passphrase_file,
+                                         struct run_checked *ret_checked,
                                          struct tally_diag *diag);
 
 /* A summary of the recreated safety file. */
@@ -68,7 +69,7 @@ struct run_recovered {
  * the old file and journal. Any later votes and cosignatures are forgotten, so the operator
  * must have accepted that risk.
  * Errors: TALLY_E_INVALID (the file is intact), and those of run_check. */
-TALLY_NODISCARD enum tally_err run_recover(const char *data,
+TALLY_NODISCARD enum tally_err run_recover(const char *data, const char *passphrase_file,
                                            struct run_recovered *ret_recovered,
                                            struct tally_diag *diag);
 

@@ -30,6 +30,7 @@
 #include "client/rpc/rpc.h"
 #include "core/node.h"
 #include "core/space.h"
+#include "crypto/keys/log_key_file.h"
 #include "crypto/seal.h"
 #include "crypto/x509/certificate.h"
 #include "formats/note/trust.h"
@@ -121,8 +122,6 @@ struct run_hint {
     char url[LIMIT_URL_SIZE + 1];
 };
 
-enum { RUN_LOG_KEYS_MAX = 8 }; /* generated keys not yet in a Config */
-
 /* A node that a member introduced; see peers/members.c. */
 /* Since startup; bounds the peer slots that a faulty member can use. */
 enum { RUN_GUESTS_MAX = 16 };
@@ -169,7 +168,7 @@ struct run {
     struct proof_cache *proofs;
     struct proof_cache *large_proofs; /* kept apart, so that they evict no others */
     struct {
-        struct sign_key keys[RUN_LOG_KEYS_MAX]; /* the keys that we hold, also on disk */
+        struct sign_key keys[LOG_KEY_FILE_KEYS_MAX]; /* the keys that we hold, also on disk */
         uint32_t count;
         struct seal_key fresh; /* while `asking` */
         bool asking;

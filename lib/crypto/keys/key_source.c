@@ -99,7 +99,7 @@ enum tally_err key_source_decrypt(struct key_spec *spec, const char *path,
 {
     if (!prompts.allowed) return decrypt(spec, path, passphrase, diag);
     pthread_mutex_lock(&prompts.lock);
-    const bool known = recall(spec);
+    const bool known = spec->incarnation == 0 && recall(spec); /* only users have `key` */
     const enum tally_err err = known ? TALLY_OK : decrypt(spec, path, passphrase, diag);
 
     if (!known && err == TALLY_OK && prompts.count < REMEMBERED_MAX) {

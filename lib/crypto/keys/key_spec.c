@@ -1,8 +1,8 @@
 /* Writes and parses key files, and encrypts a secret with a passphrase (key_spec.h).
  *
- * A key file is a fixed sequence of lines "name value", and nothing may follow them. A secret
- * that is read or decrypted is accepted only if it gives the file's public key. The lines
- * before the ciphertext are its associated data, so neither the name nor the cost can be
+ * A key file is a fixed sequence of lines "name value", and nothing may follow them. A user's
+ * secret that is read or decrypted is accepted only if it gives the file's public key. The
+ * lines before the ciphertext are its associated data, so neither the name nor the cost can be
  * changed, and the cost that a file can demand is limited. Every copy of a secret is wiped. */
 #include "crypto/keys/key_spec.h"
 
@@ -188,6 +188,8 @@ static enum tally_err public_of(enum pubkey_type type, const uint8_t secret[KEY_
 static enum tally_err check_secret(const struct key_spec *spec)
 {
     struct pubkey key;
+
+    if (spec->incarnation != 0) return TALLY_OK; /* a node's file has no public key */
     const enum tally_err err =
         public_of(pubkey_type(pubkey_bytes(&spec->key)), spec->secret, &key);
 
@@ -213,9 +215,12 @@ static void put_header(const struct key_spec *spec, bool first_version, struct k
 {
     *text = (struct key_text){.size = 0};
     key_text_put(text, "tally-key", first_version ? "v1" : "v2");
-    key_text_put(text, "kind", "user");
+    key_text_put(text, "kind", spec->incarnation != 0 ? "node" : "user");
     key_text_put(text, "name", spec->name);
-    if (!first_version) key_text_put_hex(text, "key", spec->key.data, spec->key.size);
+    if (spec->incarnation != 0)
+        key_text_put_number(text, "incarnation", spec->incarnation);
+    else if (!first_version)
+        key_text_put_hex(text, "key", spec->key.data, spec->key.size);
 }
 
 /* Writes the lines before the ciphertext, which are its associated data. */
@@ -232,7 +237,9 @@ void key_spec_format(const struct key_spec *spec, struct key_text *ret_text)
 {
     char signer[sizeof spec->program];
 
-    put_header(spec, spec->custody == KEY_PLAIN && spec->key.size == SIGN_PUBLIC_BYTES,
+    put_header(spec,
+               spec->custody == KEY_PLAIN &&
+                   (spec->incarnation != 0 || spec->key.size == SIGN_PUBLIC_BYTES),
                ret_text);
     switch (spec->custody) {
     case KEY_PLAIN:
@@ -321,14 +328,27 @@ static bool take_secret(struct key_text *text, struct key_spec *spec, struct tal
            check_secret(spec) == TALLY_OK;
 }
 
-static bool parse_spec(struct key_text *text, struct key_spec *spec, struct tally_diag *why)
+static bool take_node(struct key_text *text, bool first_version, struct key_spec *spec,
+                      struct tally_diag *why)
+{
+    if (!key_text_take_number(text, "incarnation", &spec->incarnation)) return false;
+    return first_version ? key_text_take_hex(text, "seed", spec->secret, KEY_SECRET_BYTES)
+                         : take_encrypted(text, spec, why);
+}
+
+static bool parse_spec(struct key_text *text, enum key_kind wanted, struct key_spec *spec,
+                       struct tally_diag *why)
 {
     const bool first_version = key_text_take_word(text, "tally-key", "v1");
 
     text->at = 0;
-    if (!key_text_take_word(text, "tally-key", first_version ? "v1" : "v2") ||
-        !key_text_take_word(text, "kind", "user") || !key_text_take_name(text, spec->name))
-        return false;
+    if (!key_text_take_word(text, "tally-key", first_version ? "v1" : "v2")) return false;
+    const struct bytes kind = key_text_take(text, "kind");
+
+    if (!key_text_take_name(text, spec->name)) return false;
+    if (bytes_equal(kind, text_bytes("node")))
+        return wanted != KEY_OF_USER && take_node(text, first_version, spec, why);
+    if (wanted == KEY_OF_NODE || !bytes_equal(kind, text_bytes("user"))) return false;
     if (!first_version) return take_key(text, &spec->key) && take_secret(text, spec, why);
     return key_text_take_hex(text, "seed", spec->secret, KEY_SECRET_BYTES) &&
            public_of(PUBKEY_ED25519, spec->secret, &spec->key) == TALLY_OK;
@@ -337,12 +357,21 @@ static bool parse_spec(struct key_text *text, struct key_spec *spec, struct tall
 enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
                              struct tally_diag *diag)
 {
-    struct tally_diag why = {"this is not a user's secret key file"};
+    return key_spec_read_kind(path, KEY_OF_USER, ret_spec, diag);
+}
+
+enum tally_err key_spec_read_kind(const char *path, enum key_kind kind,
+                                  struct key_spec *ret_spec, struct tally_diag *diag)
+{
+    static const char *const owners[] = {
+        [KEY_OF_USER] = "user's ", [KEY_OF_NODE] = "node's ", [KEY_OF_ANY] = ""};
+    struct tally_diag why = {""};
     struct key_text text;
     enum tally_err err = key_text_read(path, true, &text, diag);
 
+    tally_diag_set(&why, "this is not a %ssecret key file", owners[kind]);
     memset(ret_spec, 0, sizeof *ret_spec);
-    if (err == TALLY_OK && (!parse_spec(&text, ret_spec, &why) || text.at != text.size)) {
+    if (err == TALLY_OK && (!parse_spec(&text, kind, ret_spec, &why) || text.at != text.size)) {
         tally_diag_set(diag, "%s: %s", path, why.text);
         secret_wipe(ret_spec, sizeof *ret_spec);
         err = TALLY_E_MALFORMED;

@@ -1,4 +1,4 @@
-/* key_spec - The contents of a user's secret key file: its parser and formatter, and the
+/* key_spec - The contents of a secret key file: its parser and formatter, and the
  * encryption of its secret. docs/reference/formats.md defines both versions. Thread-safe. It
  * also declares the lines of which all key files consist. */
 #ifndef KEYS_KEY_SPEC_H
@@ -60,7 +60,8 @@ enum key_custody { KEY_PLAIN, KEY_ENCRYPTED, KEY_SSH_AGENT, KEY_PROGRAM };
 /* It can hold a secret, so wipe it after use. */
 struct key_spec {
     char name[LIMIT_NAME_SIZE + 1];
-    struct pubkey key;
+    uint64_t incarnation; /* of a node or witness; 0 for a user */
+    struct pubkey key;    /* of a user */
     enum key_custody custody;
     uint8_t secret[KEY_SECRET_BYTES]; /* KEY_PLAIN: an Ed25519 seed or a P-256 scalar */
     struct {
@@ -73,12 +74,19 @@ struct key_spec {
 /* Sets a new random KEY_PLAIN key, and leaves the name as it is. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err key_spec_generate(struct key_spec *spec, enum pubkey_type type);
 
+enum key_kind { KEY_OF_USER, KEY_OF_NODE, KEY_OF_ANY };
+
 /* Reads a private file. Errors: those of key_text_read(); TALLY_E_MALFORMED. */
+TALLY_NODISCARD enum tally_err key_spec_read_kind(const char *path, enum key_kind kind,
+                                                  struct key_spec *ret_spec,
+                                                  struct tally_diag *diag);
+/* The same for a user's key. */
 TALLY_NODISCARD enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
                                              struct tally_diag *diag);
-/* A plain Ed25519 key is written as version 1, which every release reads. */
+/* A plain Ed25519 or node key is written as version 1, which every release reads. */
 void key_spec_format(const struct key_spec *spec, struct key_text *ret_text);
-/* Creates `path` and `path`.pub. The name must be valid. Errors: as key_text_create_pair(). */
+/* Creates `path` and `path`.pub for a user. The name must be valid. Errors: as
+ * key_text_create_pair(). */
 TALLY_NODISCARD enum tally_err key_spec_create(const char *path, const struct key_spec *spec,
                                                struct tally_diag *diag);
 

@@ -3,8 +3,13 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "crypto/keys/key_source.h"
+#include "crypto/keys/passphrase.h"
 #include "crypto/secret.h"
+#include <limits.h>
+#include <pthread.h>
 #include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 _Static_assert(SIGN_SEED_BYTES == crypto_kdf_KEYBYTES, "a node's seed is a kdf master key");
@@ -115,55 +120,156 @@ void keyfile_node_public(const struct node_keys *keys, struct node_public *ret_p
     memcpy(ret_public->tls, keys->tls.public_key, SIGN_PUBLIC_BYTES);
 }
 
+/* The encrypted node key that was last created or opened. A first start and `tallyd setup` need
+ * the key twice, but decrypting takes 256 MiB, and a pipe delivers its passphrase only once. */
+static struct {
+    pthread_mutex_t lock;
+    char passphrase_file[PATH_MAX];
+    struct key_text encrypted;
+    uint8_t seed[SIGN_SEED_BYTES];
+} last = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void remember_seed(const struct key_text *encrypted, const char *passphrase_file,
+                          const uint8_t seed[SIGN_SEED_BYTES])
+{
+    pthread_mutex_lock(&last.lock);
+    (void)snprintf(last.passphrase_file, sizeof last.passphrase_file, "%s", passphrase_file);
+    last.encrypted = *encrypted;
+    memcpy(last.seed, seed, sizeof last.seed);
+    pthread_mutex_unlock(&last.lock);
+}
+
+static bool recall_seed(const struct key_text *encrypted, const char *passphrase_file,
+                        uint8_t ret_seed[SIGN_SEED_BYTES])
+{
+    pthread_mutex_lock(&last.lock);
+    const bool same = strcmp(last.encrypted.data, encrypted->data) == 0 &&
+                      strcmp(last.passphrase_file, passphrase_file) == 0;
+
+    if (same) memcpy(ret_seed, last.seed, sizeof last.seed);
+    pthread_mutex_unlock(&last.lock);
+    return same;
+}
+
+static enum tally_err format_encrypted(const struct key_spec *plain,
+                                       const char *passphrase_file, struct key_text *ret_text,
+                                       struct tally_diag *diag)
+{
+    struct passphrase passphrase = {.size = 0};
+    struct key_spec spec = *plain;
+    enum tally_err err = passphrase_read_unattended(passphrase_file, &passphrase, diag);
+
+    if (err == TALLY_OK && key_spec_encrypt(&spec, passphrase_bytes(&passphrase)) != TALLY_OK)
+        err = fail(diag, TALLY_E_NO_MEMORY, "encrypting a key needs 256 MiB of memory");
+    if (err == TALLY_OK) {
+        key_spec_format(&spec, ret_text);
+        remember_seed(ret_text, passphrase_file, plain->secret);
+    }
+    secret_wipe(&passphrase, sizeof passphrase);
+    secret_wipe(&spec, sizeof spec);
+    return err;
+}
+
+static void format_public(const struct key_spec *spec, struct key_text *text)
+{
+    struct node_keys keys;
+
+    keyfile_node_derive(spec->name, spec->incarnation, spec->secret, &keys);
+    key_text_put(text, "tally-node", "v1");
+    key_text_put(text, "name", keys.name);
+    key_text_put_number(text, "incarnation", keys.incarnation);
+    key_text_put_hex(text, "log", keys.log.public_key, 32);
+    key_text_put_hex(text, "cosign", keys.cosign.public_key, 32);
+    key_text_put_hex(text, "peer", keys.peer.public_key, 32);
+    key_text_put_hex(text, "tls", keys.tls.public_key, 32);
+    keyfile_node_wipe(&keys);
+}
+
+enum tally_err keyfile_node_create_encrypted(const char *path, const char *name,
+                                             const char *passphrase_file,
+                                             struct tally_diag *diag)
+{
+    struct key_spec spec = {.incarnation = secret_random_u64(), .custody = KEY_PLAIN};
+    struct key_text secret = {.size = 0}, public_half = {.size = 0};
+    enum tally_err err = keyfile_name_check(name, diag);
+
+    if (err != TALLY_OK) return err;
+    memcpy(spec.name, name, strlen(name));
+    secret_random(spec.secret, sizeof spec.secret);
+    format_public(&spec, &public_half);
+    if (passphrase_file == NULL)
+        key_spec_format(&spec, &secret);
+    else
+        err = format_encrypted(&spec, passphrase_file, &secret, diag);
+    if (err == TALLY_OK) err = key_text_create_pair(path, &secret, &public_half, diag);
+    secret_wipe(&spec, sizeof spec);
+    secret_wipe(&secret, sizeof secret);
+    return err;
+}
+
 enum tally_err keyfile_node_create(const char *path, const char *name, struct tally_diag *diag)
 {
-    uint8_t seed[SIGN_SEED_BYTES];
-    struct node_keys keys;
-    struct key_text secret = {.size = 0};
-    struct key_text public_half = {.size = 0};
+    return keyfile_node_create_encrypted(path, name, NULL, diag);
+}
 
-    if (!keyfile_name_valid(name)) return keyfile_name_check(name, diag);
-    secret_random(seed, sizeof seed);
-    keyfile_node_derive(name, secret_random_u64(), seed, &keys);
-    key_text_put(&secret, "tally-key", "v1");
-    key_text_put(&secret, "kind", "node");
-    key_text_put(&secret, "name", name);
-    key_text_put_number(&secret, "incarnation", keys.incarnation);
-    key_text_put_hex(&secret, "seed", seed, 32);
-    key_text_put(&public_half, "tally-node", "v1");
-    key_text_put(&public_half, "name", name);
-    key_text_put_number(&public_half, "incarnation", keys.incarnation);
-    key_text_put_hex(&public_half, "log", keys.log.public_key, 32);
-    key_text_put_hex(&public_half, "cosign", keys.cosign.public_key, 32);
-    key_text_put_hex(&public_half, "peer", keys.peer.public_key, 32);
-    key_text_put_hex(&public_half, "tls", keys.tls.public_key, 32);
+static enum tally_err decrypt_seed(struct key_spec *spec, const char *path, const char *file,
+                                   struct tally_diag *diag)
+{
+    struct passphrase passphrase = {.size = 0};
+    struct key_text encrypted;
 
-    const enum tally_err err = key_text_create_pair(path, &secret, &public_half, diag);
-    secret_wipe(seed, sizeof seed);
-    secret_wipe(&secret, sizeof secret);
-    keyfile_node_wipe(&keys);
+    if (file == NULL) file = secure_getenv("TALLY_PASSPHRASE_FILE");
+    if (file == NULL || file[0] == '\0')
+        return fail(diag, TALLY_E_INVALID,
+                    "%.120s: the key is encrypted; name a file that contains its passphrase "
+                    "with --passphrase-file or TALLY_PASSPHRASE_FILE",
+                    path);
+    key_spec_format(spec, &encrypted);
+    if (recall_seed(&encrypted, file, spec->secret)) return TALLY_OK;
+    enum tally_err err = passphrase_read_unattended(file, &passphrase, diag);
+
+    if (err != TALLY_OK) return err;
+    err = key_spec_decrypt(spec, passphrase_bytes(&passphrase));
+    secret_wipe(&passphrase, sizeof passphrase);
+    if (err == TALLY_E_INVALID)
+        return fail(diag, err,
+                    "%.90s: the passphrase in %.90s is wrong, or the key file was altered",
+                    path, file);
+    if (err != TALLY_OK)
+        return fail(diag, err, "%.120s: decrypting the key needs %u MiB of memory", path,
+                    (unsigned)(spec->encrypted.memory_kib / 1024));
+    remember_seed(&encrypted, file, spec->secret);
+    return TALLY_OK;
+}
+
+enum tally_err keyfile_node_open(const char *path, const char *passphrase_file,
+                                 struct node_keys *ret_keys, struct tally_diag *diag)
+{
+    struct key_spec spec;
+    enum tally_err err = key_spec_read_kind(path, KEY_OF_NODE, &spec, diag);
+
+    if (err == TALLY_OK && spec.custody == KEY_ENCRYPTED)
+        err = decrypt_seed(&spec, path, passphrase_file, diag);
+    if (err == TALLY_OK)
+        keyfile_node_derive(spec.name, spec.incarnation, spec.secret, ret_keys);
+    secret_wipe(&spec, sizeof spec);
     return err;
 }
 
 enum tally_err keyfile_node_load(const char *path, struct node_keys *ret_keys,
                                  struct tally_diag *diag)
 {
-    uint8_t seed[SIGN_SEED_BYTES] = {0};
-    char name[LIMIT_NAME_SIZE + 1] = "";
-    uint64_t incarnation = 0;
-    struct key_text text;
+    return keyfile_node_open(path, NULL, ret_keys, diag);
+}
 
-    enum tally_err err = key_text_read(path, true, &text, diag);
-    if (err == TALLY_OK &&
-        !(key_text_take_word(&text, "tally-key", "v1") &&
-          key_text_take_word(&text, "kind", "node") && key_text_take_name(&text, name) &&
-          key_text_take_number(&text, "incarnation", &incarnation) &&
-          key_text_take_hex(&text, "seed", seed, 32) && text.at == text.size))
-        err = fail(diag, TALLY_E_MALFORMED, "%s: this is not a node's secret key file", path);
-    if (err == TALLY_OK) keyfile_node_derive(name, incarnation, seed, ret_keys);
-    secret_wipe(seed, sizeof seed);
-    secret_wipe(&text, sizeof text);
-    return err;
+bool keyfile_node_is_plain(const char *path)
+{
+    struct key_spec spec;
+    const bool plain = key_spec_read_kind(path, KEY_OF_NODE, &spec, NULL) == TALLY_OK &&
+                       spec.custody == KEY_PLAIN;
+
+    secret_wipe(&spec, sizeof spec);
+    return plain;
 }
 
 enum tally_err keyfile_node_public_load(const char *path, struct node_public *ret_public,

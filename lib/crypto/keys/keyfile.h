@@ -60,6 +60,11 @@ TALLY_NODISCARD enum tally_err keyfile_user_create(const char *path, const char 
                                                    struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err keyfile_node_create(const char *path, const char *name,
                                                    struct tally_diag *diag);
+/* The same, encrypted with the passphrase in `passphrase_file` unless that is NULL. Further
+ * errors: TALLY_E_INVALID (the passphrase cannot be read), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err keyfile_node_create_encrypted(const char *path, const char *name,
+                                                             const char *passphrase_file,
+                                                             struct tally_diag *diag);
 
 /* Read a secret key file; wipe the result after use. A user's key asks for no passphrase and
  * starts no signer until it signs; see crypto/keys/key_source.h. */
@@ -67,6 +72,14 @@ TALLY_NODISCARD enum tally_err keyfile_user_load(const char *path, struct user_k
                                                  struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err keyfile_node_load(const char *path, struct node_keys *ret_keys,
                                                  struct tally_diag *diag);
+/* The same. The passphrase of an encrypted key is in `passphrase_file`, or in
+ * $TALLY_PASSPHRASE_FILE if that is NULL; there is never a prompt. Further errors:
+ * TALLY_E_INVALID (a missing, unreadable or wrong passphrase), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err keyfile_node_open(const char *path, const char *passphrase_file,
+                                                 struct node_keys *ret_keys,
+                                                 struct tally_diag *diag);
+/* Is this a readable node key that is not encrypted? */
+bool keyfile_node_is_plain(const char *path);
 
 /* Read the public files that the two create functions wrote. */
 TALLY_NODISCARD enum tally_err keyfile_user_public_load(const char *path, struct vkey *ret_vkey,

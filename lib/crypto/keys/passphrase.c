@@ -1,8 +1,10 @@
 #include "crypto/keys/passphrase.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -10,7 +12,7 @@
 #include "base/os/file.h"
 #include "crypto/secret.h"
 
-enum { FILE_SIZE_MAX = 4 * PASSPHRASE_SIZE_MAX, SIGNALS = 4 };
+enum { FILE_SIZE_MAX = 4 * PASSPHRASE_SIZE_MAX, SIGNALS = 4, PIPE_WAIT_S = 5 };
 
 static const int fatal_signals[SIGNALS] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 
@@ -47,6 +49,27 @@ enum tally_err passphrase_read(const char *path, struct passphrase *ret_secret,
     if (good) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID, "%s: the first line must have 1 to %d bytes", path,
                 PASSPHRASE_SIZE_MAX);
+}
+
+enum tally_err passphrase_read_unattended(const char *path, struct passphrase *ret_secret,
+                                          struct tally_diag *diag)
+{
+    struct pollfd end = {.fd = -1}; /* without events, it reports only that the writer left */
+    struct tally_diag why = {""};
+    struct stat status;
+
+    /* The descriptor also keeps the pipe's content until it is read. */
+    if (stat(path, &status) == 0 && S_ISFIFO(status.st_mode))
+        end.fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const enum tally_err err =
+        end.fd >= 0 && poll(&end, 1, PIPE_WAIT_S * 1000) <= 0
+            ? fail(&why, TALLY_E_INVALID, "%s: no writer closed the pipe within %d seconds",
+                   path, PIPE_WAIT_S)
+            : passphrase_read(path, ret_secret, &why);
+
+    if (end.fd >= 0) close(end.fd);
+    if (err == TALLY_OK) return TALLY_OK;
+    return fail(diag, TALLY_E_INVALID, "cannot read the passphrase: %s", why.text);
 }
 
 static void restore(void)

@@ -76,13 +76,14 @@ static enum tally_err check_marker(const struct check *check)
                 (const char *)why.data);
 }
 
-static enum tally_err check_files(struct check *check)
+static enum tally_err check_files(struct check *check, const char *passphrase_file)
 {
     const char *path = RUN_PATH(check->data, "witness");
     enum tally_err err = run_permitted(check->data, false, check->diag);
 
     if (err == TALLY_OK)
-        err = keyfile_node_load(RUN_PATH(check->data, "node.key"), &check->keys, check->diag);
+        err = keyfile_node_open(RUN_PATH(check->data, "node.key"), passphrase_file,
+                                &check->keys, check->diag);
     if (err == TALLY_OK) err = run_stopped(check->data, check->diag);
     if (err == TALLY_OK) err = check_marker(check);
     if (err == TALLY_OK) {
@@ -357,8 +358,8 @@ static enum tally_err check_signed(struct check *check)
     return err;
 }
 
-enum tally_err run_check(const char *data, struct run_checked *ret_checked,
-                         struct tally_diag *diag)
+enum tally_err run_check(const char *data, const char *passphrase_file,
+                         struct run_checked *ret_checked, struct tally_diag *diag)
 {
     struct check check = {.data = data, .checked = ret_checked, .diag = diag};
     struct tally_diag halt = {{0}};
@@ -368,7 +369,7 @@ enum tally_err run_check(const char *data, struct run_checked *ret_checked,
     ret_checked->halted = run_halt_check(data, &halt) == TALLY_E_SPLIT_VIEW;
     if (err == TALLY_OK) err = arena_open(0, &check.arena);
     check.kept = region_open();
-    if (err == TALLY_OK) err = check_files(&check);
+    if (err == TALLY_OK) err = check_files(&check, passphrase_file);
     ret_checked->ballast = run_ballast_whole(data);
     if (err == TALLY_OK) err = check_open(&check);
     if (err == TALLY_OK) err = check_blocks_and_records(&check);

@@ -225,7 +225,8 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     enum tally_err err = run_permitted(run->config->data, true, diag);
 
     if (err == TALLY_OK)
-        err = keyfile_node_load(RUN_PATH(run->config->data, "node.key"), &run->keys, diag);
+        err = keyfile_node_open(RUN_PATH(run->config->data, "node.key"),
+                                run->config->passphrase_file, &run->keys, diag);
     if (err == TALLY_E_NOT_FOUND) {
         tally_diag_set(diag, "%s is not a data directory; create one with `tallyd init`",
                        run->config->data);
@@ -238,6 +239,9 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     const struct safety_file_data data = safety_file_data(run->safety_file);
     err = publish_config_load(&identity, &run->keys, data.node_id, &run->publish, diag);
     if (err != TALLY_OK) return err;
+    if ((run->config->passphrase_file != NULL || getenv("TALLY_PASSPHRASE_FILE") != NULL) &&
+        keyfile_node_is_plain(RUN_PATH(run->config->data, "node.key")))
+        run_log(run, RUN_LOG_WARNING, "key_not_encrypted", "file=%s", "node.key");
     run_log_key_load(run);
     strcpy(run->ledger_name, identity.name);
     atomic_store(&run->time_ms, ledger_time_ms(run->ledger));

@@ -179,7 +179,7 @@ enum tally_err run_init(const struct node_config *node, const char *genesis_path
                     "%.100s is a pipe, but a node's key must be a file that can be moved into "
                     "the data directory; create it with `tallyd keygen`",
                     key_path);
-    if (err == TALLY_OK) err = keyfile_node_load(key_path, &keys, diag);
+    if (err == TALLY_OK) err = keyfile_node_open(key_path, node->passphrase_file, &keys, diag);
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);
     if (err == TALLY_OK) err = read_start_file(&file, arena, diag);

@@ -272,8 +272,8 @@ static enum tally_err reconstruct_safety_file(const char *data, const struct nod
     return err;
 }
 
-enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered,
-                           struct tally_diag *diag)
+enum tally_err run_recover(const char *data, const char *passphrase_file,
+                           struct run_recovered *ret_recovered, struct tally_diag *diag)
 {
     struct safety_file_data safety_file;
     struct node_keys keys;
@@ -281,7 +281,8 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
     const char *path = RUN_PATH(data, "witness");
     enum tally_err err = run_permitted(data, true, diag);
 
-    if (err == TALLY_OK) err = keyfile_node_load(RUN_PATH(data, "node.key"), &keys, diag);
+    if (err == TALLY_OK)
+        err = keyfile_node_open(RUN_PATH(data, "node.key"), passphrase_file, &keys, diag);
     if (err != TALLY_OK) return err;
     err = run_stopped(data, diag);
     if (err == TALLY_OK && safety_file_read(path, &safety_file, &damaged, NULL) == TALLY_OK)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/fail.h"
@@ -84,14 +85,62 @@ static enum tally_err check_address(const char *address, struct tally_diag *diag
     return TALLY_OK;
 }
 
-enum tally_err setup_write(const char *path, const char *name, const char *address,
-                           const char *data, bool restricted, struct tally_diag *diag)
+static enum tally_err refuse_plain(const char *key, struct tally_diag *diag)
+{
+    if (!keyfile_node_is_plain(key)) return TALLY_OK;
+    return fail(
+        diag, TALLY_E_CONFLICT,
+        "%.120s already exists and is not encrypted; encrypt it with `tally key passphrase`",
+        key);
+}
+
+/* Create the key, or check that an existing one opens as the configuration will say. */
+static enum tally_err provide_key(const char *key, const struct setup_node *node,
+                                  struct tally_diag *diag)
+{
+    struct node_keys keys;
+
+    if (!disk_exists(key))
+        return keyfile_node_create_encrypted(key, node->name, node->passphrase_file, diag);
+    const enum tally_err err = keyfile_node_open(key, node->passphrase_file, &keys, diag);
+
+    keyfile_node_wipe(&keys);
+    return err == TALLY_OK && node->passphrase_file != NULL ? refuse_plain(key, diag) : err;
+}
+
+/* The path keeps its symbolic links, because their targets change in a mounted Secret. */
+static enum tally_err put_passphrase_file(struct text *text, const char *file,
+                                          struct tally_diag *diag)
+{
+    char folder[DISK_PATH_MAX] = "", path[DISK_PATH_MAX];
+    const bool absolute = file[0] == '/';
+    struct stat status;
+
+    if (stat(file, &status) != 0 || !S_ISREG(status.st_mode) || text_same(file, "/dev/stdin") ||
+        text_begins(file, "/dev/fd/"))
+        return TALLY_OK; /* a later process cannot read it */
+    if ((!absolute && getcwd(folder, sizeof folder) == NULL) ||
+        snprintf(path, sizeof path, "%s%s%s", folder, absolute ? "" : "/", file) >=
+            (int)sizeof path ||
+        strpbrk(path, "\r\n") != NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "the path of the passphrase file is too long, or has a line break");
+    text_put(text, "\n# The first line of this file is the passphrase of the node's key.\n"
+                   "passphrase_file: \"");
+    for (const char *c = path; *c != '\0'; c++)
+        text_put(text, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+    text_put(text, "\"\n");
+    return TALLY_OK;
+}
+
+enum tally_err setup_write(const char *path, const struct setup_node *node,
+                           struct tally_diag *diag)
 {
     const char *file = text_last_segment(path);
     char key[DISK_PATH_MAX], stem[DISK_PATH_MAX], own[DISK_PATH_MAX + 8];
-    char config[CONFIG_TEXT_SIZE + DISK_PATH_MAX];
+    char config[CONFIG_TEXT_SIZE + 3 * DISK_PATH_MAX];
     struct text text = text_begin(config, sizeof config);
-    enum tally_err err = check_address(address, diag);
+    enum tally_err err = check_address(node->address, diag);
 
     if (err != TALLY_OK) return err;
     if (disk_exists(path))
@@ -100,14 +149,17 @@ enum tally_err setup_write(const char *path, const char *name, const char *addre
         return fail(diag, TALLY_E_INVALID, "the path of the configuration file is too long");
     (void)snprintf(stem, sizeof stem, "%.*s", stem_size(file), file);
     (void)snprintf(own, sizeof own, "%s.data", stem);
-    if (!disk_exists(key)) err = keyfile_node_create(key, name, diag);
+    text_put(&text, config_text, node->name, node->data == NULL ? own : node->data, stem,
+             node->address, node->address);
+    if (node->names_passphrase) err = put_passphrase_file(&text, node->passphrase_file, diag);
+    if (err == TALLY_OK) err = provide_key(key, node, diag);
     if (err != TALLY_OK) return err;
-    text_put(&text, config_text, name, data == NULL ? own : data, stem, address, address);
     text_put(&text, "\n%s",
-             restricted ? "# Only clients that have a certificate from `tally reader issue` "
-                          "may read the ledger.\n" NODE_CONFIG_READERS_ISSUED
-                        : "# Anyone who reaches listen.clients can read the ledger. To "
-                          "restrict that, see\n# `tally help reader init`.\n");
+             node->restricted
+                 ? "# Only clients that have a certificate from `tally reader issue` "
+                   "may read the ledger.\n" NODE_CONFIG_READERS_ISSUED
+                 : "# Anyone who reaches listen.clients can read the ledger. To "
+                   "restrict that, see\n# `tally help reader init`.\n");
     return file_create(path, bytes_of(config, text.at), 0644, diag);
 }
 
@@ -124,6 +176,11 @@ void setup_explain(const char *path, const struct node_config *node)
             "Then copy the ledger's genesis file to %s and start the node:\n"
             "    tallyd run --config=%s\n\n",
             path, node->init.key.text, node->data, node->init.genesis.text, path);
+    if (!keyfile_node_is_plain(node->init.key.text))
+        fputs("The key is encrypted, so every start needs its passphrase: from "
+              "`passphrase_file` in\n"
+              "the configuration, --passphrase-file or TALLY_PASSPHRASE_FILE.\n\n",
+              stderr);
     if (node->readers.count > 0)
         fputs(
             "The node serves only clients that have a reader certificate. Pass "
@@ -145,14 +202,20 @@ static void at_address(const char *url, const char *address, char ret_url[LIMIT_
 }
 
 /* After a node's first start, its key is in its data directory. */
-static enum tally_err load_keys(const struct node_config *config, struct node_keys *ret_keys,
-                                struct tally_diag *diag)
+static const char *find_key(const struct node_config *config, char to[RUN_PATH_SIZE])
 {
-    const char *path = RUN_PATH(config->data, "node.key");
+    const char *path = run_path(config->data, "node.key", to);
 
     if (!disk_exists(path) && errno != EACCES && config->init.key.text != NULL)
-        return keyfile_node_load(config->init.key.text, ret_keys, diag);
-    return keyfile_node_load(path, ret_keys, diag);
+        return config->init.key.text;
+    return path;
+}
+
+enum tally_err setup_check_encrypted(const struct node_config *config, struct tally_diag *diag)
+{
+    char path[RUN_PATH_SIZE];
+
+    return refuse_plain(find_key(config, path), diag);
 }
 
 enum tally_err setup_line(const struct node_config *config, const char *site,
@@ -162,6 +225,7 @@ enum tally_err setup_line(const struct node_config *config, const char *site,
     const char *client =
         config->advertise[0] == '\0' ? config->client_listen : config->advertise;
     struct ledger_member member = {0};
+    char path[RUN_PATH_SIZE];
     struct node_public known;
     struct node_keys keys;
     enum tally_err err = address == NULL ? TALLY_OK : check_address(address, diag);
@@ -174,7 +238,8 @@ enum tally_err setup_line(const struct node_config *config, const char *site,
                    "%s is a wildcard address; use --address to give the address at which "
                    "others reach this node",
                    config->peer_listen);
-    if (err == TALLY_OK) err = load_keys(config, &keys, diag);
+    if (err == TALLY_OK)
+        err = keyfile_node_open(find_key(config, path), config->passphrase_file, &keys, diag);
     if (err != TALLY_OK) return err;
     keyfile_node_public(&keys, &known);
     keyfile_node_wipe(&keys);

@@ -8,15 +8,25 @@
 #include "config/node_config.h"
 #include "formats/event/member_line.h"
 
+struct setup_node {
+    const char *name;
+    const char *address;         /* the host at which other nodes and clients reach it */
+    const char *data;            /* NULL means NAME.data beside the configuration file */
+    const char *passphrase_file; /* encrypts the key; NULL means a plain key */
+    bool names_passphrase; /* write that path into the configuration, unless it is a pipe */
+    bool restricted;       /* admit only the certificates of `tally reader issue` */
+};
+
 /* Write a new node's configuration file `path` (NAME.yaml), and its key beside it (NAME.key)
  * unless that exists.
- *   address  the host name or IP address at which other nodes and clients reach it
- *   data     the data directory; NULL means NAME.data beside the configuration file
- *   restricted  admit only the certificates of `tally reader issue`
- * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration file exists), TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err setup_write(const char *path, const char *name,
-                                           const char *address, const char *data,
-                                           bool restricted, struct tally_diag *diag);
+ * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration file exists, or a plain key that
+ * should be encrypted), TALLY_E_IO, and those of keyfile_node_open. */
+TALLY_NODISCARD enum tally_err setup_write(const char *path, const struct setup_node *node,
+                                           struct tally_diag *diag);
+
+/* Errors: TALLY_E_CONFLICT (the node's key is not encrypted). */
+TALLY_NODISCARD enum tally_err setup_check_encrypted(const struct node_config *config,
+                                                     struct tally_diag *diag);
 
 /* Describe the new files and the next steps on stderr. */
 void setup_explain(const char *path, const struct node_config *node);
@@ -24,7 +34,7 @@ void setup_explain(const char *path, const struct node_config *node);
 /* Format the member line, which describes a node to `tally setup` and `tally cluster add`.
  *   site     NULL means the node's name
  *   address  NULL means the addresses in the configuration
- * Errors: TALLY_E_INVALID, and those of keyfile_node_load. */
+ * Errors: TALLY_E_INVALID, and those of keyfile_node_open. */
 TALLY_NODISCARD enum tally_err setup_line(const struct node_config *config, const char *site,
                                           const char *address, char ret_line[MEMBER_LINE_SIZE],
                                           struct tally_diag *diag);

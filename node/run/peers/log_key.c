@@ -8,10 +8,8 @@
  *   held   confirms that the key is stored on disk
  * Everything runs on the event loop. This node's keys are in `log.key` in the data
  * directory, or sealed in the genesis. */
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/os/file.h"
 #include "crypto/secret.h"
 #include "formats/record/genesis.h"
 #include "ledger/read/read.h"
@@ -34,33 +32,10 @@ static const struct sign_key *find(const struct run *run, const uint8_t *public_
     return NULL;
 }
 
-/* Write the concatenated seeds to `log.key`. */
 static bool save(const struct run *run)
 {
-    uint8_t seeds[RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES];
-    const size_t size = run->log_key.count * (size_t)SIGN_SEED_BYTES;
-
-    for (uint32_t i = 0; i < run->log_key.count; i++)
-        memcpy(seeds + (size_t)i * SIGN_SEED_BYTES, run->log_key.keys[i].secret,
-               SIGN_SEED_BYTES);
-    const bool saved = file_write(RUN_PATH(run->config->data, "log.key"), bytes_of(seeds, size),
-                                  0600, NULL) == TALLY_OK;
-    secret_wipe(seeds, sizeof seeds);
-    return saved;
-}
-
-static void load_file(struct run *run)
-{
-    uint8_t *seeds = NULL;
-    size_t size = 0;
-
-    if (file_read_private(RUN_PATH(run->config->data, "log.key"),
-                          RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES, &seeds, &size, NULL) != TALLY_OK)
-        return; /* other members can supply the key */
-    for (size_t at = 0; at + SIGN_SEED_BYTES <= size; at += SIGN_SEED_BYTES)
-        sign_keypair_from_seed(seeds + at, &run->log_key.keys[run->log_key.count++]);
-    secret_wipe(seeds, size);
-    free(seeds);
+    return log_key_file_save(run->config->data, &run->keys.log, run->log_key.keys,
+                             run->log_key.count);
 }
 
 /* A first member has the first log key in the genesis, so it needs no other copy. */
@@ -70,7 +45,8 @@ static void load_genesis(struct run *run)
     struct arena *arena = NULL;
     struct event event;
 
-    if (run->log_key.count == RUN_LOG_KEYS_MAX || arena_open(0, &arena) != TALLY_OK) return;
+    if (run->log_key.count == LOG_KEY_FILE_KEYS_MAX || arena_open(0, &arena) != TALLY_OK)
+        return;
     if (ledger_read_event(run->store, 0, arena, &event, NULL) == TALLY_OK &&
         event.type == EVENT_LEDGER_GENESIS &&
         genesis_key_open(event.genesis.sealed_log_key, &run->keys.log,
@@ -84,7 +60,10 @@ static void load_genesis(struct run *run)
 
 void run_log_key_load(struct run *run)
 {
-    load_file(run);
+    if (!log_key_file_protect(run->config->data, &run->keys.log))
+        run_log(run, RUN_LOG_WARNING, "key_not_encrypted", "file=%s", "log.key");
+    run->log_key.count =
+        log_key_file_load(run->config->data, &run->keys.log, run->log_key.keys);
     if (sign_key_given(run->publish.cluster.log_key) &&
         find(run, run->publish.cluster.log_key) == NULL)
         load_genesis(run);
@@ -97,7 +76,7 @@ static bool hold(struct run *run, const struct sign_key *key)
     struct sign_key *keys = run->log_key.keys;
 
     if (find(run, key->public_key) != NULL) return true;
-    if (run->log_key.count == RUN_LOG_KEYS_MAX)
+    if (run->log_key.count == LOG_KEY_FILE_KEYS_MAX)
         memmove(keys, keys + 1, --run->log_key.count * sizeof *keys);
     keys[run->log_key.count++] = *key;
     if (save(run)) return true;

@@ -1,7 +1,7 @@
-/* `tally keygen` and `tally key passphrase`: create a user's key file, and change its
- * encryption. */
-#include <errno.h>
+/* `tally keygen` and `tally key passphrase`: create a user's key file, and change the
+ * encryption of any key file. */
 #include <jansson.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,10 +10,12 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/os/file_replace.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
+#include "crypto/keys/log_key_file.h"
 #include "crypto/keys/passphrase.h"
 #include "crypto/keys/ssh_agent.h"
 #include "crypto/secret.h"
@@ -230,22 +232,61 @@ const struct cli_command command_keygen = {
 
 /* ---- key passphrase ------------------------------------------------------------------ */
 
-static enum tally_err replace_file(const char *path, const struct stat *before,
-                                   const struct key_spec *spec, struct tally_diag *diag)
+static enum tally_err replace_file(const char *path, const struct key_spec *spec,
+                                   struct tally_diag *diag)
 {
     struct key_text text;
 
     key_spec_format(spec, &text);
-    const enum tally_err err = file_write(path, bytes_of(text.data, text.size), 0600, diag);
+    const enum tally_err err = file_replace(path, bytes_of(text.data, text.size), diag);
     secret_wipe(&text, sizeof text);
-    if (err != TALLY_OK || geteuid() != 0) return err;
-    /* The key of a service must stay readable for it. */
-    if (lchown(path, before->st_uid, before->st_gid) == 0 &&
-        (before->st_uid != 0 || chmod(path, before->st_mode & 0777) == 0))
-        return TALLY_OK;
-    return fail(diag, TALLY_E_IO,
-                "%.120s: the key was rewritten, but its owner cannot be restored: %s", path,
-                strerror(errno));
+    return err;
+}
+
+/* Also converts `log.key` in the data directory. The order never leaves a sealed one beside a
+ * plain node key, which an older release would misread. */
+static enum tally_err replace_in_data(const char *data, const char *path,
+                                      const struct key_spec *spec, const struct sign_key *own,
+                                      struct tally_diag *diag)
+{
+    const bool sealed = spec->custody == KEY_ENCRYPTED;
+    struct tally_diag why = {""};
+    int lock = -1;
+    enum tally_err err = log_key_file_lock(data, &lock, diag);
+
+    if (err != TALLY_OK) return err;
+    if (!sealed) err = log_key_file_convert(data, own, false, diag);
+    if (err == TALLY_OK) err = replace_file(path, spec, diag);
+    if (err == TALLY_OK && sealed && log_key_file_convert(data, own, true, &why) != TALLY_OK)
+        err = fail(diag, TALLY_E_IO,
+                   "node.key has the new passphrase, but log.key could not be encrypted: %s",
+                   why.text);
+    close(lock);
+    return err;
+}
+
+/* Stores the plain key `spec` as the options say. `real` is its path without symbolic links. */
+static enum tally_err rewrite(struct cli *cli, const char *real, struct key_spec *spec,
+                              struct tally_diag *diag)
+{
+    const char *given = cli->arguments[0];
+    const char *named = text_same(text_last_segment(given), "node.key") ? given : real;
+    const bool in_data =
+        spec->incarnation != 0 && text_same(text_last_segment(named), "node.key");
+    struct node_keys keys = {.name = ""};
+    enum tally_err err = TALLY_OK;
+    char data[PATH_MAX];
+
+    (void)snprintf(data, sizeof data, "%s", named);
+    if (in_data) keyfile_node_derive(spec->name, spec->incarnation, spec->secret, &keys);
+    if (!cli_flag(cli, "remove"))
+        err = encrypt_key(spec, cli_text(cli, "new-passphrase-file"),
+                          "use --new-passphrase-file", diag);
+    if (err == TALLY_OK)
+        err = in_data ? replace_in_data(dirname(data), real, spec, &keys.log, diag)
+                      : replace_file(real, spec, diag);
+    keyfile_node_wipe(&keys);
+    return err;
 }
 
 static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tally_diag *diag)
@@ -253,7 +294,7 @@ static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tall
     const char *path = cli->arguments[0];
     char real[PATH_MAX];
     struct stat status;
-    enum tally_err err = key_spec_read(path, spec, diag);
+    enum tally_err err = key_spec_read_kind(path, KEY_OF_ANY, spec, diag);
 
     if (err != TALLY_OK) return err;
     /* Find the file behind symbolic links, because replacing a link would leave the old key. */
@@ -272,10 +313,7 @@ static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tall
                     path);
     if (spec->custody == KEY_ENCRYPTED)
         err = key_source_decrypt(spec, path, bytes_of(NULL, 0), diag);
-    if (err == TALLY_OK && !cli_flag(cli, "remove"))
-        err = encrypt_key(spec, cli_text(cli, "new-passphrase-file"),
-                          "use --new-passphrase-file", diag);
-    return err == TALLY_OK ? replace_file(real, &status, spec, diag) : err;
+    return err == TALLY_OK ? rewrite(cli, real, spec, diag) : err;
 }
 
 static enum tally_err run_passphrase(struct cli *cli)
@@ -294,6 +332,10 @@ static enum tally_err run_passphrase(struct cli *cli)
     cli_line(cli, "secret", "%s (%s)", cli->arguments[0],
              spec.custody == KEY_PLAIN ? "not encrypted"
                                        : "encrypted; earlier copies and backups are unchanged");
+    if (spec.incarnation != 0 && spec.custody == KEY_ENCRYPTED)
+        cli_line(cli, "note",
+                 "the next start needs this passphrase, from --passphrase-file or "
+                 "TALLY_PASSPHRASE_FILE");
     return TALLY_OK;
 }
 
@@ -313,10 +355,13 @@ const struct cli_command command_key_passphrase = {
     .arguments = "FILE",
     CLI_OPTIONS(passphrase_options),
     .summary = "add, change or remove the passphrase of a key file",
-    .description = "Replaces FILE atomically. The key itself does not change, so the command "
-                   "records nothing. The current passphrase is read from the file "
-                   "$TALLY_PASSPHRASE_FILE, or else from the terminal.",
-    .examples = "tally key passphrase alice",
+    .description = "Replaces FILE atomically, and keeps its owner and mode. The key itself "
+                   "does not change, so the command records nothing. The current passphrase is "
+                   "read from the file $TALLY_PASSPHRASE_FILE, or else from the terminal.\n\n"
+                   "FILE may also be the key of a node or witness, which may be running. With "
+                   "node.key in a data directory, the command also converts log.key.",
+    .examples = "tally key passphrase alice\n"
+                "tally key passphrase n1.data/node.key --new-passphrase-file=passphrase",
     CLI_EXITS(passphrase_exits),
     .run = run_passphrase,
 };
