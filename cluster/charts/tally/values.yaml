@@ -15,6 +15,8 @@ nodes:
   antiAffinity: true
   # Further keys of each node's configuration (docs/reference/configuration.md). A change restarts the nodes one at a time.
   settings: {}
+  # The name of a Secret whose key `passphrase` encrypts new node keys and opens encrypted ones. Existing keys stay as they are.
+  passphraseSecret: ""
   # Kubernetes does not allow a change after the installation. Use ReadWriteOnce if the storage lacks ReadWriteOncePod.
   storage: {size: 20Gi, class: "", accessMode: ReadWriteOncePod}
   resources:

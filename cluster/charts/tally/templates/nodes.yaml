@@ -48,11 +48,15 @@ spec:
           image: {{ include "tally.image" . }}
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- if $nodes.passphraseSecret }}
+            - {name: TALLY_PASSPHRASE_FILE, value: /etc/tally-passphrase/passphrase}
+            {{- end }}
           command: [sh, -c]
           args:
             - |
               [ ! -e "$NODE/node.key" ] || exit 0
               [ -e "$NODE.key" ] || tallyd keygen --name="$NODE" --out="$NODE.key"
+              {{- if $nodes.passphraseSecret }} --passphrase || exit{{ end }}
               until [ -e "$NODE/node.key" ]; do
                 sleep 5
                 tallyd init --config="/etc/tally/$NODE.yaml"
@@ -62,12 +66,18 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tally}
             - {name: config, mountPath: /etc/tally}
+            {{- if $nodes.passphraseSecret }}
+            - {name: passphrase, mountPath: /etc/tally-passphrase, readOnly: true}
+            {{- end }}
             - {name: genesis, mountPath: /genesis}
       containers:
         - name: tallyd
           image: {{ include "tally.image" . }}
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- if $nodes.passphraseSecret }}
+            - {name: TALLY_PASSPHRASE_FILE, value: /etc/tally-passphrase/passphrase}
+            {{- end }}
           args: [run, --config=/etc/tally/$(NODE).yaml]
           ports:
             - {name: peers, containerPort: 7400}
@@ -82,12 +92,22 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tally}
             - {name: config, mountPath: /etc/tally}
+            {{- if $nodes.passphraseSecret }}
+            - {name: passphrase, mountPath: /etc/tally-passphrase, readOnly: true}
+            {{- end }}
             - {name: tls, mountPath: /etc/tally-tls}
       volumes:
         - {name: config, configMap: {name: nodes}}
         - {name: genesis, configMap: {name: genesis, optional: true}}
         # Your own certificates, for the key `tls` in nodes.settings.
         - {name: tls, secret: {secretName: tls, optional: true, defaultMode: 0440}}
+        {{- if $nodes.passphraseSecret }}
+        - name: passphrase
+          secret:
+            secretName: {{ quote $nodes.passphraseSecret }}
+            items: [{key: passphrase, path: passphrase}]
+            defaultMode: 0440
+        {{- end }}
   # The claims remain when the StatefulSet shrinks or is deleted.
   volumeClaimTemplates:
     - metadata: {name: data}
