@@ -4,6 +4,8 @@
 Each use of a passphrase costs about a second, so the steps share one ledger."""
 
 import contextlib
+import ctypes
+import ctypes.util
 import os
 import random
 import struct
@@ -47,6 +49,22 @@ def refused(status: int, words: str, *command: str) -> None:
 def encrypted(path: str) -> bool:
     text = Path(path).read_text()
     return "\nencrypted-seed " in text and "\nseed " not in text
+
+
+def encrypt_cheaply(key: Path, plain: str) -> None:
+    """Follows docs/reference/formats.md, with the lowest cost that it allows."""
+    sodium, u64 = ctypes.CDLL(ctypes.util.find_library("sodium")), ctypes.c_uint64
+    head, seed = plain.replace("tally-key v1", "tally-key v2").split("seed ")
+    salt, nonce = os.urandom(16), os.urandom(24)
+    head += f"argon2id-passes 1\nargon2id-kib 8\nsalt {salt.hex()}\nnonce {nonce.hex()}\n"
+    cipher, box = ctypes.create_string_buffer(32), ctypes.create_string_buffer(48)
+    sodium.sodium_init()
+    sodium.crypto_pwhash(cipher, u64(32), b"correct horse", u64(13), salt, u64(1), u64(8192), 2)
+    sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(
+        box, None, bytes.fromhex(seed), u64(32), head.encode(), u64(len(head)), None, nonce, cipher
+    )
+    key.chmod(0o600)
+    key.write_text(f"{head}encrypted-seed {box.raw.hex()}\n")
 
 
 def setup(number: int, *options: str) -> tuple[str, ...]:
@@ -147,7 +165,8 @@ def conversion() -> None:
     good(*VARIABLE, "tally", "key", "passphrase", key, "--remove")
     plain = log_key.read_bytes()
     check(key.read_text().startswith("tally-key v1\nkind node\n") and len(plain) == 32, "not the released formats")
-    seed = key.read_text().split()[-1]
+    text = key.read_text()
+    seed = text.split()[-1]
     Path("link").symlink_to(key)
     with node("n1") as log:
         check("key_not_encrypted" in log.read_text(), "no warning about an unused passphrase")
@@ -160,6 +179,7 @@ def conversion() -> None:
     check(log_key.read_bytes().startswith(SEALED), "the running node wrote a plain log key")
     with node("n1"):  # no other member could supply the log key
         pass
+    encrypt_cheaply(key, text)
     log_key.write_bytes(plain)  # as after an interrupted conversion
     with running("n1", "started", "tallyd", "run", "--config=n1.yaml"):
         pass
@@ -176,7 +196,7 @@ def maintenance() -> None:
 
 def witness() -> None:
     good("tally", "witness", "init", "--name=audit.example/w", "w")
-    good("tally", "key", "passphrase", "w/key", f"--new-passphrase-file={SECRET}")
+    encrypt_cheaply(Path("w/key"), Path("w/key").read_text())
     good("tally", "witness", "status", "w")
     start = ("tally", "witness", "run", "w", "--json", f"--listen={NET}.5:7901", f"--from-log=http://{NET}.5:7900")
     refused(INVALID, "the key is encrypted", *start)
