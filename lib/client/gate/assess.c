@@ -311,11 +311,10 @@ static enum tally_err look_up_version(struct cluster cluster, const struct cache
 
 /* ---- the call -------------------------------------------------------------------------- */
 
-enum tally_err gate_assess_again(struct cluster cluster, const struct tally_gate *gate,
-                                 const struct tally_question *question,
-                                 struct gate_repeat repeat,
-                                 struct tally_assessment *ret_assessment,
-                                 struct tally_gate_result **ret_result, struct tally_diag *diag)
+enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate,
+                           const struct tally_question *question, struct gate_repeat repeat,
+                           struct tally_assessment *ret_assessment,
+                           struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
     struct tally_question asked = gate_question_normalised(question);
     const struct cache cache = {gate, &asked};
@@ -352,21 +351,12 @@ enum tally_err gate_assess_again(struct cluster cluster, const struct tally_gate
     return fail(diag, err, "%s", why.text);
 }
 
-enum tally_err gate_assess(struct cluster cluster, const struct tally_gate *gate,
-                           const struct tally_question *question, bool watching,
-                           struct tally_assessment *ret_assessment,
-                           struct tally_gate_result **ret_result, struct tally_diag *diag)
-{
-    return gate_assess_again(cluster, gate, question,
-                             (struct gate_repeat){.watching = watching}, ret_assessment,
-                             ret_result, diag);
-}
-
 enum tally_err tally_gate_assess(struct tally_client *client, const struct tally_gate *gate,
                                  const struct tally_question *question,
                                  struct tally_assessment *ret_assessment,
                                  struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
-    return gate_assess((struct cluster){&cluster_client_calls, client}, gate, question, false,
-                       ret_assessment, ret_result, diag);
+    return gate_assess((struct cluster){&cluster_client_calls, client}, gate, question,
+                       (struct gate_repeat){.watching = false}, ret_assessment, ret_result,
+                       diag);
 }

@@ -18,7 +18,6 @@
 #include "client/gate/gate_internal.h"
 #include "client/gate/kept.h"
 #include "client/gate/last_answer.h"
-#include "client/gate/layers.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "crypto/hash.h"
@@ -254,15 +253,12 @@ void gate_remember_error(const struct cache *cache, enum tally_err err,
     (void)!last_answer_store(cache, &no, NULL);
 }
 
-/* An unproven stop leaves an earlier proof of a milder no in the cache. */
 static enum tally_err find_stored_stop(const struct cache *cache, uint64_t size,
                                        struct tally_diag *diag)
 {
-    const struct tally_assessment last = last_answer_assess(cache);
+    struct tally_assessment last;
 
-    if (last.outcome == TALLY_OUTCOME_OUTAGE || (last.size != 0 && last.size < size) ||
-        (last.outcome == TALLY_OUTCOME_NO && !layers_assessment_stops(&last)))
-        return TALLY_OK;
+    if (!last_answer_find_stop(cache, size, &last)) return TALLY_OK;
     return fail(diag, TALLY_E_TIMEOUT, "no node answered, and %s", last.why.text);
 }
 

@@ -21,20 +21,13 @@ TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct t
                                           struct gate_trace *ret_trace,
                                           struct tally_gate_result **ret_result,
                                           struct tally_diag *diag);
-/* Works like tally_gate_assess(). `watching` is as in struct gate_repeat. */
-TALLY_NODISCARD enum tally_err gate_assess(struct cluster cluster,
-                                           const struct tally_gate *gate,
-                                           const struct tally_question *question, bool watching,
-                                           struct tally_assessment *ret_assessment,
-                                           struct tally_gate_result **ret_result,
-                                           struct tally_diag *diag);
 
 /* How a caller repeats the question of an earlier result, usually without the files. */
 struct gate_repeat {
     bool watching;                /* a mismatch is only a warning, even if strict */
     struct tally_hash other_root; /* that of the result, or zeros */
 };
-/* gate_check() and gate_assess() for such a question. */
+/* gate_check() and tally_gate_assess() for such a question. */
 TALLY_NODISCARD enum tally_err gate_check_again(struct cluster cluster,
                                                 const struct tally_gate *gate,
                                                 const struct tally_question *question,
@@ -42,13 +35,13 @@ TALLY_NODISCARD enum tally_err gate_check_again(struct cluster cluster,
                                                 struct gate_trace *ret_trace,
                                                 struct tally_gate_result **ret_result,
                                                 struct tally_diag *diag);
-TALLY_NODISCARD enum tally_err gate_assess_again(struct cluster cluster,
-                                                 const struct tally_gate *gate,
-                                                 const struct tally_question *question,
-                                                 struct gate_repeat repeat,
-                                                 struct tally_assessment *ret_assessment,
-                                                 struct tally_gate_result **ret_result,
-                                                 struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err gate_assess(struct cluster cluster,
+                                           const struct tally_gate *gate,
+                                           const struct tally_question *question,
+                                           struct gate_repeat repeat,
+                                           struct tally_assessment *ret_assessment,
+                                           struct tally_gate_result **ret_result,
+                                           struct tally_diag *diag);
 
 /* A check reads weight digests only after a yes, and only those that the yes lacks. This
  * function reads all that any later check of the gate's files could need, in the form of a

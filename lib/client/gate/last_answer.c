@@ -19,6 +19,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/enforcement/assessment.h"
+#include "client/gate/layers.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 
@@ -356,4 +357,15 @@ struct tally_assessment last_answer_assess(const struct cache *cache)
 
     records_unlock(&records);
     return found;
+}
+
+bool last_answer_find_stop(const struct cache *cache, uint64_t size,
+                           struct tally_assessment *ret_stop)
+{
+    const struct tally_assessment last = last_answer_assess(cache);
+
+    if (last.size != 0 && last.size < size) return false;
+    if (last.outcome != TALLY_OUTCOME_FAILURE && !layers_assessment_stops(&last)) return false;
+    *ret_stop = last;
+    return true;
 }

@@ -54,5 +54,9 @@ bool last_answer_exists(const struct cache *cache);
 /* Returns what the records mean in an outage: a no that covers the question, or a failure to
  * read them. Otherwise it is an outage, with the size and the expiry of the last yes. */
 struct tally_assessment last_answer_assess(const struct cache *cache);
+/* Returns true if the records are unreadable, or have a stop (layers.h) that a proof of `size`
+ * records does not reflect. An unproven stop leaves the proof of a milder no in the cache. */
+bool last_answer_find_stop(const struct cache *cache, uint64_t size,
+                           struct tally_assessment *ret_stop);
 
 #endif

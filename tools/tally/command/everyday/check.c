@@ -129,8 +129,8 @@ static struct reply ask_gate(const struct check *check, const struct tally_gate 
     struct reply to = {.result = NULL};
 
     if (check->use.mode_switch != NULL) {
-        to.err = gate_assess_again(cluster, gate, question, repeat, &to.assessment, &to.result,
-                                   &to.diag);
+        to.err =
+            gate_assess(cluster, gate, question, repeat, &to.assessment, &to.result, &to.diag);
         trace.saw_no =
             to.assessment.outcome != TALLY_OUTCOME_OUTAGE; /* a failure may hide one */
     } else {

@@ -63,8 +63,8 @@ static struct tally_assessment assess(const struct recheck *recheck,
     const struct gate_repeat repeat = {recheck->options.had_yes, recheck->options.other_root};
     struct tally_assessment found;
 
-    (void)!gate_assess_again(cluster_of(recheck->client), gate, recheck->options.question,
-                             repeat, &found, ret_result, NULL);
+    (void)!gate_assess(cluster_of(recheck->client), gate, recheck->options.question, repeat,
+                       &found, ret_result, NULL);
     return found;
 }
 

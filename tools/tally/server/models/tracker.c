@@ -222,19 +222,19 @@ static enum tally_err prepare_client(struct checker *checker, struct tally_diag 
 static void assess(const struct checker *checker, const struct tally_gate *gate,
                    struct attempt *check)
 {
+    const struct gate_repeat repeat = {.watching = checker->confirms};
+    struct tally_assessment stored;
+
     tally_gate_result_free(check->result);
     check->result = NULL;
-    (void)!gate_assess(cluster_of(checker->client), gate, check->question, checker->confirms,
+    (void)!gate_assess(cluster_of(checker->client), gate, check->question, repeat,
                        &check->found, &check->result, NULL);
     const struct tally_gate_result *result = check->result;
 
     if (result == NULL || !result->cached || check->found.outcome != TALLY_OUTCOME_NO) return;
-    /* The proof of a lesser no stays in the cache after a stop that had no proof. */
-    const struct tally_assessment stored =
-        last_answer_assess(&(struct cache){gate, result->question});
-
-    if (stored.size != 0 && stored.size < check->found.size) return;
-    if (answer_state_is_stop(&stored) || stored.outcome == TALLY_OUTCOME_FAILURE)
+    if (last_answer_find_stop(&(struct cache){gate, result->question}, check->found.size,
+                              &stored) &&
+        stored.code != TALLY_E_WARNING)
         check->found = stored;
 }
 
