@@ -83,8 +83,7 @@ static struct tally_assessment ask_own_states(struct unanswered *check)
     const struct cache *cache = check->cache;
     struct poll poll = {cluster, .worst.free = cluster.calls->free_result};
     const struct gate_source source = {decide_from_own_state, &poll, .has_nodes = true,
-                                       .other_root = check->other_root,
-                                       .remember = gate_remember};
+                                       .other_root = check->other_root, .memory = &gate_memory};
     struct tally_assessment found = assessment_of_outage("", true);
     struct tally_gate gate = *cache->gate;
     struct gate_result *result = NULL;

@@ -253,14 +253,8 @@ void gate_remember_error(const struct cache *cache, enum tally_err err,
     (void)!last_answer_store(cache, &no, NULL);
 }
 
-static enum tally_err find_stored_stop(const struct cache *cache, uint64_t size,
-                                       struct tally_diag *diag)
-{
-    struct tally_assessment last;
-
-    if (!last_answer_find_stop(cache, size, &last)) return TALLY_OK;
-    return fail(diag, TALLY_E_TIMEOUT, "no node answered, and %s", last.why.text);
-}
+const struct gate_memory gate_memory = {gate_remember, last_answer_expect, last_answer_exists,
+                                        last_answer_find_stop};
 
 enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate *gate,
                                 const struct tally_question *question,
@@ -270,10 +264,8 @@ enum tally_err gate_check_again(struct cluster cluster, const struct tally_gate 
     const bool watching = repeat.watching;
     struct nodes nodes = {cluster, .reachable = gate->source == TALLY_CACHE_BRIEF,
                           .silent = gate->source == TALLY_CACHE_OFFLINE};
-    const struct gate_source source = {
-        decide_from_nodes,         &nodes,
-        .has_nodes = true,         .other_root = repeat.other_root,
-        .remember = gate_remember, .find_stop = find_stored_stop};
+    const struct gate_source source = {decide_from_nodes, &nodes, .has_nodes = true,
+                                       .other_root = repeat.other_root, .memory = &gate_memory};
     const struct tally_question asked = gate_question_normalised(question);
     struct gate_trace trace = {.outage = false};
     struct gate_result *result = NULL;

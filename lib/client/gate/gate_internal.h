@@ -73,6 +73,17 @@ static inline bool gate_turns_to_cache(const struct tally_gate *gate, enum tally
 /* Does the trust file forbid an unverified yes? */
 bool gate_requires_verified(const struct tally_gate *gate);
 
+/* The functions for the last answers in a gate's cache (last_answer.h). */
+struct tally_assessment;
+struct gate_memory {
+    void (*remember)(const struct tally_gate *gate, struct gate_result *no);
+    void (*expect)(const struct cache *cache);
+    bool (*exists)(const struct cache *cache);
+    bool (*find_stop)(const struct cache *cache, uint64_t size,
+                      struct tally_assessment *ret_stop);
+};
+extern const struct gate_memory gate_memory;
+
 /* Where the answers come from. */
 struct gate_source {
     /* Answers one question, without looking at the gate's files. */
@@ -82,12 +93,8 @@ struct gate_source {
     void *context;
     bool has_nodes;               /* `decide` also answers for a gate without a trust file */
     struct tally_hash other_root; /* as in struct gate_repeat */
-    /* Stores a no as the last answer to its question. It may be NULL. */
-    void (*remember)(const struct tally_gate *gate, struct gate_result *no);
-    /* Fails if the last answers have a stop that a proof of `size` records does not reflect.
-     * A source that answers from a cache must have it. */
-    enum tally_err (*find_stop)(const struct cache *cache, uint64_t size,
-                                struct tally_diag *diag);
+    /* NULL for a single proof, so that an offline verifier links no cache. */
+    const struct gate_memory *memory;
 };
 
 /* Answers the question with the gate's files. If that gives no yes and the artifact may be

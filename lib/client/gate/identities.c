@@ -35,8 +35,8 @@ static struct outcome ask(struct gate_source source, const struct tally_gate *ga
     struct outcome to = {.result = NULL};
 
     to.err = gate_prompts_decide(source, gate, question, &to.result, &to.why);
-    if (to.result != NULL && source.remember != NULL && gate->cache != NULL && !is_yes(&to))
-        source.remember(gate, to.result);
+    if (to.result != NULL && source.memory != NULL && gate->cache != NULL && !is_yes(&to))
+        source.memory->remember(gate, to.result);
     return to;
 }
 
@@ -111,34 +111,61 @@ static enum tally_err take_stop(struct gate_result **result, struct gate_result 
     return err;
 }
 
+/* What a gate has of the other identity. All is zero if it has only the root. */
+struct other_files {
+    struct tally_gate_files artifact;
+    const uint8_t *base_root; /* if the other identity is the prompts */
+};
+
+/* The first question is the one that a watch repeats. Files can only turn a yes into a no. */
+static struct outcome find_other(struct gate_source source, const struct tally_gate *gate,
+                                 const struct gate_result *yes, struct other_files files)
+{
+    struct tally_question question = layers_other_question(&yes->public);
+    struct tally_gate again = *gate;
+
+    again.artifact = again.base = (struct tally_gate_files){0};
+    again.source = yes->public.cached ? TALLY_CACHE_OFFLINE : TALLY_CACHE_ONLINE;
+    const struct outcome plain = ask(source, &again, &question);
+
+    if (!is_yes(&plain) || files.artifact.manifest == NULL) return plain;
+    gate_result_free(plain.result);
+    again.artifact = files.artifact;
+    question.base_root = files.base_root;
+    return ask(source, &again, &question);
+}
+
 /* Replaces the yes in *result if the other identity is stopped. The caller frees *result even
- * after an error. A cache of release 0.6.0 has only the yes of a whole model, so `is_whole`
- * lets it answer. */
+ * after an error.
+ *
+ * A cache of release 0.6.0 has only the yes of a whole model. That yes answers alone until a
+ * check has begun to ask the nodes about the prompts. */
 static enum tally_err ask_other(struct gate_source source, const struct tally_gate *gate,
-                                bool is_whole, struct gate_result **result,
+                                struct other_files files, struct gate_result **result,
                                 struct tally_diag *diag)
 {
     struct gate_result *yes = *result;
     const struct tally_question question = layers_other_question(&yes->public);
+    const struct cache cache = {gate, &question};
     const bool cached = yes->public.cached;
-    struct tally_gate again = *gate;
-
-    again.artifact = again.base = (struct tally_gate_files){0};
-    again.source = cached ? TALLY_CACHE_OFFLINE : TALLY_CACHE_ONLINE;
-    const struct outcome other = ask(source, &again, &question);
+    const bool answers_alone = cached && !source.memory->exists(&cache) &&
+                               (files.artifact.manifest == NULL || files.base_root != NULL);
+    struct tally_assessment stop;
     enum tally_err err = TALLY_OK;
 
+    if (gate->cache != NULL && !cached) source.memory->expect(&cache);
+    const struct outcome other = find_other(source, gate, yes, files);
+
     if (is_stop(&other)) return take_stop(result, other.result);
-    if (other.result != NULL) {
-        if (yes->public.verified && !other.result->public.verified)
-            err = doubt(gate, yes, other.result->unverified.text, diag);
-    } else if (!is_whole || !cached || other.err != TALLY_E_TIMEOUT) {
-        err = fail(diag, other.err, "%s", other.why.text);
-    }
-    if (err == TALLY_OK && cached)
-        err =
-            source.find_stop(&(struct cache){gate, &question},
-                             other.result == NULL ? 0 : other.result->answer.check.size, diag);
+    if (other.result == NULL)
+        return answers_alone && other.err == TALLY_E_TIMEOUT
+                   ? TALLY_OK
+                   : fail(diag, other.err, "%s", other.why.text);
+    if (yes->public.verified && !other.result->public.verified)
+        err = doubt(gate, yes, other.result->unverified.text, diag);
+    if (err == TALLY_OK && cached &&
+        source.memory->find_stop(&cache, other.result->answer.check.size, &stop))
+        err = fail(diag, TALLY_E_TIMEOUT, "no node answered, and %s", stop.why.text);
     gate_result_free(other.result);
     return err;
 }
@@ -148,19 +175,28 @@ enum tally_err gate_decide(struct gate_source source, const struct tally_gate *g
                            struct gate_result **ret_result, struct tally_diag *diag)
 {
     struct prompt_identity prompts;
-    const bool has_layers = layers_identify(gate, question, &prompts);
+    struct other_files files = {.base_root = NULL};
+    bool has_both = layers_identify(gate, question, &prompts);
 
-    if (!has_layers && hash_is_zero(&source.other_root))
+    if (hash_is_zero(&source.other_root) && !has_both &&
+        !layers_of(gate->artifact.manifest, &prompts.layers))
         return gate_prompts_decide(source, gate, question, ret_result, diag);
     struct outcome found =
-        has_layers ? ask_both(source, gate, question, &prompts) : ask(source, gate, question);
+        has_both ? ask_both(source, gate, question, &prompts) : ask(source, gate, question);
 
     if (found.result == NULL) return fail(diag, found.err, "%s", found.why.text);
-    if (!has_layers) found.result->public.other_root = source.other_root;
-    const bool is_whole =
-        has_layers && hash_equal(&found.result->public.other_root, &prompts.root);
+    struct tally_hash *other_root = &found.result->public.other_root;
 
-    if (is_yes(&found) && source.has_nodes)
-        found.err = ask_other(source, gate, is_whole, &found.result, diag);
+    if (!has_both) {
+        has_both = is_yes(&found) &&
+                   layers_identify_by_yes(gate, question, &found.result->answer, &prompts);
+        *other_root = has_both ? prompts.root : source.other_root;
+    }
+    if (has_both && hash_equal(other_root, &prompts.root))
+        files = (struct other_files){prompts.gate.artifact, prompts.question.base_root};
+    else if (has_both)
+        files.artifact = gate->artifact;
+    if (is_yes(&found) && source.has_nodes && !hash_is_zero(other_root))
+        found.err = ask_other(source, gate, files, &found.result, diag);
     return gate_result_return(found.result, found.err, ret_result);
 }

@@ -284,16 +284,24 @@ static bool is_news(const struct last_answer *answer, const struct last_answer *
     return answer->with_files && !stored->with_files;
 }
 
-enum tally_err last_answer_store(const struct cache *cache, const struct last_answer *answer,
-                                 struct tally_diag *diag)
+void last_answer_expect(const struct cache *cache)
 {
-    struct last_answer stored;
     struct records records;
 
     records_name(cache, &records);
     (void)mkdir(cache->gate->cache, 0755); /* opening the directory reports a failure */
     if (mkdir(records.directory, 0755) == 0)
         (void)!file_sync_directory(records.directory, NULL);
+}
+
+enum tally_err last_answer_store(const struct cache *cache, const struct last_answer *answer,
+                                 struct tally_diag *diag)
+{
+    struct last_answer stored;
+    struct records records;
+
+    last_answer_expect(cache);
+    records_name(cache, &records);
     enum tally_err err = records_lock(&records, LOCK_EX, diag);
 
     if (err == TALLY_OK &&

@@ -49,7 +49,9 @@ TALLY_NODISCARD enum tally_err last_answer_store(const struct cache *cache,
                                                  const struct last_answer *answer,
                                                  struct tally_diag *diag);
 
-/* Returns true if any question about the artifact has a record. */
+/* Notes that a question about the artifact is about to be asked. It may fail silently. */
+void last_answer_expect(const struct cache *cache);
+/* Returns true if any question about the artifact has a record, or one was expected. */
 bool last_answer_exists(const struct cache *cache);
 /* Returns what the records mean in an outage: a no that covers the question, or a failure to
  * read them. Otherwise it is an outage, with the size and the expiry of the last yes. */

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "artifact/weights.h"
 #include "base/text/text.h"
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
+#include "formats/event/content_key.h"
 #include "formats/event/prompts.h"
 #include "governance/eligibility/withdrawal_text.h"
 
@@ -50,6 +52,19 @@ static bool has_root(const struct tally_manifest *manifest, const uint8_t *root)
            memcmp(manifest->root.bytes, root, TALLY_HASH_BYTES) == 0;
 }
 
+/* Completes an identity that has its layers. */
+static void bind_layers(const struct tally_gate *gate, const struct tally_question *question,
+                        const uint8_t *base_root, struct prompt_identity *to)
+{
+    prompts_root((const void *)base_root, &to->layers.manifest.root, &to->root);
+    to->gate = *gate;
+    to->gate.artifact.manifest = &to->layers.manifest;
+    to->gate.artifact.behaviour = (struct tally_hash){{0}};
+    to->question = *question;
+    to->question.check.manifest_root = to->root.bytes;
+    to->question.base_root = base_root;
+}
+
 bool layers_identify(const struct tally_gate *gate, const struct tally_question *question,
                      struct prompt_identity *ret_identity)
 {
@@ -59,12 +74,24 @@ bool layers_identify(const struct tally_gate *gate, const struct tally_question 
     if (!has_root(model, question->check.manifest_root) ||
         !has_root(base, question->base_root) || !layers_split(model, base, &to->layers))
         return false;
-    prompts_root(&base->root, &to->layers.manifest.root, &to->root);
-    to->gate = *gate;
-    to->gate.artifact.manifest = &to->layers.manifest;
-    to->gate.artifact.behaviour = (struct tally_hash){{0}};
-    to->question = *question;
-    to->question.check.manifest_root = to->root.bytes;
+    bind_layers(gate, question, question->base_root, to);
+    return true;
+}
+
+bool layers_identify_by_yes(const struct tally_gate *gate,
+                            const struct tally_question *question,
+                            const struct tally_answer *yes,
+                            struct prompt_identity *ret_identity)
+{
+    const struct tally_manifest *model = gate->artifact.manifest;
+    struct tally_hash name, key;
+
+    if (gate->base.manifest != NULL || !has_root(model, question->check.manifest_root) ||
+        !layers_of(model, &ret_identity->layers) || !weights_name(model, &name))
+        return false;
+    content_key(&name, &key);
+    if (!hash_among(&key, yes->base_contents.keys, yes->base_contents.count)) return false;
+    bind_layers(gate, question, yes->base.manifest_root, ret_identity);
     return true;
 }
 
@@ -84,10 +111,12 @@ bool layers_is_stop(enum tally_err code, const char *reason)
            text_same(reason, "wrong_behaviour");
 }
 
-/* For a verified answer, this library computes the text from the proof. */
+/* For a verified answer, this library computes the text from the proof. The second text is that
+ * of a withdrawal that only the weight digests of the question reveal. */
 static bool is_withdrawal(enum tally_err code, const char *why)
 {
-    return code == TALLY_E_NOT_APPROVED && strstr(why, WITHDRAWAL_TEXT) != NULL;
+    return code == TALLY_E_NOT_APPROVED && (strstr(why, WITHDRAWAL_TEXT) != NULL ||
+                                            strstr(why, " was withdrawn (record ") != NULL);
 }
 
 bool layers_answer_stops(const struct tally_answer *answer)

@@ -29,6 +29,12 @@ struct prompt_identity {
  * result borrows from both arguments. */
 bool layers_identify(const struct tally_gate *gate, const struct tally_question *question,
                      struct prompt_identity *ret_identity);
+/* The same for a gate without the base's files. `yes` is for the whole model, and shows whether
+ * its registered base has the same weights. The result also borrows from it. */
+bool layers_identify_by_yes(const struct tally_gate *gate,
+                            const struct tally_question *question,
+                            const struct tally_answer *yes,
+                            struct prompt_identity *ret_identity);
 /* The question that finds a stop of the `other_root` of a yes, from which it borrows. It names
  * no model, version or base, because those of the two identities can differ. */
 struct tally_question layers_other_question(const struct tally_gate_result *yes);

@@ -236,6 +236,8 @@ def ollama_keeps_running() -> None:
         approve_ollama("last", "--base=smol")
         manifests("last", "tuned")  # a known stop outlasts the base through which it was found
         check(len(starts()) == 1 and serving() is not None, "Ollama was restarted")
+    with gate(f"{LIVE} --store=ollama-store", "ollama"):
+        logs("hr:latest: left out")  # the yes for the whole model names the missing base
 
 
 def modes_apply_to_each_model(cluster: Cluster) -> None:

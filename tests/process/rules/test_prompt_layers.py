@@ -18,9 +18,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
+from runner.lossy_relay import run_through
+from runner.mock_node import CHECK, Message, Question, Silence, decode, forward
+from runner.release import register_root
 from support import check, run
 
-INVALID, NOT_APPROVED, REVOKED, UNKNOWN = 1, 20, 21, 23
+INVALID, TIMEOUT, NOT_APPROVED, REVOKED, UNKNOWN = 1, 10, 20, 21, 23
 WHERE = "--environment=production"
 ASK = f"{WHERE} --base=ollama:smol"
 CACHE = "--cache=cache --max-age=1h"
@@ -53,6 +56,10 @@ def create(name: str, **layers: bytes) -> None:
 
 def approve(version: str, how: str, says: str = "") -> None:
     tally(f"register --key=alice scorer/{version} {how}", says=says)
+    promote(version)
+
+
+def promote(version: str) -> None:
     tally(f"request --key=alice --version=scorer/{version} {WHERE}")
     tally(f"approve --key=bob --version=scorer/{version}")
     tally(f"promote --key=carol --version=scorer/{version} {WHERE}")
@@ -144,6 +151,56 @@ def a_stop_of_either_identity_wins(outage: str) -> None:
     tally(f"check {ASK} ollama:sales")
 
 
+def root_of(name: str) -> str:
+    return str(run("tally", "adapter", "root", "--json", f"ollama:{name}").json()["manifest_root"])
+
+
+def the_registered_base_gives_the_other_identity(outage: str) -> None:
+    create("c")
+    create("tuned", system=b"You are c.", adapter=gguf(6))
+    approve("whole-c", "--base=smol ollama:c")
+    approve("tuned", "--base=smol ollama:tuned")
+    approve("c", "--prompts-for=smol ollama:c")
+    tally(f"check {WHERE} {CACHE} --out=c.status --save-roots=roots ollama:c")
+    tally(f"check {WHERE} {CACHE} {outage} ollama:c", says="cached")
+    tally(f"verify c.status {WHERE} ollama:c", says="other identity")
+    with watch_ends(f"{WHERE} {CACHE} ollama:c", REVOKED):
+        tally("revoke --key=bob --with=carol --cause=safety --version=scorer/c")
+    for words in ("--roots=roots", "--base=base/smol ollama:c", f"{CACHE} ollama:c", f"{FAIL_OPEN} {outage} ollama:c"):
+        tally(f"check {WHERE} {words}", REVOKED)
+    tally(f"check {WHERE} ollama:tuned")  # the same prompts on other weights
+    tally(f"check {WHERE} --cache=old --max-age=1h --root={root_of('c')}")  # as release 0.6.0 fills a cache
+    tally(f"check {WHERE} --cache=old --max-age=1h {outage} ollama:c", says="cached")
+
+
+def half_a_check_gives_no_cached_yes(outage: str) -> None:
+    """The prompts of `a` are revoked, and the node fails before it says so."""
+    whole = bytes.fromhex(root_of("a"))
+
+    def respond(request: Message) -> Message:
+        if decode(request.get(CHECK, b"")).get(Question.ROOT, whole) != whole:
+            raise Silence
+        return forward(os.environ["TALLY_CLUSTER"], request)
+
+    line = f"check {ASK} --cache=half --max-age=1h ollama:a"
+    check(run_through([respond], f"{line} --timeout=2").status == TIMEOUT, "half a check gave an answer")
+    tally(f"{line} {outage}", TIMEOUT)
+
+
+def a_stop_can_need_weight_digests() -> None:
+    for name in ("d", "d-base", "d-twin"):
+        create(name, model=gguf(7))
+    tally("base register --key=alice --base=d --licence=MIT ollama:d-base")
+    approve("d", "--prompts-for=d ollama:d")
+    register_root("alice", "model/scorer/version/whole-d", "smol", root_of("d"))
+    promote("whole-d")
+    approve("d-twin", "--base=smol ollama:d-twin")
+    tally(f"check {WHERE} --base=ollama:d-base ollama:d")
+    tally(f"withdraw --key=bob --approval {WHERE} --version=scorer/d-twin")
+    tally(f"check {WHERE} ollama:d", NOT_APPROVED, "not registered")
+    tally(f"check {WHERE} --base=ollama:d-base ollama:d", NOT_APPROVED, "not registered")
+
+
 def main() -> None:
     with sandbox(), socket.socket() as absent:
         os.environ["OLLAMA_MODELS"] = str(Path("store").absolute())
@@ -153,6 +210,9 @@ def main() -> None:
         other_weights_are_refused()
         a_source_can_be_a_file_or_a_version()
         a_stop_of_either_identity_wins(outage)
+        the_registered_base_gives_the_other_identity(outage)
+        half_a_check_gives_no_cached_yes(outage)
+        a_stop_can_need_weight_digests()
 
 
 main()

@@ -479,6 +479,7 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     const char *text = cli_text(cli, "max-age");
     struct proven proven = {.trust = trust, .proof = proof};
     uint64_t max_age_ms = MAX_AGE_MS;
+    struct prompt_layers layers;
 
     if (text != NULL && !duration_parse(text, &max_age_ms))
         return cli_invalid(cli, "--max-age=%s is not a duration such as 10m or 12h", text);
@@ -514,9 +515,9 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     if (err == TALLY_OK && !cli->output->json && !cli->output->quiet)
         cli_line(cli, "trust", "%s", cli->output->trust);
     if (err == TALLY_OK) err = result->answer->check.answer;
-    if (err == TALLY_OK && !hash_is_zero(&result->other_root) && !cli->output->quiet)
+    if (err == TALLY_OK && layers_of(extras.files, &layers) && !cli->output->quiet)
         cli_note(cli, "this model can be registered both whole and as prompts; the proof does "
-                      "not cover its other identity, but 'tally check' does");
+                      "not cover its other identity, but 'tally check --base' does");
     tally_gate_result_free(proven.result);
     question_free(&proven.question);
     return err;

@@ -172,6 +172,7 @@ struct attempt {
     struct asked asked;
     const struct tally_question *question;
     struct tally_gate gate;
+    struct tally_hash other_root;
     const char *location; /* of the artifact, until the check ends */
     bool first, leased;
     uint64_t sent_ms;
@@ -222,7 +223,7 @@ static enum tally_err prepare_client(struct checker *checker, struct tally_diag 
 static void assess(const struct checker *checker, const struct tally_gate *gate,
                    struct attempt *check)
 {
-    const struct gate_repeat repeat = {.watching = checker->confirms};
+    const struct gate_repeat repeat = {checker->confirms, check->other_root};
     struct tally_assessment stored;
 
     tally_gate_result_free(check->result);
@@ -346,6 +347,7 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
                                   .gate = {.cache = tracker->options.cache,
                                            .max_age_ms = tracker->options.max_age_ms,
                                            .source = TALLY_CACHE_ONLINE},
+                                  .other_root = followed->other_root,
                                   .location = followed->artifact.directory,
                                   .first = !followed->state.checked,
                                   .leased = followed->state.leased,
@@ -395,6 +397,7 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     if (taken && result != NULL) {
         if (is_yes) describe_yes(result, &followed->known);
         if (!hash_is_zero(&result->behaviour)) followed->behaviour = result->behaviour;
+        followed->other_root = result->other_root;
         if (!checker->confirms) set_asked(followed, result->question);
     }
     /* A listener's last answer may be about another question, or older than this one. */

@@ -28,8 +28,9 @@ struct followed {
     struct tally_gate_files base;
     unsigned holders;
     bool in_check;
-    struct asked asked;          /* the question of the last answer, which needs no files */
-    struct tally_hash behaviour; /* of the artifact, or zeros */
+    struct asked asked;           /* the question of the last answer, which needs no files */
+    struct tally_hash behaviour;  /* of the artifact, or zeros */
+    struct tally_hash other_root; /* that of the last result */
     struct answer_state state;
     struct known known;
     uint64_t heard_size[REACH_NODES_MAX]; /* the records of each listener's last answer */
