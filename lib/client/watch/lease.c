@@ -205,3 +205,12 @@ uint32_t lease_turn_ms(const struct lease *lease, uint64_t wall_ms)
     if (end_ms != 0) turn_ms = min_u64(turn_ms, (end_ms - min_u64(wall_ms, end_ms)) / 2);
     return turn_ms < LEASE_TURN_MS_MIN ? LEASE_TURN_MS_MIN : (uint32_t)turn_ms;
 }
+
+uint32_t lease_timeout_ms(const struct lease *lease, uint64_t now_ms)
+{
+    enum { MARGIN_MS = 250, USEFUL_MS = 500 }; /* a shorter call would fail on a sound node */
+
+    if (lease->failure != TALLY_OK || lease->until_ms < now_ms + USEFUL_MS + MARGIN_MS)
+        return LEASE_TURN_MS;
+    return (uint32_t)min_u64(lease->until_ms - now_ms - MARGIN_MS, LEASE_TURN_MS);
+}

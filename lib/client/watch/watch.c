@@ -338,6 +338,16 @@ static bool is_due(struct tally_watch *watch)
     return due;
 }
 
+static uint32_t timeout_ms(struct tally_watch *watch)
+{
+    if (watch->gate.cache == NULL) return LEASE_TURN_MS;
+    pthread_mutex_lock(&watch->lock);
+    const uint32_t ms = lease_timeout_ms(&watch->lease, clock_boot_ms());
+
+    pthread_mutex_unlock(&watch->lock);
+    return ms;
+}
+
 /* Returns true if a node has confirmed the yes, or no confirmation is due. */
 static bool confirm(struct worker *worker)
 {
@@ -355,7 +365,7 @@ static bool confirm(struct worker *worker)
     }
     const uint64_t sent_ms = clock_boot_ms();
 
-    client_set_terms(worker->client, (struct client_terms){LEASE_TURN_MS, true});
+    client_set_terms(worker->client, (struct client_terms){timeout_ms(watch), true});
     const enum tally_err err = gate_check_again(
         (struct cluster){&cluster_client_calls, worker->client}, &gate, &watch->question,
         (struct gate_repeat){true, watch->other_root}, &trace, &result, &why);
@@ -712,8 +722,8 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
 
 /* ---- waiting --------------------------------------------------------------------------- */
 
-/* Assesses a lease that has run out. If the maximum age is short, no confirmation may have
- * failed yet, so the nodes have only been silent. The caller holds the lock. */
+/* Assesses a lease that has run out. If no confirmation has failed in spite of
+ * lease_timeout_ms(), the nodes count as silent. The caller holds the lock. */
 static void assess_lapse(struct tally_watch *watch)
 {
     struct tally_assessment end = watch->latest;

@@ -12,7 +12,7 @@
 
 enum reply { YES, UNKNOWN, QUARANTINED, WRONG_FILES };
 
-static const struct pace pace = {.max_age_ms = 3600000, .questions = 1, .has_cache = true};
+static const struct pace pace = {.max_age_ms = 3600000, .questions = 1, .may_fail_open = true};
 
 static struct tally_answer answer_of(enum reply reply, uint64_t size)
 {

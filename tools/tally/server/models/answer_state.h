@@ -16,8 +16,8 @@
 /* How often a gate asks. */
 struct pace {
     uint64_t max_age_ms;
-    size_t questions; /* it has so many, which share its connections */
-    bool has_cache;
+    size_t questions;   /* it has so many, which share its connections */
+    bool may_fail_open; /* after a yes has lapsed while its confirmation was waiting */
 };
 
 /* A zeroed state has not been checked, and is due. */
@@ -47,6 +47,8 @@ bool answer_state_take(struct answer_state *state, struct pace pace,
                        uint64_t sent_ms);
 /* Takes the answer in a node's own state. Returns true if that is a new no. */
 bool answer_state_hear(struct answer_state *state, const struct tally_answer *answer);
+/* Returns lease_timeout_ms() for a check that begins now. */
+uint32_t answer_state_timeout_ms(const struct answer_state *state);
 /* Has a yes confirmed soon. With `forgets_position`, a proof of fewer records is acceptable. */
 void answer_state_doubt(struct answer_state *state, bool forgets_position);
 /* Allows further checks of files that had changed. */

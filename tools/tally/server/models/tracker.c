@@ -122,7 +122,7 @@ void tracker_drop(struct tracker *tracker, struct followed *followed)
 static struct pace pace_of(const struct tracker *tracker)
 {
     return (struct pace){tracker->options.max_age_ms, tracker->count,
-                         tracker->options.cache != NULL};
+                         tracker->options.cache != NULL && !tracker->objected};
 }
 
 struct known tracker_read(struct tracker *tracker, struct followed *followed)
@@ -176,6 +176,7 @@ struct attempt {
     const char *location; /* of the artifact, until the check ends */
     bool first, leased;
     uint64_t sent_ms;
+    uint32_t timeout_ms;
     struct tally_assessment found;
     struct tally_gate_result *result; /* or NULL */
 };
@@ -202,10 +203,11 @@ static enum tally_err reload_trust(struct checker *checker, struct tally_diag *d
 }
 
 /* Only the very first check has all of --timeout, because others wait behind each. */
-static enum tally_err prepare_client(struct checker *checker, struct tally_diag *diag)
+static enum tally_err prepare_client(struct checker *checker, uint32_t timeout_ms,
+                                     struct tally_diag *diag)
 {
     const struct cluster_options *cluster = &checker->tracker->options.cluster;
-    const struct client_terms brief = {(uint32_t)min_u64(cluster->timeout_ms, LEASE_TURN_MS),
+    const struct client_terms brief = {(uint32_t)min_u64(cluster->timeout_ms, timeout_ms),
                                        true};
     const bool is_new = checker->client == NULL;
     const enum tally_err err =
@@ -284,7 +286,7 @@ static void run_check(struct checker *checker, struct attempt *check)
     struct tally_diag why = {""};
     enum tally_err err = reload_trust(checker, &why);
 
-    if (err == TALLY_OK) err = prepare_client(checker, &why);
+    if (err == TALLY_OK) err = prepare_client(checker, check->timeout_ms, &why);
     if (err != TALLY_OK) {
         check->found = assessment_of_error(err, why.text);
         return;
@@ -360,6 +362,9 @@ static struct followed *begin_check(const struct checker *checker, struct attemp
         ret_check->gate.base = followed->base;
         if (ret_check->first) ret_check->gate.source = TALLY_CACHE_FALLBACK;
     }
+    ret_check->timeout_ms = tracker->options.cache == NULL
+                                ? LEASE_TURN_MS
+                                : answer_state_timeout_ms(&followed->state);
     ret_check->gate.artifact.behaviour = followed->behaviour;
     (void)pthread_mutex_unlock(&tracker->lock);
     return followed;
@@ -403,6 +408,7 @@ static bool end_check(const struct checker *checker, struct followed *followed,
     /* A listener's last answer may be about another question, or older than this one. */
     if (!checker->confirms && taken)
         memset(followed->heard_size, 0, sizeof followed->heard_size);
+    if (checker->confirms) tracker->objected = check->found.outcome == TALLY_OUTCOME_FAILURE;
     followed->in_check = false;
     followed_release(followed);
     (void)pthread_cond_broadcast(&tracker->changed);

@@ -45,6 +45,7 @@ struct tracker {
     size_t count, capacity;
     const char *urls[REACH_NODES_MAX]; /* of the listeners */
     size_t urls_count, urls_named;
+    bool objected; /* the last confirmation failed, and not because of an outage */
     size_t silent; /* listeners whose node did not respond in their last round */
 };
 
