@@ -7,6 +7,8 @@
  * Usually one thread alternates between confirming the yes and waiting for a no. If the trust
  * file requires outside witnesses when the watch opens, each job has its own thread and client,
  * so that a slow tile server cannot delay a node's no. */
+#include "client/watch/watch.h"
+
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -138,7 +140,7 @@ struct tally_watch {
     struct worker workers[2];
     size_t started; /* threads */
 
-    /* The newest valid content, or NULL. Of the threads, only the confirming one uses it. */
+    /* The newest valid content, or NULL. The confirming thread replaces it under the lock. */
     struct buffer *trust;
 
     pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
@@ -243,21 +245,31 @@ enum {
 
 /* ---- confirming ------------------------------------------------------------------------ */
 
+struct buffer *watch_hold_trust(struct tally_watch *watch)
+{
+    pthread_mutex_lock(&watch->lock);
+    struct buffer *trust = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
+
+    pthread_mutex_unlock(&watch->lock);
+    return trust;
+}
+
 /* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
  * lock. Errors: those of trust_file_reload(). */
 static enum tally_err load_trust(struct tally_watch *watch, struct tally_diag *diag)
 {
-    struct buffer *before = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
-    const enum tally_err err = trust_file_reload(watch->trust_file, &watch->trust, diag);
+    struct buffer *content = watch_hold_trust(watch);
+    const enum tally_err err = trust_file_reload(watch->trust_file, &content, diag);
 
+    pthread_mutex_lock(&watch->lock);
     /* Another trust file may date the ledger's history differently. */
-    if (watch->trust != before) {
-        pthread_mutex_lock(&watch->lock);
+    if (watch->trust != content) {
         watch->lease.newest = (struct lease_position){0};
         watch->lease.unchanged = false;
-        pthread_mutex_unlock(&watch->lock);
     }
-    buffer_release(before);
+    buffer_release(watch->trust);
+    watch->trust = content;
+    pthread_mutex_unlock(&watch->lock);
     return err;
 }
 

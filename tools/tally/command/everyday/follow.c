@@ -2,12 +2,12 @@
 
 #include <poll.h>
 #include <string.h>
-#include <tally/watch.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "client/enforcement/assessment.h"
+#include "client/watch/watch.h"
 #include "command/everyday/gate_metrics.h"
 #include "command/everyday/recheck.h"
 #include "log/cluster.h"
@@ -114,6 +114,12 @@ static void keep_no(struct follow *follow, struct tally_gate_result *no)
     follow->no = no;
 }
 
+static void keep_trust(struct follow *follow, struct buffer *trust)
+{
+    buffer_release(follow->trust);
+    follow->trust = trust;
+}
+
 /* ---- with a yes ---- */
 
 /* A yes that nothing watches must not count. */
@@ -121,10 +127,15 @@ static void open_watch(struct follow *follow)
 {
     struct check *check = &follow->check;
     const struct cluster_options cluster = options_cluster(check->cli);
-    const struct tally_watch_options options = {.nodes = cluster_client(&cluster, true),
-                                                .gate = check->gate,
-                                                .trust_file = cli_text(check->cli, "trust")};
+    struct tally_watch_options options = {.nodes = cluster_client(&cluster, true),
+                                          .gate = check->gate,
+                                          .trust_file = cli_text(check->cli, "trust")};
     struct tally_diag why = {""};
+
+    if (follow->trust != NULL) {
+        options.gate.trust = follow->trust->data;
+        options.gate.trust_size = follow->trust->size;
+    }
     const enum tally_err err = tally_watch_open(&options, check->result, &follow->watch, &why);
 
     if (err != TALLY_OK) learn(follow, assessment_of_error(err, why.text));
@@ -166,6 +177,7 @@ static void open_recheck(struct follow *follow)
     struct recheck_options options = {
         .cluster = options_cluster(check->cli),
         .gate = check_gate_with_files(check),
+        .trust = &follow->trust,
         .question = &check->question.asked,
         .other_root = check->question.other_root,
         .had_yes = last != NULL && last->answer->check.answer == TALLY_OK,
@@ -177,6 +189,7 @@ static void open_recheck(struct follow *follow)
         options.question = last->question;
         options.other_root = last->other_root;
     }
+    if (follow->watch != NULL) keep_trust(follow, watch_hold_trust(follow->watch));
     close_watch(follow);
     follow->recheck = recheck_open(&options);
 }
@@ -192,7 +205,7 @@ static void adopt_yes(struct follow *follow, struct tally_gate_result *yes)
     close_recheck(follow);
     tally_gate_result_free(follow->check.result);
     follow->check.result = yes;
-    /* A file that was missing at the start is there now. If not, the watch fails to open. */
+    /* A file that was missing at the start is there now, and the observer needs it. */
     if (follow->check.gate.trust == NULL) (void)!check_read_trust(&follow->check);
     open_watch(follow);
     if (follow->action == TALLY_ACTION_BLOCK) return; /* the next follow_check() prints it */
@@ -266,6 +279,7 @@ enum tally_err follow_check(struct follow *follow)
 
     close_recheck(follow);
     close_watch(follow);
+    keep_trust(follow, NULL);
     check_close(check);
     const enum tally_err err = check_run(cli, cli->arguments[0], use, check);
 
@@ -306,6 +320,7 @@ bool follow_close(struct follow *follow)
     (void)fflush(output->out);
     close_watch(follow);
     if (!recheck_close(follow->recheck, false)) return false;
+    keep_trust(follow, NULL);
     tally_switch_close(follow->mode_switch);
     tally_gate_result_free(follow->no);
     check_close(&follow->check);

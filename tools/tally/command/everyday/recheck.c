@@ -30,7 +30,6 @@ struct recheck {
     struct tally_question question; /* that of `options` */
     struct whole_folder artifact, base;
     struct tally_client *client;
-    struct buffer *trust; /* the last valid content that it has read, or NULL */
     uint64_t pause_ms;
     pthread_t thread;
 
@@ -48,11 +47,12 @@ static enum tally_err read_trust(struct recheck *recheck, struct tally_diag *dia
     struct tally_gate *gate = &recheck->options.gate;
 
     if (path == NULL) return TALLY_OK;
-    const enum tally_err err = trust_file_reload(path, &recheck->trust, diag);
+    const enum tally_err err = trust_file_reload(path, recheck->options.trust, diag);
+    const struct buffer *trust = *recheck->options.trust;
 
-    if (err != TALLY_OK) return gate->trust != NULL ? TALLY_OK : err;
-    gate->trust = recheck->trust->data;
-    gate->trust_size = recheck->trust->size;
+    if (trust == NULL) return gate->trust != NULL ? TALLY_OK : err;
+    gate->trust = trust->data;
+    gate->trust_size = trust->size;
     return TALLY_OK;
 }
 
@@ -247,7 +247,6 @@ bool recheck_close(struct recheck *recheck, bool waits)
     (void)pthread_cond_destroy(&recheck->changed);
     tally_manifest_free(&recheck->artifact.manifest);
     tally_manifest_free(&recheck->base.manifest);
-    buffer_release(recheck->trust);
     free(recheck);
     return true;
 }

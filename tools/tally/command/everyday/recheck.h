@@ -7,12 +7,16 @@
 
 #include <tally/enforcement.h>
 
+#include "base/buffer.h"
 #include "log/cluster.h"
 
 /* All that the fields point to is borrowed until recheck_close() succeeds. */
 struct recheck_options {
     struct cluster_options cluster;
     struct tally_gate gate;
+    /* The last valid content of the trust file, which the thread replaces. While *trust is
+     * NULL, that of the gate applies. */
+    struct buffer **trust;
     const struct tally_question *question;
     struct tally_hash other_root; /* as in a gate's result, or zeros */
     bool had_yes;      /* the question is that of a yes, so the rules of a watch apply */

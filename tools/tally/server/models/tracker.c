@@ -181,21 +181,41 @@ struct attempt {
     struct tally_gate_result *result; /* or NULL */
 };
 
+/* One thread may not have read the file for days, so it begins with the other's content. */
+static enum tally_err read_shared_trust(struct tracker *tracker, struct buffer **ret_trust,
+                                        struct tally_diag *diag)
+{
+    (void)pthread_mutex_lock(&tracker->lock);
+    *ret_trust = tracker->trust == NULL ? NULL : buffer_hold(tracker->trust);
+    (void)pthread_mutex_unlock(&tracker->lock);
+    const enum tally_err err =
+        trust_file_reload(tracker->options.cluster.trust_file, ret_trust, diag);
+
+    if (err != TALLY_OK) return err;
+    (void)pthread_mutex_lock(&tracker->lock);
+    buffer_release(tracker->trust);
+    tracker->trust = buffer_hold(*ret_trust);
+    (void)pthread_mutex_unlock(&tracker->lock);
+    return TALLY_OK;
+}
+
 static enum tally_err reload_trust(struct checker *checker, struct tally_diag *diag)
 {
     struct tracker *tracker = checker->tracker;
-    const char *path = tracker->options.cluster.trust_file;
-    const uintptr_t before = (uintptr_t)checker->trust;
-    const enum tally_err err =
-        path == NULL ? TALLY_OK : trust_file_reload(path, &checker->trust, diag);
+    struct buffer *before = checker->trust;
 
+    if (tracker->options.cluster.trust_file == NULL) return TALLY_OK;
+    const enum tally_err err = read_shared_trust(tracker, &checker->trust, diag);
+    const bool changed = before != checker->trust;
+
+    buffer_release(before);
     if (checker->trust == NULL) return err;
     if (err != TALLY_OK && !checker->trust_unusable)
         output_note(tracker->options.output,
                     "the trust file is unusable, so its last content stays in use: %s",
                     diag->text);
     checker->trust_unusable = err != TALLY_OK;
-    if (!checker->confirms || before == (uintptr_t)checker->trust) return TALLY_OK;
+    if (!checker->confirms || !changed) return TALLY_OK;
     (void)pthread_mutex_lock(&tracker->lock);
     tracker_doubt_all(tracker, true); /* another file may date the history differently */
     (void)pthread_mutex_unlock(&tracker->lock);
