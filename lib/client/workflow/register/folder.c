@@ -85,6 +85,33 @@ void folder_tell(const struct command_context *context, const struct tally_manif
     }
 }
 
+static bool was_ignored(const struct tally_manifest *manifest, const char *path)
+{
+    for (size_t i = 0; i < manifest->ignored_count; i++) {
+        const size_t size = strlen(manifest->ignored[i]);
+
+        if (text_begins(path, manifest->ignored[i]) &&
+            (path[size] == '\0' || path[size] == '/'))
+            return true;
+    }
+    return false;
+}
+
+/* A yes for `whole` can let a copy of `manifest` run, and the directory may have changed. */
+static bool adds_only_leftovers(const struct tally_manifest *whole,
+                                const struct tally_manifest *manifest)
+{
+    size_t common = 0;
+
+    for (size_t i = 0; i < whole->files_count; i++) {
+        if (manifest_find(manifest, whole->files[i].path) != NULL)
+            common++;
+        else if (!was_ignored(manifest, whole->files[i].path))
+            return false;
+    }
+    return common == manifest->files_count;
+}
+
 bool folder_with_leftovers(const char *directory, const struct tally_manifest *manifest,
                            struct tally_manifest *ret_whole)
 {
@@ -92,8 +119,13 @@ bool folder_with_leftovers(const char *directory, const struct tally_manifest *m
         .how.directory = directory, .whole = true, .known = manifest};
     char list[LIST_SIZE];
 
-    return list_leftovers(manifest, list) > 0 &&
-           manifest_read(&options, ret_whole, NULL) == TALLY_OK;
+    if (list_leftovers(manifest, list) == 0 ||
+        manifest_read(&options, ret_whole, NULL) != TALLY_OK)
+        return false;
+    if (adds_only_leftovers(ret_whole, manifest)) return true;
+    tally_manifest_free(ret_whole);
+    *ret_whole = (struct tally_manifest){0};
+    return false;
 }
 
 const struct tally_manifest *folder_recorded(const struct command_context *context,

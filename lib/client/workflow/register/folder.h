@@ -31,7 +31,7 @@ TALLY_NODISCARD enum tally_err folder_or_file_read(const struct command_context 
 void folder_tell(const struct command_context *context, const struct tally_manifest *manifest);
 
 /* Read the directory of `manifest` again, this time with its leftovers. Returns false if it has
- * none, or if they could not have been recorded. */
+ * none, if they could not have been recorded, or if other files were added or removed. */
 bool folder_with_leftovers(const char *directory, const struct tally_manifest *manifest,
                            struct tally_manifest *ret_whole);
 /* Return the manifest whose root is `recorded` (32 bytes): `manifest`, or the manifest with

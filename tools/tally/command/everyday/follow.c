@@ -179,6 +179,8 @@ static void open_recheck(struct follow *follow)
         .gate = check_gate_with_files(check),
         .trust = &follow->trust,
         .question = &check->question.asked,
+        .source = check->question.artifact.directory,
+        .base_source = check->question.base.directory,
         .other_root = check->question.other_root,
         .had_yes = last != NULL && last->answer->check.answer == TALLY_OK,
         .first_ms = follow->watch_ended ? 0 : TALLY_ASSESS_REPEAT_MS};

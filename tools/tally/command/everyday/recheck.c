@@ -110,6 +110,7 @@ static void retry_with_leftovers(struct recheck *recheck, bool of_base,
     struct whole_folder *whole = of_base ? &recheck->base : &recheck->artifact;
     const uint8_t **root =
         of_base ? &recheck->question.base_root : &recheck->question.check.manifest_root;
+    const char *source = of_base ? recheck->options.base_source : recheck->options.source;
     const struct tally_gate_files without = *files;
     struct tally_gate_result *other = NULL;
 
@@ -118,10 +119,10 @@ static void retry_with_leftovers(struct recheck *recheck, bool of_base,
         memcmp(*root, files->manifest->root.bytes, TALLY_HASH_BYTES) != 0)
         return;
     if (!whole->read)
-        whole->is_spare =
-            folder_with_leftovers(files->directory, files->manifest, &whole->manifest);
+        whole->is_spare = folder_with_leftovers(source, files->manifest, &whole->manifest);
     whole->read = true;
     if (!whole->is_spare) return;
+    files->directory = source;
     files->manifest = &whole->manifest;
     files->behaviour = (struct tally_hash){{0}};
     *root = whole->manifest.root.bytes;

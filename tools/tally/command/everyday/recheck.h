@@ -18,6 +18,8 @@ struct recheck_options {
      * NULL, that of the gate applies. */
     struct buffer **trust;
     const struct tally_question *question;
+    /* The folders that were checked, or NULL. Unlike their copies, they have the leftovers. */
+    const char *source, *base_source;
     struct tally_hash other_root; /* as in a gate's result, or zeros */
     bool had_yes;      /* the question is that of a yes, so the rules of a watch apply */
     uint32_t first_ms; /* the pause before the first check */

@@ -7,6 +7,7 @@
 
 #include "artifact/manifest.h"
 #include "client/gate/layers.h"
+#include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
@@ -42,9 +43,9 @@ static void add_identity(struct adding *adding, const struct tally_hash *root,
     if (adding->count == IDENTITIES_MAX) return;
     question.check.manifest_root = root->bytes;
     question.base_root = base_root;
-    identities[adding->count++] =
-        (struct identity){*root, tracker_follow(adding->store->tracker, &question, artifact,
-                                                base, adding->has_several)};
+    identities[adding->count++] = (struct identity){
+        *root, .followed = tracker_follow(adding->store->tracker, &question, artifact, base,
+                                          adding->has_several)};
 }
 
 static struct tally_gate_files files_of(const struct model *model)
@@ -65,6 +66,27 @@ static void add_folder(struct adding *adding)
     if (!adding->has_several) return;
     prompts_root((const void *)base_root, &files.manifest->root, &root);
     add_identity(adding, &root, base_root, files, options->base);
+}
+
+/* The leftovers are hashed once, and are not copied. */
+static void add_leftovers(struct adding *adding)
+{
+    const struct models_options *options = &adding->store->options;
+    struct model *model = adding->model;
+    const size_t at = adding->count;
+    struct tally_manifest whole = {0};
+
+    if (model->identities[at - 1].has_leftovers)
+        tracker_renew(adding->store->tracker, model->identities[at - 1].followed, NULL);
+    if (model->identities_count > 0 ||
+        !folder_with_leftovers(model->entry.location, &model->files.manifest, &whole))
+        return;
+    adding->has_several = false;
+    add_identity(adding, &whole.root, options->question.base_root,
+                 (struct tally_gate_files){model->entry.location, &whole, .copied = true},
+                 options->base);
+    model->identities[at].has_leftovers = adding->count > at;
+    tally_manifest_free(&whole);
 }
 
 static void add_layers(struct adding *adding, struct tally_gate_files base)
@@ -141,10 +163,12 @@ void identities_add(struct model_store *store, struct model *model)
     struct adding adding = {store, model, model->identities_count, true};
 
     if (model->source != MODEL_CURRENT || model->files.manifest.files_count == 0) return;
-    if (store->options.source.is_ollama)
+    if (store->options.source.is_ollama) {
         add_ollama(&adding);
-    else
+    } else {
         add_folder(&adding);
+        add_leftovers(&adding);
+    }
     (void)pthread_mutex_lock(&store->lock);
     model->identities_count = adding.count;
     (void)pthread_mutex_unlock(&store->lock);
@@ -195,4 +219,13 @@ const struct known *identities_decide(const struct known *answers, size_t count,
             weight_of(best, has_yes, is_published))
             best = &answers[i];
     return best;
+}
+
+/* As in `tally check`, an outage replaces the no only for files that once had a yes, or a stray
+ * file would undo a stored no. */
+const struct known *identities_fall_back(const struct known *usual, const struct known *old)
+{
+    if (usual->assessment.code != TALLY_E_ABSENT || old->assessment.code == TALLY_E_ABSENT)
+        return usual;
+    return !old->checked || old->answered || old->assessment.size > 0 ? old : usual;
 }

@@ -115,7 +115,12 @@ static struct known find_answer(const struct model_store *store, const struct mo
             *found = assessment_of_no(TALLY_E_WARNING, "warning", answers[i].warning.text,
                                       found->size);
     }
-    return *identities_decide(answers, model->identities_count, model->copy == MODEL_PUBLISHED);
+    const size_t last = model->identities_count - 1;
+    const bool has_old = model->identities[last].has_leftovers;
+    const struct known *usual =
+        identities_decide(answers, has_old ? last : last + 1, model->copy == MODEL_PUBLISHED);
+
+    return *(has_old ? identities_fall_back(usual, &answers[last]) : usual);
 }
 
 static void wake_files(struct model_store *store)

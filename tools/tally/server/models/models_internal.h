@@ -12,6 +12,7 @@ enum { IDENTITIES_MAX = 16 };
 struct identity {
     struct tally_hash root;
     struct followed *followed;
+    bool has_leftovers; /* as in a root of release 0.1.0; only the last identity can */
 };
 
 enum model_age {
@@ -74,5 +75,7 @@ void identities_add(struct model_store *store, struct model *model);
 /* Returns the one of these answers that decides. `is_published`: the model is in the copy. */
 const struct known *identities_decide(const struct known *answers, size_t count,
                                       bool is_published);
+/* Returns `old`, the answer about a folder with its leftovers, if it replaces `usual`. */
+const struct known *identities_fall_back(const struct known *usual, const struct known *old);
 
 #endif
