@@ -6,6 +6,8 @@
  * A server that ends late therefore cannot end the observations of its successor.
  *
  * A default name is claimed by binding an abstract socket, which ends with the process. */
+#include "client/replica/replica.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -137,7 +139,7 @@ void tally_replica_name_release(struct tally_replica_name *name)
 struct plan {
     const struct tally_replica *replica;
     struct tally_replica_memory *memory; /* may be NULL */
-    bool tolerated;                      /* one of the artifacts runs without a yes */
+    struct replica_answers answers;
     char endpoint[LIMIT_SUBJECT_SIZE + 1];
     const struct tally_serving_result *recorded;
     uint32_t level;
@@ -237,7 +239,7 @@ static bool takes_over(const struct plan *plan)
 static bool renews(const struct plan *plan)
 {
     return takes_over(plan) ||
-           (plan->memory != NULL && plan->memory->tolerated && !plan->tolerated);
+           (plan->memory != NULL && plan->memory->tolerated && !plan->answers.tolerated);
 }
 
 /* Did this process record the observation? */
@@ -253,7 +255,7 @@ static bool is_remembered(const struct tally_replica_memory *memory,
 static void remember(const struct plan *plan, const struct tally_append_result *appended)
 {
     const struct tally_replica *replica = plan->replica;
-    struct tally_replica_memory next = {.began = true, .tolerated = plan->tolerated};
+    struct tally_replica_memory next = {.began = true, .tolerated = plan->answers.tolerated};
 
     for (size_t i = 0; i < plan->recorded->items_count && !renews(plan); i++) {
         const struct tally_serving *item = &plan->recorded->items[i];
@@ -294,7 +296,7 @@ static enum tally_err add_differences(struct plan *plan)
 {
     const struct tally_replica *replica = plan->replica;
 
-    if (plan->tolerated && plan->level < LEVEL_ENDPOINTS) return TALLY_OK;
+    if (plan->answers.tolerated && plan->level < LEVEL_ENDPOINTS) return TALLY_OK;
     plan->events = arena_zalloc(plan->arena, plan->recorded->items_count + replica->roots_count,
                                 sizeof *plan->events);
     if (plan->events == NULL) return TALLY_E_NO_MEMORY;
@@ -309,14 +311,17 @@ static enum tally_err add_differences(struct plan *plan)
     }
     for (size_t i = 0; i < replica->roots_count; i++) {
         const struct tally_hash *root = &replica->roots[i];
+        const bool again = renews(plan) || (plan->level >= LEVEL_ENDPOINTS &&
+                                            hash_among(root, plan->answers.approved,
+                                                       plan->answers.approved_count));
 
         /* Below level 4 an observation replaces the others, which an old node does not list. */
         if (plan->level < LEVEL_ELIGIBILITY &&
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
         /* Running servers would otherwise displace each other's observations without end. */
-        if (plan->memory != NULL && !renews(plan) && is_displaced(plan, root)) continue;
-        if ((renews(plan) || !is_recorded(plan, root)) && !hash_among(root, replica->roots, i))
+        if (plan->memory != NULL && !again && is_displaced(plan, root)) continue;
+        if ((again || !is_recorded(plan, root)) && !hash_among(root, replica->roots, i))
             add_event(plan, root->bytes, false);
     }
     return plan->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -329,7 +334,7 @@ static void note_level(struct plan *plan)
                    "the ledger is at feature level %u, so it records neither replicas nor "
                    "stops%s; an admin can raise the level to %d with 'tally cluster upgrade'",
                    (unsigned)plan->level,
-                   plan->tolerated ? ", and nothing while an artifact is tolerated"
+                   plan->answers.tolerated ? ", and nothing while an artifact is tolerated"
                    : plan->level < LEVEL_ELIGIBILITY
                        ? ", and a start only at an endpoint without an observation"
                        : "",
@@ -399,6 +404,16 @@ static enum tally_err record(struct tally_client *client, struct plan *plan,
     return err;
 }
 
+enum tally_err replica_record(struct tally_client *client, const struct tally_replica *replica,
+                              struct tally_replica_memory *memory,
+                              struct replica_answers answers,
+                              struct tally_replica_result *ret_result, struct tally_diag *diag)
+{
+    struct plan plan = {.replica = replica, .memory = memory, .answers = answers};
+
+    return record(client, &plan, ret_result, diag);
+}
+
 enum tally_err tally_replica_record_own(struct tally_client *client,
                                         const struct tally_replica *replica,
                                         struct tally_replica_memory *memory,
@@ -416,7 +431,7 @@ enum tally_err tally_replica_record_tolerated(struct tally_client *client,
                                               struct tally_replica_result *ret_result,
                                               struct tally_diag *diag)
 {
-    struct plan plan = {.replica = replica, .memory = memory, .tolerated = true};
+    struct plan plan = {.replica = replica, .memory = memory, .answers.tolerated = true};
 
     return record(client, &plan, ret_result, diag);
 }

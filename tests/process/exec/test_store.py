@@ -91,7 +91,7 @@ def answers_are_followed(host: str) -> None:
     with gate(f"--endpoint=chat --store=store --key=keys/deployer --replica=r --monitoring={host}:7780") as process:
         serves("a", "b")
         logs("broken: left out")
-        logs("c: left out")
+        logs("c: left out: not a version: it is only a base, or is unregistered")
         refused(f"{STORE} --copy=copy", "another gate")
         check(files("copy/a") == files("a"), "the copy differs")
         check(Path("copy/a/shared.txt").samefile("copy/b/shared.txt"), "equal files are stored twice")

@@ -7,6 +7,8 @@
 
 #include "base/buffer.h"
 #include "base/os/clock.h"
+#include "client/replica/replica.h"
+#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "program/allocated.h"
 
@@ -15,7 +17,7 @@ enum { PAUSE_MS_MIN = 250, PAUSE_MS_MAX = 30 * 1000, CLOSE_MS = 5000 };
 struct served {
     struct tally_hash roots[TALLY_REPLICA_ROOTS_MAX];
     size_t count;
-    bool tolerated;
+    size_t tolerated; /* so many of the first roots have no yes */
 };
 
 struct observer {
@@ -25,8 +27,9 @@ struct observer {
     struct tally_replica_name name;
     struct tally_replica replica;
     struct tally_replica_memory memory;
-    struct served served; /* what the thread is recording */
-    bool changes_set;     /* a running replica has or had several artifacts */
+    struct served served;   /* what the thread is recording */
+    struct served approved; /* those of them that have gained a yes, until that is recorded */
+    bool changes_set;       /* a running replica has or had several artifacts */
     struct buffer *trust;
     pthread_t thread;
     bool tried, started; /* the thread */
@@ -81,20 +84,21 @@ static void report(const struct observer *observer, enum tally_err err,
 static void record(struct observer *observer)
 {
     const bool start = observer->replica.roots_count > 0;
-    __typeof__(tally_replica_record_own) *const record_roots =
-        observer->served.tolerated ? tally_replica_record_tolerated : tally_replica_record_own;
     enum tally_err reported = TALLY_OK;
     uint64_t pause_ms = PAUSE_MS_MIN;
 
     do {
+        const struct replica_answers answers = {
+            observer->served.tolerated > 0, observer->approved.roots, observer->approved.count};
         struct tally_replica_result result = {0};
         struct tally_diag diag = {""};
 
         (void)pthread_mutex_unlock(&observer->lock);
-        const enum tally_err err = record_roots(observer->client, &observer->replica,
-                                                &observer->memory, &result, &diag);
+        const enum tally_err err = replica_record(observer->client, &observer->replica,
+                                                  &observer->memory, answers, &result, &diag);
         (void)pthread_mutex_lock(&observer->lock);
         if (observer->abandoned) return;
+        if (err == TALLY_OK) observer->approved.count = 0;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
         if (err != TALLY_OK && !may_retry(err)) return;
         if (err == TALLY_OK && !start) return; /* only a start is repeated */
@@ -111,6 +115,18 @@ static void record(struct observer *observer)
     } while (!observer->outdated && !observer->abandoned);
 }
 
+static void find_approved(struct observer *observer)
+{
+    const struct served *before = &observer->served, *now = &observer->wanted;
+    struct served found = {.count = 0};
+
+    for (size_t i = now->tolerated; i < now->count; i++)
+        if (hash_among(&now->roots[i], before->roots, before->tolerated) ||
+            hash_among(&now->roots[i], observer->approved.roots, observer->approved.count))
+            found.roots[found.count++] = now->roots[i];
+    observer->approved = found;
+}
+
 static void *run(void *context)
 {
     struct observer *observer = context;
@@ -123,6 +139,7 @@ static void *run(void *context)
         }
         observer->changes_set =
             observer->served.count > 0 && observer->served.count + observer->wanted.count > 2;
+        find_approved(observer);
         observer->served = observer->wanted;
         observer->replica.roots_count = observer->served.count;
         observer->outdated = observer->recorded = false;
@@ -181,7 +198,7 @@ enum tally_err observer_open(struct output *output, const struct observer_option
 }
 
 static void want(struct observer *observer, const struct tally_hash *roots, size_t count,
-                 bool tolerated)
+                 size_t tolerated)
 {
     struct served *wanted = &observer->wanted; /* only the calling thread writes it */
 
@@ -199,11 +216,11 @@ static void want(struct observer *observer, const struct tally_hash *roots, size
 
 void observer_stop(struct observer *observer)
 {
-    if (observer != NULL) want(observer, NULL, 0, false);
+    if (observer != NULL) want(observer, NULL, 0, 0);
 }
 
 void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
-                    bool tolerated, struct bytes trust)
+                    size_t tolerated, struct bytes trust)
 {
     want(observer, roots, count, tolerated);
     if (observer->tried) return;
@@ -227,7 +244,7 @@ static bool finish(struct observer *observer)
     (void)pthread_mutex_lock(&observer->lock);
     observer->stopping = true;
     observer->outdated |= observer->wanted.count > 0;
-    observer->wanted = (struct served){.tolerated = false};
+    observer->wanted = (struct served){.count = 0};
     (void)pthread_cond_signal(&observer->changed);
     (void)pthread_mutex_unlock(&observer->lock);
     if (pthread_clockjoin_np(observer->thread, NULL, CLOCK_MONOTONIC, &deadline) == 0)

@@ -29,10 +29,10 @@ TALLY_NODISCARD enum tally_err observer_open(struct output *output,
                                              struct observer **ret_observer);
 
 /* Begins to record that the replica serves exactly these roots, at most
- * TALLY_REPLICA_ROOTS_MAX. With `tolerated`, one has no yes. Repeating a call has no effect.
+ * TALLY_REPLICA_ROOTS_MAX. The first `tolerated` have no yes. A repeated call has no effect.
  * `trust` is the content of the trust file, or empty; only that of the first call is used. */
 void observer_serve(struct observer *observer, const struct tally_hash *roots, size_t count,
-                    bool tolerated, struct bytes trust);
+                    size_t tolerated, struct bytes trust);
 /* Begins to record that the replica serves nothing. NULL is accepted. */
 void observer_stop(struct observer *observer);
 

@@ -93,7 +93,7 @@ static void observe(const struct exec *exec)
     if (tolerated && !exec->server.observes_tolerated) return;
     /* Only the trust file keeps the key from signing for another ledger. */
     if (gate->trust == NULL && cli_flag(exec->cli, "trust")) return;
-    observer_serve(exec->server.observer, &follow->root, 1, tolerated,
+    observer_serve(exec->server.observer, &follow->root, 1, tolerated ? 1 : 0,
                    bytes_of(gate->trust, gate->trust_size));
 }
 

@@ -257,8 +257,7 @@ static void observe(struct store_gate *gate)
 {
     const char *trust_file = cli_text(gate->cli, "trust");
     struct tally_hash roots[TALLY_REPLICA_ROOTS_MAX];
-    bool tolerated = false;
-    size_t count = 0;
+    size_t count = 0, tolerated = 0;
 
     if (gate->server.observer == NULL) return;
     /* Only the trust file keeps the key from signing for another ledger. */
@@ -271,7 +270,9 @@ static void observe(struct store_gate *gate)
             model->action == TALLY_ACTION_TOLERATE && gate->server.observes_tolerated;
 
         if (model->had_yes || is_tolerated) roots[count++] = model->root;
-        tolerated |= is_tolerated;
+        if (!is_tolerated) continue;
+        roots[count - 1] = roots[tolerated]; /* the tolerated ones come first */
+        roots[tolerated++] = model->root;
     }
     observer_serve(gate->server.observer, roots, count, tolerated,
                    gate->trust == NULL ? (struct bytes){0} : buffer_bytes(gate->trust));

@@ -47,19 +47,22 @@ static void print_json(const struct turn *turn, const struct model *model, const
     (void)!out_json(turn->store->options.tracker.output, line);
 }
 
-static const char *advice(const struct turn *turn, const struct known *known)
+/* The ledger gives the same answer for a registered base as for unknown files. */
+static const char *cause_of(const struct turn *turn, const struct known *known)
 {
-    if (known->assessment.code != TALLY_E_ABSENT) return "";
+    if (known->assessment.code != TALLY_E_ABSENT) return known->assessment.why.text;
     if (!turn->store->options.source.is_ollama)
-        return "; if it should be one, 'tally check' shows which files differ";
-    return ", unless as prompts for a base that the gate has not found";
+        return "not a version: it is only a base, or is unregistered; if it should be a "
+               "version, 'tally check' shows which files differ";
+    return "not a version: it is only a base, is unregistered, or has prompts for a base that "
+           "the gate has not found";
 }
 
 static void print_change(const struct turn *turn, const struct model *model, const char *change,
                          const struct known *known)
 {
     struct output *output = turn->store->options.tracker.output;
-    const char *name = model->entry.name, *why = known->assessment.why.text;
+    const char *name = model->entry.name, *why = cause_of(turn, known);
 
     if (output->json) {
         print_json(turn, model, change, known);
@@ -71,7 +74,7 @@ static void print_change(const struct turn *turn, const struct model *model, con
         output_note(output, "%s: %s: tolerated under %s, without a yes: %s", name, change,
                     tally_enforcement_name(turn->mode), why);
     } else {
-        output_note(output, "%s: %s: %s%s", name, change, why, advice(turn, known));
+        output_note(output, "%s: %s: %s", name, change, why);
     }
 }
 
