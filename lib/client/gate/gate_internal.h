@@ -93,7 +93,7 @@ struct gate_source {
     void *context;
     bool has_nodes;               /* `decide` also answers for a gate without a trust file */
     struct tally_hash other_root; /* as in struct gate_repeat */
-    /* NULL for a single proof, so that an offline verifier links no cache. */
+    /* NULL for a single proof, which stores nothing. */
     const struct gate_memory *memory;
 };
 

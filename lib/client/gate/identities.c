@@ -136,10 +136,7 @@ static struct outcome find_other(struct gate_source source, const struct tally_g
 }
 
 /* Replaces the yes in *result if the other identity is stopped. The caller frees *result even
- * after an error.
- *
- * A cache of release 0.6.0 has only the yes of a whole model. That yes answers alone until a
- * check has begun to ask the nodes about the prompts. */
+ * after an error. */
 static enum tally_err ask_other(struct gate_source source, const struct tally_gate *gate,
                                 struct other_files files, struct gate_result **result,
                                 struct tally_diag *diag)
@@ -148,8 +145,10 @@ static enum tally_err ask_other(struct gate_source source, const struct tally_ga
     const struct tally_question question = layers_other_question(&yes->public);
     const struct cache cache = {gate, &question};
     const bool cached = yes->public.cached;
+    /* Release 0.6.0 cached only the yes of a whole model, and no last answers. Such a yes
+     * answers alone until a check has begun to ask the nodes about the other identity. */
     const bool answers_alone = cached && !source.memory->exists(&cache) &&
-                               (files.artifact.manifest == NULL || files.base_root != NULL);
+                               !source.memory->exists(&(struct cache){gate, &yes->question});
     struct tally_assessment stop;
     enum tally_err err = TALLY_OK;
 

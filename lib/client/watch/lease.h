@@ -88,7 +88,7 @@ TALLY_NODISCARD enum tally_err lease_check(const struct lease *lease, uint64_t n
                                            struct tally_diag *diag);
 /* Returns the time to spend at one node before the next confirmation. */
 uint32_t lease_turn_ms(const struct lease *lease, uint64_t wall_ms);
-/* Returns the timeout of a confirmation for a gate that may fail open. A lapse without a failure
+/* Returns the timeout of a confirmation if the gate may fail open. A lapse without a failure
  * counts as an outage, so the first failure must come before the end of the lease. */
 uint32_t lease_timeout_ms(const struct lease *lease, uint64_t now_ms);
 

@@ -8,6 +8,7 @@ import os
 import shutil
 import sys
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.mock_node import CHECK, CODE, Message, Question, Silence, decode, forward, responder
@@ -35,7 +36,7 @@ def source(name: str, kind: str) -> str:
 
 
 def only_silence_is_an_outage(kind: str, fault: str) -> None:
-    """The maximum age is shorter than the usual timeout of a confirmation."""
+    """A confirmation with the usual timeout would outlast the yes."""
     prepare(name := f"{fault}-{kind}")
     approve(name)
     failing = False
@@ -47,8 +48,8 @@ def only_silence_is_an_outage(kind: str, fault: str) -> None:
             return {CODE: BUSY}
         return forward(os.environ["TALLY_CLUSTER"], request)
 
-    options = f"{LIVE} --enforcement=fail-open --cache=cache --max-age=4s {source(name, kind)}"
-    with responder(respond) as url, gate(f"--cluster={url} {options}"):
+    options = f"{LIVE} --enforcement=fail-open --cache=cache --max-age=6s {source(name, kind)}"
+    with responder(respond) as url, mock.patch.dict(os.environ, TALLY_CA=""), gate(f"--cluster={url} {options}"):
         until(serving, "the model is served")
         failing = True
         until(lambda: not serving() or "tolerated" in Path("log").read_text(), "the yes lapses")

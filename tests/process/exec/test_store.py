@@ -236,8 +236,16 @@ def ollama_keeps_running() -> None:
         approve_ollama("last", "--base=smol")
         manifests("last", "tuned")  # a known stop outlasts the base through which it was found
         check(len(starts()) == 1 and serving() is not None, "Ollama was restarted")
-    with gate(f"{LIVE} --store=ollama-store", "ollama"):
+    create("both", system=b"both")
+    approve_ollama("both", "--prompts-for=smol")
+    approve_ollama("both", "--base=smol", "both-whole")
+    with gate(f"{LIVE} --store=ollama-store --max-age=6s", "ollama"):
         logs("hr:latest: left out")  # the yes for the whole model names the missing base
+        logs("both:latest: added")
+        quarantine("both")
+        manifests("last", "tuned")
+        release("both")
+        manifests("both", "last", "tuned")
 
 
 def modes_apply_to_each_model(cluster: Cluster) -> None:

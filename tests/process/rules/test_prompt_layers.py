@@ -169,8 +169,10 @@ def the_registered_base_gives_the_other_identity(outage: str) -> None:
     for words in ("--roots=roots", "--base=base/smol ollama:c", f"{CACHE} ollama:c", f"{FAIL_OPEN} {outage} ollama:c"):
         tally(f"check {WHERE} {words}", REVOKED)
     tally(f"check {WHERE} ollama:tuned")  # the same prompts on other weights
-    tally(f"check {WHERE} --cache=old --max-age=1h --root={root_of('c')}")  # as release 0.6.0 fills a cache
-    tally(f"check {WHERE} --cache=old --max-age=1h {outage} ollama:c", says="cached")
+    tally(f"check {WHERE} --cache=old --max-age=1h --root={root_of('c')}")
+    tally(f"check {WHERE} --cache=old --max-age=1h {outage} ollama:c", TIMEOUT)
+    shutil.rmtree(f"old/answers-{root_of('c')}")  # release 0.6.0 wrote none
+    tally(f"exec {WHERE} --cache=old --max-age=1h {outage} --copy=c ollama:c -- true", says="cached")
 
 
 def half_a_check_gives_no_cached_yes(outage: str) -> None:

@@ -36,7 +36,7 @@ def register_root(key: str, subject: str, base: str, root: str) -> None:
     event = {
         "subject": subject,
         "artifacts": [{"role": "adapter", "manifest_root": root, "size": 1, "file_count": 1}],
-        "refs": [{"rel": "REL_BASE", "event_hash": first["event_hash"]}],
+        "refs": [{"rel": "REL_BASE", "event_hash": first["event"]["event_hash"]}],
         "version_registered": {"kind": "VERSION_KIND_ADAPTER", "base_model": f"base/{base}"},
     }
     Path("event.json").write_text(json.dumps(event))
