@@ -79,6 +79,7 @@ void receipt_renewer_use(struct receipt_renewer *renewer, const struct log_copy 
 }
 
 enum tally_err receipt_renewer_fetch(struct receipt_renewer *renewer, const char *url,
+                                     const struct tally_certificate *certificate,
                                      uint32_t timeout_ms, struct tally_diag *diag)
 {
     struct log_copy copy = {.read = remote_log_tile};
@@ -88,7 +89,7 @@ enum tally_err receipt_renewer_fetch(struct receipt_renewer *renewer, const char
     if (url == NULL) url = receipt_judge_trust(renewer->before)->log_url;
     if (renewer->remote == NULL)
         err = url[0] != '\0'
-                  ? remote_log_open(url, 0, &renewer->remote, diag)
+                  ? remote_log_open(url, certificate, 0, &renewer->remote, diag)
                   : fail(diag, TALLY_E_INVALID, "the trust file does not give the log's URL");
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err != TALLY_OK) return err;
@@ -309,8 +310,9 @@ bool receipt_renew_retries(enum tally_err err)
            err == TALLY_E_TIMEOUT || err == TALLY_E_IO;
 }
 
-enum tally_err receipt_renew_wait(struct bytes trust, const char *url, struct bytes receipt,
-                                  uint64_t wait_ms, struct arena *arena,
+enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
+                                  const struct tally_certificate *certificate,
+                                  struct bytes receipt, uint64_t wait_ms, struct arena *arena,
                                   struct bytes *ret_receipt, struct tally_diag *diag)
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + wait_ms;
@@ -325,7 +327,7 @@ enum tally_err receipt_renew_wait(struct bytes trust, const char *url, struct by
         const uint64_t request_ms = min_u64(max_u64(wait_ms, REQUEST_MS_MIN), REQUEST_MS_MAX);
 
         arena_reset(scratch);
-        err = receipt_renewer_fetch(renewer, url, (uint32_t)request_ms, diag);
+        err = receipt_renewer_fetch(renewer, url, certificate, (uint32_t)request_ms, diag);
         if (err == TALLY_OK) err = receipt_renew(renewer, receipt, scratch, &file, diag);
         const uint64_t now_ms = clock_monotonic_ms();
 
@@ -350,7 +352,7 @@ enum tally_err tally_receipt_refresh(const void *trust, size_t trust_size, const
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK)
-        err = receipt_renew_wait(bytes_of(trust, trust_size), log_url,
+        err = receipt_renew_wait(bytes_of(trust, trust_size), log_url, NULL,
                                  bytes_of(receipt, receipt_size), wait_ms, arena, &file, diag);
     if (err == TALLY_OK) {
         *ret_receipt = strndup((const char *)file.data, file.size);

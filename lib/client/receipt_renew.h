@@ -35,11 +35,12 @@ void receipt_renewer_close(struct receipt_renewer *renewer); /* NULL is accepted
 /* Selects the copy that receipt_renew() reads. */
 void receipt_renewer_use(struct receipt_renewer *renewer, const struct log_copy *copy);
 /* Selects the current /checkpoint of the log at `url`, or at the trust file's URL if that is
- * NULL. All calls must give the same URL. `timeout_ms` applies to each request from now on.
- * Errors: those of remote_log.h, and TALLY_E_INVALID if there is no URL. */
-TALLY_NODISCARD enum tally_err receipt_renewer_fetch(struct receipt_renewer *renewer,
-                                                     const char *url, uint32_t timeout_ms,
-                                                     struct tally_diag *diag);
+ * NULL. All calls must give the same URL and certificate, as for remote_log_open().
+ * `timeout_ms` applies to each request from now on. Errors: those of remote_log.h, and
+ * TALLY_E_INVALID if there is no URL. */
+TALLY_NODISCARD enum tally_err receipt_renewer_fetch(
+    struct receipt_renewer *renewer, const char *url,
+    const struct tally_certificate *certificate, uint32_t timeout_ms, struct tally_diag *diag);
 
 /* Returns a receipt of the same record that satisfies the whole trust file. It is in the arena,
  * or is `receipt` itself if that is valid and the new one would be older or have fewer
@@ -59,6 +60,7 @@ bool receipt_renew_retries(enum tally_err err);
 /* Fetches and renews until that succeeds, cannot succeed, or `wait_ms` have passed. It tries at
  * least once, and returns the last error. */
 TALLY_NODISCARD enum tally_err receipt_renew_wait(struct bytes trust, const char *url,
+                                                  const struct tally_certificate *certificate,
                                                   struct bytes receipt, uint64_t wait_ms,
                                                   struct arena *arena,
                                                   struct bytes *ret_receipt,

@@ -10,9 +10,11 @@
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/x509/reader_credential.h"
 #include "formats/note/tlogproof.h"
 #include "wire/http/token_file.h"
 #include "wire/http/url.h"
+#include "wire/identity.h"
 
 #define BEARER "Bearer "
 
@@ -24,6 +26,7 @@ enum {
 struct remote_log {
     char base[BASE_SIZE]; /* ends with a slash */
     char ca_file[DISK_PATH_MAX];
+    char cert[DISK_PATH_MAX], key[DISK_PATH_MAX];       /* of the reader certificate, or "" */
     char authorization[sizeof BEARER + HTTP_TOKEN_MAX]; /* the header's value, or "" */
     struct http_field headers[2];                       /* further ones, if they have a name */
     uint32_t timeout_ms;
@@ -123,8 +126,43 @@ static bool token_was_replaced(struct remote_log *log)
     return replaced;
 }
 
-enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
-                               struct remote_log **ret_log, struct tally_diag *diag)
+static void take_certificate(struct remote_log *log, const struct tally_certificate *given)
+{
+    if (given == NULL) {
+        (void)text_variable("TALLY_CERT", log->cert, sizeof log->cert);
+        (void)text_variable("TALLY_CERT_KEY", log->key, sizeof log->key);
+    } else if (given->cert_file != NULL) {
+        (void)snprintf(log->cert, sizeof log->cert, "%s", given->cert_file);
+        if (given->key_file != NULL)
+            (void)snprintf(log->key, sizeof log->key, "%s", given->key_file);
+    }
+    if (log->key[0] == '\0') memcpy(log->key, log->cert, sizeof log->key);
+}
+
+static bool sends_certificate(const struct remote_log *log)
+{
+    return text_begins(log->authorization, BEARER READER_CREDENTIAL_PREFIX);
+}
+
+_Static_assert((int)READER_CREDENTIAL_SIZE <= (int)HTTP_TOKEN_MAX, "a credential is a token");
+
+static bool sign_credential(struct remote_log *log, struct tally_diag *diag)
+{
+    char origin[READER_ORIGIN_SIZE];
+    struct http_url url;
+
+    if (!http_url_parse_base(log->base, &url)) return false;
+    (void)snprintf(origin, sizeof origin, "%s://%s", url.tls ? "https" : "http", url.authority);
+    if (identity_credential(log->cert, log->key, origin, log->authorization + strlen(BEARER),
+                            diag) != TALLY_OK)
+        return false;
+    memcpy(log->authorization, BEARER, sizeof BEARER - 1);
+    return true;
+}
+
+enum tally_err remote_log_open(const char *url, const struct tally_certificate *certificate,
+                               uint32_t timeout_ms, struct remote_log **ret_log,
+                               struct tally_diag *diag)
 {
     const char *ca_file = getenv("TALLY_LOG_CA");
     struct http_url parsed;
@@ -134,6 +172,7 @@ enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
     if (log == NULL) return TALLY_E_NO_MEMORY;
     log->timeout_ms = timeout_ms;
     format_base(&parsed, log->base);
+    take_certificate(log, certificate);
     (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
     const enum tally_err err = read_token(log, &parsed, diag);
     if (err == TALLY_OK)
@@ -158,8 +197,8 @@ void remote_log_close(struct remote_log *log)
 {
     if (log == NULL) return;
     http_connection_close(log->connection);
-    explicit_bzero(log->authorization, sizeof log->authorization);
     free(log->reply.body);
+    explicit_bzero(log, sizeof *log);
     free(log);
 }
 
@@ -185,13 +224,17 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
     char reason[HTTP_REASON_SIZE] = "";
 
     if (status / 100 != 3 && status != 404) http_reply_reason(&log->reply, secrets, reason);
+    if ((status == 401 || status == 403) && sends_certificate(log))
+        return fail(diag, TALLY_E_ACCESS, "%.100s refused the reader certificate (%u): %s",
+                    log->base, status, reason);
     if (status == 404 || status == 410) {
         err = TALLY_E_NOT_FOUND;
         meaning = ": the server does not have this file";
     } else if (status == 401 || status == 403) {
         err = TALLY_E_ACCESS;
         meaning = log->authorization[0] == '\0'
-                      ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server"
+                      ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server, or "
+                        "TALLY_CERT"
                       : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
     } else if (is_gateway_error(status)) {
         err = TALLY_E_BUSY;
@@ -250,11 +293,17 @@ static enum tally_err get_once(struct remote_log *log, const char *path, size_t 
 static enum tally_err get_path(struct remote_log *log, const char *path, size_t size_max,
                                struct tally_diag *diag)
 {
-    const enum tally_err err = get_once(log, path, size_max, diag);
+    enum tally_err err = get_once(log, path, size_max, diag);
 
-    return err == TALLY_E_ACCESS && token_was_replaced(log)
-               ? get_once(log, path, size_max, diag)
-               : err;
+    if (err != TALLY_E_ACCESS) return err;
+    if (token_was_replaced(log)) return get_once(log, path, size_max, diag);
+    if (log->reply.status != 401 || log->cert[0] == '\0' ||
+        (log->authorization[0] != '\0' && !sends_certificate(log)))
+        return err;
+    /* An earlier credential may have expired, or its certificate may have been replaced. */
+    if (sign_credential(log, diag)) err = get_once(log, path, size_max, diag);
+    if (log->reply.status == 401) log->authorization[0] = '\0'; /* other paths may need none */
+    return err;
 }
 
 uint32_t remote_log_retry_after_s(const struct remote_log *log)
@@ -396,9 +445,9 @@ static void add_parameter(struct text *path, const char *name, const char *value
     text_put_percent(path, value, strnlen(value, LIMIT_SUBJECT_SIZE), "-._~/");
 }
 
-enum tally_err remote_log_status(const char *url, const struct tally_question *question,
-                                 uint32_t timeout_ms, struct http_reply *ret_proof,
-                                 struct tally_diag *diag)
+enum tally_err remote_log_status(const char *url, const struct tally_certificate *certificate,
+                                 const struct tally_question *question, uint32_t timeout_ms,
+                                 struct http_reply *ret_proof, struct tally_diag *diag)
 {
     const struct tally_check_query *query = &question->check;
     char weights[STATUS_WEIGHTS_MAX * OUT_HEX_SIZE];
@@ -419,7 +468,7 @@ enum tally_err remote_log_status(const char *url, const struct tally_question *q
     add_parameter(&text, "version", query->version);
     for (size_t i = 0; i < question->weights_count && i < STATUS_WEIGHTS_MAX; i++)
         text_put(&list, "%s%s", i == 0 ? "" : ",", OUT_HEX(question->weights[i].bytes));
-    enum tally_err err = remote_log_open(url, timeout_ms, &log, &why);
+    enum tally_err err = remote_log_open(url, certificate, timeout_ms, &log, &why);
 
     if (err == TALLY_OK) log->headers[0] = (struct http_field){STATUS_LARGE_HEADER, "1"};
     if (err == TALLY_OK && weights[0] != '\0')

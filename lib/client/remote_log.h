@@ -18,6 +18,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <tally/client.h>
 #include <tally/eligibility.h>
 
 #include "client/members.h"
@@ -56,10 +57,13 @@ bool remote_urls_have(const struct remote_urls *urls, const char *url);
  *   TALLY_LOG_TOKEN_FILE  a private file with a bearer token, or with lines "URL TOKEN", of
  *                         which only a line with the origin of `url` is used; it is
  *                         read again after each refusal
+ * Without a token, the reader certificate signs a credential once the server asks for one.
+ * `certificate` is copied; if it is NULL, TALLY_CERT and TALLY_CERT_KEY apply.
  * Errors: TALLY_E_INVALID (the URL, which may be http:// only on loopback, or the token file),
  * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
-                                               struct remote_log **ret_log,
+TALLY_NODISCARD enum tally_err remote_log_open(const char *url,
+                                               const struct tally_certificate *certificate,
+                                               uint32_t timeout_ms, struct remote_log **ret_log,
                                                struct tally_diag *diag);
 /* Creates a second client of the same log, for another thread. Returns NULL without memory. */
 struct remote_log *remote_log_copy(const struct remote_log *log);
@@ -111,6 +115,7 @@ enum { STATUS_WEIGHTS_MAX = 160 };
  *   TALLY_E_IO         the server was reached, but its certificate or its reply is unusable
  *   TALLY_E_ACCESS, TALLY_E_INVALID, TALLY_E_NO_MEMORY, as above */
 TALLY_NODISCARD enum tally_err remote_log_status(const char *url,
+                                                 const struct tally_certificate *certificate,
                                                  const struct tally_question *question,
                                                  uint32_t timeout_ms,
                                                  struct http_reply *ret_proof,

@@ -5,12 +5,14 @@
 
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "base/text/lines.h"
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "crypto/x509/certificate.h"
+#include "crypto/x509/reader_credential.h"
 #include "formats/note/trust.h"
 #include "wire/tls/session.h"
 
@@ -78,6 +80,25 @@ static enum tally_err pem_read(const char *path, char **ret_text, struct tally_d
     }
     pem_free((char *)text);
     return TALLY_E_IO;
+}
+
+enum tally_err identity_credential(const char *cert, const char *key, const char *origin,
+                                   char *ret_text, struct tally_diag *diag)
+{
+    char *cert_text = NULL, *key_text = NULL;
+    enum tally_err err = pem_read(cert, &cert_text, diag);
+
+    if (err == TALLY_OK) err = pem_read(key, &key_text, diag);
+    if (err == TALLY_OK &&
+        !reader_credential_sign(cert_text, key_text, origin, clock_wall_ms() / 1000, ret_text))
+        err = fail(
+            diag, TALLY_E_IO,
+            "cannot sign with the reader certificate %.80s; use a file from 'tally reader', "
+            "or set TALLY_LOG_TOKEN_FILE",
+            is_text(cert) ? "in memory" : cert);
+    pem_free(cert_text);
+    pem_free(key_text);
+    return err;
 }
 
 char *identity_keys_of(const struct trust *trust)

@@ -31,6 +31,11 @@ struct tls_config *identity_config(struct identity *identity);
 void identity_renew(struct identity *identity);
 /* Replace the trusted certificates and keys with the PEM text `ca`. Takes ownership of it. */
 void identity_trust(struct identity *identity, char *ca);
+/* Read a client's two PEM files now, and pass them to reader_credential_sign(). Errors:
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err identity_credential(const char *cert, const char *key,
+                                                   const char *origin, char *ret_text,
+                                                   struct tally_diag *diag);
 /* Return the TLS keys of a trust file as PEM text, which the caller frees. NULL if out of
  * memory. */
 char *identity_keys_of(const struct trust *trust);

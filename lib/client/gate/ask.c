@@ -21,6 +21,8 @@
 #include "client/gate/gate_internal.h"
 #include "client/gate/result.h"
 #include "client/gate/witnessed.h"
+#include "client/perform.h"
+#include "client/reach.h"
 #include "client/read/cluster.h"
 #include "formats/event/level.h"
 #include "formats/note/trust.h"
@@ -261,6 +263,9 @@ static enum tally_err fetch_witnessed(const struct asking *asking, const struct 
         .timeout_ms = left_ms(asking, limit_ms),
         .patience_ms = left_ms(asking, 2 * round->number * PATIENCE_MS) / 2,
     };
+
+    if (asking->cluster.calls == &cluster_client_calls && asking->cluster.client != NULL)
+        query.certificate = reach_certificate(client_reach(asking->cluster.client));
     const enum tally_err err = witnessed_fetch(&query, asking->seen, ret_result, diag);
 
     if (err != TALLY_E_PROOF || query.proves_endpoint || asking->asked->check.endpoint == NULL)

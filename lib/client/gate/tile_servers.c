@@ -25,7 +25,8 @@ struct request {
 };
 
 struct tile_requests {
-    struct arena *arena; /* owns what the question borrows, and the trust file's URL */
+    struct arena *arena; /* owns the strings of the members below */
+    struct tally_certificate certificate;
     struct tally_question question;
     uint32_t timeout_ms;
     struct remote_urls further;
@@ -88,8 +89,8 @@ static void send_request(struct request *request)
 {
     struct tile_requests *all = request->all;
 
-    request->err = remote_log_status(request->url, &all->question, all->timeout_ms,
-                                     &request->proof, &request->why);
+    request->err = remote_log_status(request->url, &all->certificate, &all->question,
+                                     all->timeout_ms, &request->proof, &request->why);
     pthread_mutex_lock(&all->lock);
     request->done = true;
     pthread_cond_signal(&all->replied);
@@ -126,9 +127,16 @@ static enum tally_err start_threads(struct tile_requests *all, struct tally_diag
                 "cannot start a thread to ask a tile server; check the process limits");
 }
 
-enum tally_err tile_requests_open(const char *log_url, const struct tally_question *question,
-                                  uint32_t timeout_ms, struct tile_requests **ret_requests,
-                                  struct tally_diag *diag)
+static enum tally_err copy_path(struct arena *arena, const char *path, const char **ret_copy)
+{
+    if (path == NULL) return TALLY_OK;
+    *ret_copy = arena_strdup(arena, path);
+    return *ret_copy == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err tile_requests_open(const char *log_url, struct tally_certificate certificate,
+                                  const struct tally_question *question, uint32_t timeout_ms,
+                                  struct tile_requests **ret_requests, struct tally_diag *diag)
 {
     struct tile_requests *all = calloc(1, sizeof *all);
 
@@ -140,6 +148,10 @@ enum tally_err tile_requests_open(const char *log_url, const struct tally_questi
     enum tally_err err = arena_open(0, &all->arena);
 
     if (err == TALLY_OK) err = gate_question_copy(question, all->arena, &all->question);
+    if (err == TALLY_OK)
+        err = copy_path(all->arena, certificate.cert_file, &all->certificate.cert_file);
+    if (err == TALLY_OK)
+        err = copy_path(all->arena, certificate.key_file, &all->certificate.key_file);
     if (err == TALLY_OK) err = list_servers(all, log_url, diag);
     if (err == TALLY_OK && all->count == 1) send_request(&all->list[0]);
     if (err == TALLY_OK && all->count > 1) err = start_threads(all, diag);

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <tally/client.h>
 #include <tally/eligibility.h>
 #include <tally/err.h>
 
@@ -31,6 +32,7 @@ struct tile_requests;
  * server, this call waits for the reply. Errors: TALLY_E_INVALID (the variable),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err tile_requests_open(const char *log_url,
+                                                  struct tally_certificate certificate,
                                                   const struct tally_question *question,
                                                   uint32_t timeout_ms,
                                                   struct tile_requests **ret_requests,

@@ -151,8 +151,9 @@ static enum tally_err collect(const struct witnessed_query *query, struct findin
     if (question.check.manifest_root == NULL)
         question.check.manifest_root = query->reply->check.manifest_root;
     if (question.check.endpoint != NULL) question.check.environment = NULL;
-    const enum tally_err opened = tile_requests_open(query->trust->log_url, &question,
-                                                     query->timeout_ms, &requests, diag);
+    const enum tally_err opened =
+        tile_requests_open(query->trust->log_url, query->certificate, &question,
+                           query->timeout_ms, &requests, diag);
 
     if (opened != TALLY_OK) return opened;
     for (struct tile_reply reply; tile_requests_next(requests, until_ms, &reply);) {

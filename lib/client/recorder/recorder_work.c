@@ -15,6 +15,7 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
+#include "client/reach.h"
 #include "client/read/history.h"
 #include "client/read/undoing.h"
 #include "client/recorder/recorder_internal.h"
@@ -186,9 +187,12 @@ void *recorder_witness(void *context)
         const bool fetches = service->awaited_count > 0;
 
         pthread_mutex_unlock(&service->lock);
+        const struct tally_certificate certificate =
+            reach_certificate(client_reach(service->prover));
         const enum tally_err err =
-            fetches ? receipt_renewer_fetch(service->renewer, NULL, request_ms, &why)
-                    : TALLY_E_QUORUM;
+            fetches
+                ? receipt_renewer_fetch(service->renewer, NULL, &certificate, request_ms, &why)
+                : TALLY_E_QUORUM;
         const struct timespec until = clock_deadline(POLL_MS);
 
         pthread_mutex_lock(&service->lock);

@@ -136,7 +136,7 @@ static void describe_person(const GENERAL_NAME *name, struct issued *reader)
                        text + prefix);
 }
 
-static bool describe(const X509 *cert, struct issued *reader)
+bool issuer_describe(const X509 *cert, struct issued *reader)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
     const GENERAL_NAME *first = sk_GENERAL_NAME_value(names, 0);
@@ -174,7 +174,7 @@ enum tally_err issuer_list(struct bytes pem, struct arena *arena, struct issued 
     for (size_t i = 0; i < count && good; i++) {
         const X509 *cert = sk_X509_INFO_value(items, (int)i)->x509;
 
-        good = cert != NULL && describe(cert, &list[i]);
+        good = cert != NULL && issuer_describe(cert, &list[i]);
     }
     sk_X509_INFO_pop_free(items, X509_INFO_free);
     ERR_clear_error();

@@ -19,6 +19,7 @@
 #include "base/bytes.h"
 
 struct issuer;
+struct x509_st; /* OpenSSL's X509 */
 
 struct issuer_files {
     struct bytes key, certificate, revocations;
@@ -49,6 +50,8 @@ TALLY_NODISCARD bool issuer_issue(const struct issuer *issuer, struct issued *re
 /* Describe a text of such certificates. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err issuer_list(struct bytes pem, struct arena *arena,
                                            struct issued **ret_list, size_t *ret_count);
+/* Describe one in a zeroed `reader`. Returns false if it has another form. */
+TALLY_NODISCARD bool issuer_describe(const struct x509_st *cert, struct issued *reader);
 
 bool issuer_revoked(const struct issuer *issuer, uint64_t serial);
 /* Add a certificate to the revocation list in memory. */

@@ -89,18 +89,19 @@ static struct client_terms terms(const struct tally_client *client)
     return (struct client_terms){.timeout_ms = 1};
 }
 
-enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
-                          uint32_t timeout_ms, struct http_reply *ret_proof,
+enum tally_err mock_fetch(const char *url, const struct tally_certificate *certificate,
+                          const struct tally_question *asked, uint32_t timeout_ms,
+                          struct http_reply *ret_proof,
                           struct tally_diag *diag) __asm__("__wrap_remote_log_status");
 
-enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
-                          uint32_t timeout_ms, struct http_reply *ret_proof,
-                          struct tally_diag *diag)
+enum tally_err mock_fetch(const char *url, const struct tally_certificate *certificate,
+                          const struct tally_question *asked, uint32_t timeout_ms,
+                          struct http_reply *ret_proof, struct tally_diag *diag)
 {
     const bool second = strcmp(url, SECOND_URL) == 0;
     const struct tally_bytes proof = second ? served_second : served;
 
-    (void)asked, (void)timeout_ms, (void)diag;
+    (void)certificate, (void)asked, (void)timeout_ms, (void)diag;
     if (proof.size == 0) return second ? second_error : tile_error;
     ret_proof->body = malloc(proof.size);
     if (ret_proof->body == NULL) return TALLY_E_NO_MEMORY;

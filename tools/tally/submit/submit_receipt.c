@@ -246,7 +246,8 @@ enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
 {
     struct tally_diag diag = {""};
     struct bytes renewed = {0};
-    enum tally_err err = receipt_renew_wait(trust, NULL, proof, 0, arena, &renewed, &diag);
+    enum tally_err err =
+        receipt_renew_wait(trust, NULL, NULL, proof, 0, arena, &renewed, &diag);
     const uint64_t now_ms = clock_monotonic_ms();
 
     if (receipt_renew_retries(err) && now_ms < deadline_ms) {
@@ -254,8 +255,8 @@ enum tally_err submit_await_witnesses(struct output *output, struct bytes trust,
             output_note(output,
                         "the members' receipt is in %s; waiting for the outside witnesses",
                         path);
-        err = receipt_renew_wait(trust, NULL, proof, deadline_ms - now_ms, arena, &renewed,
-                                 &diag);
+        err = receipt_renew_wait(trust, NULL, NULL, proof, deadline_ms - now_ms, arena,
+                                 &renewed, &diag);
     }
     if (err == TALLY_OK) {
         err = file_write(path, renewed, 0644, &diag);

@@ -59,7 +59,7 @@ static enum tally_err refresh(struct cli *cli)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = from != NULL && strstr(from, "://") == NULL
               ? renew_from_directory(cli, trust, old, &new, &diag)
-              : receipt_renew_wait(trust, from, old,
+              : receipt_renew_wait(trust, from, NULL, old,
                                    cli_duration_ms(cli, "timeout", CLUSTER_TIMEOUT_S),
                                    cli->arena, &new, &diag);
     const bool changed = err == TALLY_OK && !bytes_equal(old, new);

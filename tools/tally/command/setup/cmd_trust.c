@@ -689,10 +689,16 @@ static enum tally_err run_witness(struct cli *cli)
     struct trust_witness witness = {.line = 0};
     struct trust_chain *chain = NULL;
     struct trust_edit edit;
+    char server[TRUST_URL_MAX + 1];
     struct bytes text = {0};
     enum tally_err err = read_edit(cli, &witness, &edit);
 
     if (err == TALLY_OK) err = open_file(cli, &text, &chain);
+    if (err == TALLY_OK && edit.add != NULL && edit.log_url == NULL &&
+        trust_chain_now(chain)->log_url[0] == '\0' &&
+        trust_documents_url(text, server, NULL) == TALLY_OK &&
+        documents_url_check(server, NULL) == TALLY_OK)
+        edit.log_url = server;
     if (err == TALLY_OK && (edit.add != NULL || edit.remove != NULL || edit.log_url != NULL ||
                             edit.has_need || cli_flag(cli, "out")))
         err = change_witnesses(cli, &edit, text, &chain);
@@ -715,7 +721,9 @@ static const struct cli_option witness_options[] = {
         "need", "K", 0, TRUST_WITNESSES_MAX,
         "number of outside witnesses that must cosign (default: a majority, unless the "
         "file has another number)"),
-    OPTION_TEXT("log-url", "URL", "URL at which clients read the log, or 'none'"),
+    OPTION_TEXT("log-url", "URL",
+                "URL at which clients read the log, or 'none' (default for --add, if the file "
+                "has none: the URL of its document server)"),
     NEW_FILE,
     CLI_JSON,
 };

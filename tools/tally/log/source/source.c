@@ -578,7 +578,9 @@ enum tally_err source_open_url(struct output *output, const struct source_option
     enum tally_err err = source_load_trust(output, options->trust_file, source);
     if (err != TALLY_OK) return err;
     source->ahead = allocated(calloc(SOURCE_AHEAD, sizeof *source->ahead));
-    err = remote_log_open(options->location, options->timeout_ms, &source->remote, &diag);
+    err = remote_log_open(options->location,
+                          options->certificate.cert_file != NULL ? &options->certificate : NULL,
+                          options->timeout_ms, &source->remote, &diag);
     if (err != TALLY_OK) return output_fail(output, err, &diag);
     for (;;) {
         err = ask_checkpoint(source, false, &diag);

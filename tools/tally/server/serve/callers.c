@@ -12,6 +12,7 @@
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
 #include "server/sign_in/sign_in.h"
+#include "server/serve/log_readers.h"
 
 static bool is_listed(const char *list, const char *name)
 {
@@ -63,6 +64,8 @@ static struct caller caller_by_credentials(const struct server *server,
 
     if (server->plain_tokens != NULL && http_secrets_have(server->plain_tokens, token))
         return caller_of(ACCESS_FULL, "a reader with the token", "");
+    if (token != NULL && log_readers_identify(server->log_readers, request, &caller))
+        return caller;
     if (token != NULL) {
         if (server->tokens != NULL) (void)tokens_find(server->tokens, token, &caller);
         return caller;
@@ -91,8 +94,9 @@ bool callers_can_be_people(const struct access_settings *access)
 /* A token or a certificate also belongs to the principal that has its name. */
 static struct caller judged(const struct server *server, struct caller caller, bool final)
 {
-    const bool named =
-        text_begins(caller.name, "token ") || text_begins(caller.name, "certificate ");
+    const bool named = text_begins(caller.name, "token ") ||
+                       text_begins(caller.name, "reader ") ||
+                       text_begins(caller.name, "certificate ");
 
     if (server->watch != NULL)
         access_watch_apply(server->watch, named ? strchr(caller.name, ' ') + 1 : "", final,

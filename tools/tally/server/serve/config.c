@@ -35,6 +35,7 @@ struct tls_keys {
 };
 struct access_keys {
     struct config_location location;
+    struct config_number log_readers;
     struct config_text tokens, proxy_secret, proxy, anonymous, default_scope;
     struct config_texts links_by, full_clients, gate_clients;
     struct sign_in_settings oidc;
@@ -91,6 +92,7 @@ static const struct config_field tls_keys_fields[] = {
 TABLE(tls_keys);
 static const struct config_field access_keys_fields[] = {
     {TEXT(access_keys, tokens, CONFIG_PATH)},
+    {KEY(access_keys, log_readers, CONFIG_BOOL)},
     {KEY(access_keys, links_by, CONFIG_PATHS), .max = READERS_LINKERS_MAX},
     {KEY(access_keys, full_clients, CONFIG_TEXTS), .max = NAMES_MAX},
     {KEY(access_keys, gate_clients, CONFIG_TEXTS), .max = NAMES_MAX},
@@ -250,6 +252,7 @@ static void take_tiles(struct server_config *config)
 
     config->tiles = (struct tiles_settings){
         .is_private = keys->public.value == 0,
+        .admits_readers = config->keys.access.log_readers.value != 0,
         .witness_ca_file = keys->witness_ca.text,
         .witness_timeout_ms = duration_or(config, &keys->witness_timeout, COSIGNING_TIMEOUT_MS),
         .resubmit_ms = duration_or(config, &keys->resubmit, COSIGNING_RESUBMIT_MS)};

@@ -33,6 +33,7 @@ struct server {
     struct follower *follower;       /* of that mirror */
     struct signature_requests *signature_requests;
     struct tile_server *tiles;
+    struct log_readers *log_readers;
     struct notifier *notifier;
 };
 

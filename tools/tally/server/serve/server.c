@@ -33,6 +33,7 @@
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
 #include "server/serve/callers.h"
+#include "server/serve/log_readers.h"
 #include "server/serve/readiness.h"
 #include "server/sign_in/sign_in.h"
 #include "server/signatures/signature_requests.h"
@@ -241,6 +242,11 @@ static size_t body_max(const struct server_settings *settings)
     return TILES_BODY_MAX;
 }
 
+static bool admits_readers(const struct server_settings *settings)
+{
+    return settings->tiles != NULL && settings->tiles->admits_readers;
+}
+
 /* Returns the options of the main listener. */
 static struct http_server_options dispatch_options(struct server *server)
 {
@@ -255,7 +261,8 @@ static struct http_server_options dispatch_options(struct server *server)
         .client_ca = settings->access.client_ca,
         .public_url = settings->listen.public_url,
         .proxy_secret_file = settings->access.proxy_secret_file,
-        .any_site = tiles_alone && settings->access.client_ca == NULL &&
+        .any_site = tiles_alone && !admits_readers(settings) &&
+                    settings->access.client_ca == NULL &&
                     settings->access.proxy_secret_file == NULL,
         .entry_path = sign_in_has_console(server->sign_in) ? SIGN_IN_PATH : NULL,
         .body_max = body_max(settings),
@@ -496,7 +503,11 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     }
     if (server.api != NULL) server.api->server = listener;
     if (server.mirror != NULL) follow_nodes(&server);
-    if (listener != NULL && callers_can_be_people(&settings->access))
+    if (admits_readers(settings))
+        server.log_readers =
+            log_readers_start(output, &settings->api.cluster, http_server_url(listener));
+    if (listener != NULL &&
+        (callers_can_be_people(&settings->access) || admits_readers(settings)))
         server.watch = access_watch_start(&server);
     if (settings->api.documents != NULL) runtime_start(check_store, server.api);
     if (listener != NULL) sign_in_start(server.sign_in, listener);

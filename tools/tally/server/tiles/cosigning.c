@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "crypto/x509/key_authority.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/note/add_checkpoint.h"
 #include "formats/note/trust.h"
@@ -39,6 +40,7 @@ struct cosigning_call {
     const struct cosigning_options *options;
     const struct trust_witness *witness;
     struct bytes note; /* the members' note, which has been verified */
+    bool by_key; /* the witness's own key signed its last certificate; the call updates it */
 
     struct cosigning_answer answer;
     struct add_checkpoint_cosignature cosignature; /* if answer.verified */
@@ -56,6 +58,36 @@ static bool url_of(const struct trust_witness *witness, char ret_url[COSIGNING_U
     (void)snprintf(ret_url, COSIGNING_URL_SIZE, "%s%s" ADD_CHECKPOINT_PATH, witness->url,
                    text_ends(witness->url, "/") ? "" : "/");
     return strchr(witness->url, '?') == NULL && http_url_parse(ret_url, &url);
+}
+
+static enum tally_err post_trusting(struct cosigning_call *call, struct http_call request,
+                                    bool by_key, struct tally_diag *diag)
+{
+    struct pem_memory_file anchor;
+
+    if (!by_key) return http_call(&request, &call->reply, diag);
+    if (!key_authority_anchor(call->witness->key.public_key, &anchor)) return TALLY_E_NO_MEMORY;
+    request.ca_file = anchor.path;
+    const enum tally_err err = http_call(&request, &call->reply, diag);
+
+    (void)close(anchor.fd);
+    return err;
+}
+
+/* Either an authority or the witness's key must have signed its HTTPS certificate. The one that
+ * did so last time is tried first. */
+static enum tally_err post_to_witness(struct cosigning_call *call, struct http_call request)
+{
+    bool unreachable = false;
+
+    request.ret_unreachable = &unreachable;
+    const enum tally_err err = post_trusting(call, request, call->by_key, &call->diag);
+
+    if (err == TALLY_OK || unreachable || strncasecmp(request.url, "https:", 6) != 0 ||
+        post_trusting(call, request, !call->by_key, NULL) != TALLY_OK)
+        return err;
+    call->by_key = !call->by_key;
+    return TALLY_OK;
 }
 
 static enum tally_err build_request(struct cosigning_call *call)
@@ -106,7 +138,7 @@ static void send_call(struct cosigning_call *call)
                                       .ca_file = settings->witness_ca_file,
                                       .timeout_ms = (uint32_t)settings->witness_timeout_ms,
                                       .body_max = ADD_CHECKPOINT_BODY_MAX};
-    if (http_call(&request, &call->reply, &call->diag) != TALLY_OK) return;
+    if (post_to_witness(call, request) != TALLY_OK) return;
 
     const struct bytes body = bytes_of(call->reply.body, call->reply.size);
     answer->status = call->reply.status;
@@ -185,6 +217,10 @@ static void report_failure(struct output *output, const struct cosigning_call *c
 
     if (answer->status == 0) {
         text_put(&text, "%s", call->diag.text);
+        if (strstr(call->diag.text, "is not trusted") != NULL)
+            text_put(&text,
+                     "; check its key and URL in the trust file, or name its certificate's "
+                     "authority in tiles.witness_ca or --witness-ca");
     } else if (outcome == COSIGNING_BAD_SIGNATURE) {
         text_put(&text, "its answer has no valid cosignature; check its key in the trust file");
     } else if (outcome == COSIGNING_BAD_TIME) {
@@ -215,6 +251,7 @@ struct worker {
     struct cosigning *cosigning;
     struct trust_witness witness;
     pthread_t thread;
+    bool by_key;          /* as in its last call */
     unsigned http_status; /* of the last request; 0: it got no response */
     uint64_t success_s;   /* when it last cosigned, since 1970; 0: not since the start */
     uint64_t requests, failures;
@@ -284,6 +321,7 @@ static void submit_round(struct worker *worker, uint32_t index,
         .options = options,
         .witness = &worker->witness,
         .note = buffer_bytes(note),
+        .by_key = worker->by_key,
         .answer = {.old_size = cosigning_peer_old_size(peer, round->size), .size = round->size},
         .diag = {"out of memory"}};
 
@@ -291,6 +329,7 @@ static void submit_round(struct worker *worker, uint32_t index,
     const uint64_t sent_ms = clock_monotonic_ms();
 
     send_call(&call);
+    worker->by_key = call.by_key;
     call.answer.took_ms = clock_monotonic_ms() - sent_ms;
     (void)pthread_mutex_lock(&cosigning->mutex);
     const uint64_t now_ms = clock_monotonic_ms();

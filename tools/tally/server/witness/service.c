@@ -15,12 +15,14 @@
 #include "base/os/clock.h"
 #include "base/text/out_values.h"
 #include "crypto/hash.h"
+#include "crypto/x509/key_authority.h"
 #include "formats/note/add_checkpoint.h"
 #include "http_server/bearer.h"
 #include "http_server/message.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/witness/witness_internal.h"
+#include "wire/http/url.h"
 
 /* ---- add-checkpoint ---- */
 
@@ -225,6 +227,8 @@ static struct service {
     char prefix[OUT_HEX_SIZE + 2];
     struct http_secrets *tokens; /* or NULL */
     struct monitored monitored;
+    char address[HTTP_AUTHORITY_SIZE + 8];
+    struct pem_memory_file certificate; /* with its key, if the witness has made one */
 } the_service;
 
 static bool has_stopped(struct witness *witness)
@@ -311,11 +315,14 @@ static bool screen(void *context, struct http_request *request,
 {
     const struct service *service = context;
 
-    if (service->tokens == NULL || is_submission(request) ||
-        http_secrets_have(service->tokens, http_bearer(request)))
+    if (!service->site.is_private || is_submission(request) ||
+        (service->tokens != NULL && http_secrets_have(service->tokens, http_bearer(request))))
         return false;
-    *ret_response = tiles_refuse(
-        NULL, 401, "this witness requires the header 'Authorization: Bearer TOKEN'");
+    *ret_response =
+        tiles_refuse(NULL, 401,
+                     service->tokens == NULL
+                         ? "this witness serves its copy only if it runs with --token-file"
+                         : "this witness requires the header 'Authorization: Bearer TOKEN'");
     return true;
 }
 
@@ -333,17 +340,47 @@ static enum tally_err open_follower(struct service *service,
 
     if (err != TALLY_OK) return err;
     if (url == NULL) url = trust_chain_now(service->witness->chain)->log_url;
+    if (url[0] == '\0') url = service->witness->documents_url;
     if (url[0] == '\0')
         return fail(diag, TALLY_E_INVALID,
                     "the trust file has no URL for the log; give it with --from-log");
     err = remote_urls_parse(url, settings->log_urls != NULL ? "--from-log" : "the trust file",
                             &follower->urls, diag);
     for (size_t i = 0; i < follower->urls.count && err == TALLY_OK; i++)
-        err = remote_log_open(follower->urls.list[i], settings->timeout_ms,
-                              &follower->servers[i].log, diag);
+        err = remote_log_open(follower->urls.list[i], &settings->certificate,
+                              settings->timeout_ms, &follower->servers[i].log, diag);
     if (err != TALLY_OK) return err;
     follower->log = follower->servers[0].log;
     return witness_alerts_open(service->witness, settings, &follower->alerts, diag);
+}
+
+/* With a public URL, the witness is behind a proxy, and its own URL is that of the proxy. */
+static enum tally_err complete_listen(struct service *service, struct http_listen *listen,
+                                      struct tally_diag *diag)
+{
+    const struct witness *witness = service->witness;
+    struct http_url url;
+
+    if (listen->public_url != NULL || !http_url_parse_base(witness->url, &url)) {
+        if (listen->address == NULL) listen->address = WITNESS_ADDRESS;
+        return TALLY_OK;
+    }
+    const bool six = strchr(url.host, ':') != NULL;
+    const char *host = six ? "::" : "0.0.0.0";
+
+    if (http_host_is_loopback(url.host))
+        host = strcmp(url.host, "localhost") == 0 ? "127.0.0.1" : url.host;
+    (void)snprintf(service->address, sizeof service->address, six ? "[%s]:%u" : "%s:%u", host,
+                   url.port);
+    if (listen->address == NULL) listen->address = service->address;
+    listen->public_url = witness->url;
+    if (!url.tls || listen->certificate != NULL || listen->key != NULL) return TALLY_OK;
+    if (!key_authority_issue(&witness->key, url.host, &service->certificate))
+        return fail(
+            diag, TALLY_E_IO,
+            "cannot create an HTTPS certificate; give one with --tls-cert and --tls-key");
+    listen->certificate = listen->key = service->certificate.path;
+    return TALLY_OK;
 }
 
 static enum tally_err listen_on(struct service *service, const struct http_listen *listen,
@@ -368,7 +405,9 @@ static enum tally_err listen_on(struct service *service, const struct http_liste
     hash_sha256(witness->origin, strlen(witness->origin), &digest);
     (void)snprintf(service->prefix, sizeof service->prefix, "/%s/", OUT_HEX(digest.bytes));
     service->site =
-        (struct tiles_site){witness->copy, service->prefix, service->tokens != NULL};
+        (struct tiles_site){witness->copy, service->prefix,
+                            service->tokens != NULL || witness->url[0] != '\0' ||
+                                service->follower.settings.certificate.cert_file != NULL};
     return runtime_listen(&options, &witness->server, diag);
 }
 
@@ -377,8 +416,11 @@ static void announce(const struct service *service)
     struct output *output = service->witness->output;
     const char *url = http_server_url(service->witness->server);
 
-    output_note(output, "accepting checkpoints at %s, and serving the copy at %s%s", url, url,
-                service->prefix + 1);
+    if (service->site.is_private && service->tokens == NULL)
+        output_note(output, "accepting checkpoints at %s", url);
+    else
+        output_note(output, "accepting checkpoints at %s, and serving the copy at %s%s", url,
+                    url, service->prefix + 1);
     if (!output->json) return;
     json_t *line = json_pack("{s:s, s:s, s:s+}", "type", "listening", "url", url, "copy_url",
                              url, service->prefix + 1);
@@ -401,6 +443,7 @@ enum tally_err witness_serve(struct witness *witness, const struct witness_setti
                              struct tally_diag *diag)
 {
     struct service *service = &the_service;
+    struct http_listen listen = settings->listen;
 
     *service = (struct service){
         .witness = witness,
@@ -408,12 +451,14 @@ enum tally_err witness_serve(struct witness *witness, const struct witness_setti
         .monitored = {.unready = unready,
                       .metrics = put_metrics,
                       .context = service,
+                      .expiring.files[EXPIRY_READER] = settings->certificate.cert_file,
                       .expiring.files[EXPIRY_HTTPS] = settings->listen.certificate}};
     enum tally_err err = open_follower(service, settings, diag);
 
     if (err == TALLY_OK)
         err = runtime_open(witness->output, &settings->runtime, &service->monitored, diag);
-    if (err == TALLY_OK) err = listen_on(service, &settings->listen, diag);
+    if (err == TALLY_OK) err = complete_listen(service, &listen, diag);
+    if (err == TALLY_OK) err = listen_on(service, &listen, diag);
     if (err != TALLY_OK) {
         witness_alerts_close(service->follower.alerts);
         for (size_t i = 0; i < REMOTE_URLS_MAX; i++)

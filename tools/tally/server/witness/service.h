@@ -5,6 +5,8 @@
 #include "server/runtime/runtime.h"
 #include "server/witness/witness.h"
 
+#define WITNESS_ADDRESS "127.0.0.1:7901" /* of a witness without a URL */
+
 /* The strings are borrowed, and must stay valid until the process ends. */
 struct witness_settings {
     const char *log_urls; /* separated by commas; NULL: the URL in the trust file */
@@ -12,7 +14,8 @@ struct witness_settings {
     uint64_t interval_ms; /* between two polls of the log */
     uint32_t threads;     /* of the audit */
     struct runtime_settings runtime;
-    struct http_listen listen;
+    struct tally_certificate certificate; /* with which it reads the log; may be empty */
+    struct http_listen listen;            /* the witness's URL supplies what is NULL */
     const char *token_file;      /* has the tokens that readers must present, or NULL */
     uint64_t wait_ms;            /* how long a submitted checkpoint may wait for the audit */
     const char *watch, *program; /* the values of --watch and --exec; each may be NULL */

@@ -14,6 +14,7 @@
 #include "base/os/state_folder.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
+#include "formats/note/trust_edit.h"
 #include "http_server/server.h"
 #include "log/export_dir.h"
 #include "log/mirror/folder.h"
@@ -21,6 +22,7 @@
 #include "program/allocated.h"
 #include "server/tiles/read.h"
 #include "server/witness/witness_internal.h"
+#include "wire/http/url.h"
 
 enum { FOLDER_PATH_MAX = DISK_PATH_MAX - 256 };
 
@@ -83,6 +85,20 @@ static enum tally_err check_trust(struct bytes text, const struct vkey *vkey,
     return err;
 }
 
+static enum tally_err check_url(const char *text, struct tally_diag *diag)
+{
+    struct http_url url;
+
+    if (strlen(text) <= TRUST_URL_MAX && http_url_parse_base(text, &url) &&
+        url.host[strspn(url.host, HTTP_ALPHANUMERIC "-._:")] == '\0' &&
+        (url.tls || http_host_is_loopback(url.host)))
+        return TALLY_OK;
+    return fail(diag, TALLY_E_INVALID,
+                "the witness's URL must have the form https://HOST[:PORT][/PATH], in at most "
+                "%d bytes; http:// is allowed only on loopback",
+                TRUST_URL_MAX);
+}
+
 static enum tally_err make_folder(const char *folder, struct tally_diag *diag)
 {
     if (mkdir(folder, 0700) == 0) return file_sync_directory(folder, diag);
@@ -95,32 +111,37 @@ static enum tally_err make_folder(const char *folder, struct tally_diag *diag)
 }
 
 /* Writes `vkey` last, because it marks the folder as complete. */
-enum tally_err witness_create(const char *folder, const char *name, struct bytes trust,
+enum tally_err witness_create(const char *folder, const struct witness_setup *setup,
                               struct tally_diag *diag)
 {
     char path[DISK_PATH_MAX], text[VKEY_TEXT_MAX + 1];
     struct node_public public = {.incarnation = 0};
     struct vkey vkey;
 
-    if (vkey_make(name, VKEY_COSIGNATURE, public.cosign, &vkey) != TALLY_OK)
+    if (vkey_make(setup->name, VKEY_COSIGNATURE, public.cosign, &vkey) != TALLY_OK)
         return fail(diag, TALLY_E_INVALID,
                     "the name must have 1 to %d bytes without spaces or '+', such as "
                     "audit.example/witness",
                     LIMIT_KEY_NAME_SIZE);
     enum tally_err err = check_length(folder, diag);
 
-    if (err == TALLY_OK) err = check_trust(trust, &vkey, diag);
+    if (err == TALLY_OK && setup->url != NULL) err = check_url(setup->url, diag);
+    if (err == TALLY_OK) err = check_trust(setup->trust, &vkey, diag);
     if (err == TALLY_OK) err = make_folder(folder, diag);
     if (err == TALLY_OK)
-        err = keyfile_node_create(witness_path(folder, "key", path), "witness", diag);
+        err = keyfile_node_create_encrypted(witness_path(folder, "key", path), "witness",
+                                            setup->passphrase_file, diag);
     if (err == TALLY_OK)
         err = keyfile_node_public_load(witness_path(folder, "key.pub", path), &public, diag);
     if (err == TALLY_OK) err = disk_remove(path, diag);
     if (err == TALLY_OK)
-        err = file_create(witness_path(folder, "trust", path), trust, 0644, diag);
+        err = file_create(witness_path(folder, "trust", path), setup->trust, 0644, diag);
+    if (err == TALLY_OK && setup->url != NULL)
+        err =
+            file_create(witness_path(folder, "url", path), text_bytes(setup->url), 0644, diag);
     if (err == TALLY_OK)
         err = file_create(witness_path(folder, "cosigned", path), bytes_of("", 0), 0644, diag);
-    if (err == TALLY_OK) err = vkey_make(name, VKEY_COSIGNATURE, public.cosign, &vkey);
+    if (err == TALLY_OK) err = vkey_make(setup->name, VKEY_COSIGNATURE, public.cosign, &vkey);
     if (err != TALLY_OK) return err;
     vkey_format(&vkey, text);
     const size_t size = strlen(text);
@@ -159,14 +180,28 @@ static enum tally_err read_vkey(struct witness *witness, struct arena *arena,
                : lost_state(path, diag);
 }
 
-static enum tally_err take_key(struct witness *witness, struct tally_diag *diag)
+static enum tally_err read_url(struct witness *witness, struct arena *arena,
+                               struct tally_diag *diag)
+{
+    struct bytes text = {0};
+    const enum tally_err err =
+        disk_read(WITNESS_PATH(witness, "url"), TRUST_URL_MAX, arena, &text, diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    if (text.size > 0) memcpy(witness->url, text.data, text.size);
+    witness->url[strcspn(witness->url, "\r\n")] = '\0';
+    return check_url(witness->url, diag);
+}
+
+static enum tally_err take_key(struct witness *witness, const char *passphrase_file,
+                               struct tally_diag *diag)
 {
     const char *path = WITNESS_PATH(witness, "key");
     struct node_keys keys;
 
     enum tally_err err = state_folder_lock(witness->folder, NULL, &witness->lock, diag);
 
-    if (err == TALLY_OK) err = keyfile_node_load(path, &keys, diag);
+    if (err == TALLY_OK) err = keyfile_node_open(path, passphrase_file, &keys, diag);
     if (err != TALLY_OK) return err;
     witness->key = keys.cosign;
     keyfile_node_wipe(&keys);
@@ -198,6 +233,8 @@ static enum tally_err read_members(struct witness *witness, struct arena *arena,
         (void)trust_chain_follow(witness->chain, links.list[i]);
     (void)snprintf(witness->origin, sizeof witness->origin, "%s", trust_origin(trust));
     witness->ledger_id = trust->ledger_id;
+    if (trust_documents_url(text, witness->documents_url, NULL) != TALLY_OK)
+        witness->documents_url[0] = '\0';
     return TALLY_OK;
 }
 
@@ -231,7 +268,8 @@ static enum tally_err read_stopped(struct witness *witness, struct arena *arena,
 }
 
 enum tally_err witness_open(struct output *output, const char *folder, bool to_sign,
-                            struct witness *ret_witness, struct tally_diag *diag)
+                            const char *passphrase_file, struct witness *ret_witness,
+                            struct tally_diag *diag)
 {
     struct witness *witness = ret_witness;
     struct arena *arena = arena_or_stop();
@@ -244,7 +282,8 @@ enum tally_err witness_open(struct output *output, const char *folder, bool to_s
 
     if (err == TALLY_OK) err = sign_init();
     if (err == TALLY_OK) err = read_vkey(witness, arena, diag);
-    if (err == TALLY_OK && to_sign) err = take_key(witness, diag);
+    if (err == TALLY_OK) err = read_url(witness, arena, diag);
+    if (err == TALLY_OK && to_sign) err = take_key(witness, passphrase_file, diag);
     if (err == TALLY_OK) err = read_members(witness, arena, diag);
     if (err == TALLY_OK) err = read_stopped(witness, arena, diag);
     if (err == TALLY_OK && to_sign) err = witness_recovery_resume(witness, arena, diag);

@@ -3,6 +3,7 @@
  *   key        the secret key, in the format of a node's key
  *   vkey       its name and public half, as in a trust file
  *   trust      the trust file that 'tally witness init' was given
+ *   url        the URL at which it accepts checkpoints, if that command was given one
  *   members/   the proofs of the membership changes that were followed since then
  *   log/       the copy (log/mirror/folder.h): `latest` is the members' note, `checkpoint` ours
  *   replay/    the saved state of the audit
@@ -57,6 +58,8 @@ struct witness {
     struct vkey vkey;
     struct sign_key key;
     char origin[LIMIT_KEY_NAME_SIZE + 1];
+    char url[TRUST_URL_MAX + 1];           /* its own, or "" */
+    char documents_url[TRUST_URL_MAX + 1]; /* of the trust file, or "" */
     struct tally_hash ledger_id;
     struct http_server *server;   /* NULL until it listens */
     struct witness_note accepted; /* a note after the last accepted recovery, or none */
@@ -82,17 +85,27 @@ struct witness {
     _Atomic uint64_t cosignatures; /* since the process started */
 };
 
-/* Creates the folder, which may also exist and be empty, with a new key of this name. Errors:
- * TALLY_E_INVALID (the name, or a trust file that needs no member's signature),
- * TALLY_E_CONFLICT (the folder has files), those of trust_chain_open(), TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err witness_create(const char *folder, const char *name,
-                                              struct bytes trust, struct tally_diag *diag);
+struct witness_setup {
+    const char *name; /* of the new key */
+    struct bytes trust;
+    const char *url;             /* or NULL */
+    const char *passphrase_file; /* NULL: the key is not encrypted */
+};
+
+/* Creates the folder, which may also exist and be empty, with a new key. Errors:
+ * TALLY_E_INVALID (the name, the URL, the passphrase, or a trust file that needs no member's
+ * signature), TALLY_E_CONFLICT (the folder has files), those of trust_chain_open(),
+ * TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err witness_create(const char *folder,
+                                              const struct witness_setup *setup,
+                                              struct tally_diag *diag);
 /* Reads the state. With `to_sign`, it first locks the folder, and also opens the key and the
  * copy. Close the witness even after an error. Errors: TALLY_E_NOT_FOUND (not a witness's
  * folder), TALLY_E_BUSY (another process has the lock), TALLY_E_CORRUPT, TALLY_E_IO, and those
- * of keyfile_node_load(). */
+ * of keyfile_node_open(). */
 TALLY_NODISCARD enum tally_err witness_open(struct output *output, const char *folder,
-                                            bool to_sign, struct witness *ret_witness,
+                                            bool to_sign, const char *passphrase_file,
+                                            struct witness *ret_witness,
                                             struct tally_diag *diag);
 void witness_close(struct witness *witness);
 /* Records that the operator accepts the recovery with this id. The witness may be running.
