@@ -23,6 +23,7 @@
 #include "wire/http/url.h"
 #include "wire/wire.h"
 
+enum { MONITORING_PORT = 7790 };
 enum { COPY_SIZE_MAX = 1024 * 1024, YAML_SIZE = 64 * 1024, PATH_SIZE = DISK_PATH_MAX + 256 };
 
 /* ---- checking ---- */
@@ -135,6 +136,12 @@ static void put_addresses(const struct server_files *files, const struct http_ur
                    "# or keep them in S3-compatible storage with `documents.bucket`.\n");
     text_put(yaml, "state: %s\n\n", local ? "state" : "/var/lib/tally-server");
     text_put(yaml, "listen: \"%s%s%s:%u\"\n", six ? "[" : "", host, six ? "]" : "", url->port);
+    if (files->production)
+        text_put(yaml,
+                 "# For Prometheus and health checks, without TLS or credentials.\n"
+                 "monitoring: %s:%u\naccess_log: true\n",
+                 local && !six ? host : "127.0.0.1",
+                 url->port == MONITORING_PORT ? MONITORING_PORT + 1U : MONITORING_PORT);
     if (!url->tls) return;
     text_put(yaml, "public_url: \"https://%s%s\"\n", url->authority, url->target);
     text_put(yaml, "tls: {certificate: https.crt, key: https.key}\n");
@@ -151,7 +158,10 @@ static enum tally_err put_access(const struct server_files *files, const struct 
 
     text_put(yaml, "\naccess:\n  # `tally gateway token` adds the tokens of programs.\n"
                    "  tokens: tokens\n");
-    if (!url->tls)
+    if (files->production)
+        text_put(yaml, "  # A token or link reads documents only if it has a --scope.\n"
+                       "  default_scope: none\n");
+    else if (!url->tls)
         text_put(yaml, "  # Every user of this machine may read.\n  anonymous: full\n");
     if (linkers != NULL)
         text_put(yaml, "  # These people open the console to others with `tally console "
@@ -179,9 +189,11 @@ static enum tally_err fill(const struct server_files *files, struct text *yaml,
     put_addresses(files, &url, yaml);
     enum tally_err err = put_access(files, &url, yaml, diag);
 
-    text_put(yaml, "\n# Optional settings:\n"
-                   "# monitoring: 127.0.0.1:7790   endpoint for Prometheus and health checks\n"
-                   "# notify: {targets: [...]}     see docs/guides/notify.md\n");
+    text_put(yaml, "\n# Optional settings:\n");
+    if (!files->production)
+        text_put(yaml,
+                 "# monitoring: 127.0.0.1:7790   endpoint for Prometheus and health checks\n");
+    text_put(yaml, "# notify: {targets: [...]}     see docs/guides/notify.md\n");
     if (err == TALLY_OK) err = put(files, "ledger.trust", files->trust, diag);
     if (err == TALLY_OK) err = put(files, "tokens", bytes_of("", 0), diag);
     if (err == TALLY_OK && files->certificate != NULL)
@@ -217,7 +229,7 @@ void server_files_print_steps(const struct server_files *files, struct output *o
             output, NULL,
             "Save an HTTPS certificate for %s as %s/https.crt, and its key as %s/https.key.",
             url.host, files->folder, files->folder);
-    if (!url.tls && files->authority != NULL) {
+    if (!url.tls && files->authority != NULL && !files->production) {
         (void)fputs("The nodes restrict reading, but this server lets every user of its "
                     "machine read.\n",
                     output->out);
@@ -283,6 +295,7 @@ static enum tally_err run(struct cli *cli)
                                  .key = cli_text(cli, "tls-key"),
                                  .cluster = cli_text(cli, "cluster"),
                                  .linkers = cli_text(cli, "links-by"),
+                                 .production = cli_flag(cli, "production"),
                                  .authority = cli_text(cli, "authority")};
     struct tally_diag diag = {""};
     const char *cluster = files.cluster;
@@ -315,6 +328,9 @@ static const struct cli_option options[] = {
     OPTION_TEXT("authority", "DIR",
                 "certificate authority that issues the server's reader certificate "
                 "(default: " READER_FOLDER ", if it exists)"),
+    OPTION_FLAG("production",
+                "turn on the access log and monitoring, admit no anonymous caller, "
+                "and give tokens and links the default scope 'none'"),
     OPTION_TEXT("out", "DIR", "the folder to create (default: " SERVER_FOLDER ")"),
     CLI_JSON,
 };

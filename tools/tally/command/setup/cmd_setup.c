@@ -4,19 +4,29 @@
  *
  * Every file is new; none is overwritten. A failure before the genesis is written removes
  * the generated keys, so the command can be repeated. From then on the ledger exists, and a
- * failure removes nothing. */
+ * failure removes nothing.
+ *
+ * If root keys are held elsewhere, the first run ends with a draft (root_holders.h), the
+ * generated keys and the readers' authority. A later run continues from those files. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/os/scratch.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "cluster/publication.h"
 #include "command/readers/reader_folder.h"
+#include "command/setup/root_holders.h"
 #include "command/setup/server_files.h"
+#include "crypto/keys/key_spec.h"
 #include "crypto/keys/keyfile.h"
+#include "crypto/keys/passphrase.h"
+#include "crypto/secret.h"
 #include "crypto/x509/issuer.h"
 #include "formats/event/level.h"
 #include "formats/note/trust_edit.h"
@@ -28,7 +38,7 @@
 
 enum { PEOPLE_MAX = 64, SETUP_WORD_SIZE = 512 };
 
-/* The keys that this command generated. They are deleted if the command fails. */
+/* The keys that this command generated. A first run deletes them if it fails. */
 struct made {
     char names[PEOPLE_MAX + 1][LIMIT_NAME_SIZE + 1];
     size_t count;
@@ -38,6 +48,9 @@ struct setup {
     struct cli *cli;
     struct text yaml, linkers; /* `linkers` fills `admins` */
     struct made made;
+    struct root_holders roots;
+    bool makes_root;            /* the first key of `made` is the only root key */
+    bool resumed;               /* an earlier run wrote a draft */
     struct made people;         /* everyone in --people, if they get files besides their key */
     struct server_files server; /* its URL is NULL without --server */
     char cluster[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)]; /* the nodes' URLs, with commas */
@@ -51,7 +64,7 @@ struct setup {
 
 static bool is_restricted(const struct setup *setup)
 {
-    return cli_flag(setup->cli, "restrict-reading");
+    return cli_any(setup->cli, "restrict-reading", "production");
 }
 
 /* ---- the result and the next steps ----------------------------------------------------- */
@@ -87,9 +100,11 @@ static bool names_authority(struct cli *cli, const char *path)
 }
 
 /* A node that was set up in this directory needs no copy of the genesis. */
-static void print_starts(struct cli *cli, const struct ledger_config *config)
+static void print_starts(const struct setup *setup)
 {
-    const bool restricted = cli_flag(cli, "restrict-reading");
+    const struct ledger_config *config = &setup->genesis.config;
+    struct cli *cli = setup->cli;
+    const bool restricted = is_restricted(setup);
     const bool recorded = cli_number(cli, "feature-level", LEVEL_NEWEST) >= LEVEL_READERS;
     char path[LIMIT_NAME_SIZE + 8];
 
@@ -108,6 +123,23 @@ static void print_starts(struct cli *cli, const struct ledger_config *config)
             cli_line(cli, NULL, "    cp " NODE_FILES " .");
         cli_line(cli, NULL, "    tallyd run --config=%s", path);
     }
+    if (cli_flag(cli, "production"))
+        cli_line(cli, NULL, "To monitor a node, set 'watch' in its file before you start it.");
+}
+
+static void print_left_open(const struct setup *setup)
+{
+    struct cli *cli = setup->cli;
+
+    cli_line(cli, "defaults", "without --production, monitoring is off%s",
+             setup->made.count > 0 ? ", and the new keys are not encrypted" : "");
+    if (setup->roots.threshold == 1)
+        cli_line(cli, "", "one root key alone controls the ledger");
+    if (!is_restricted(setup))
+        cli_line(cli, "", "anyone who reaches a node can read the ledger");
+    if (setup->server.url != NULL)
+        cli_line(cli, "",
+                 "the server has no access log; tokens never expire, and read all documents");
 }
 
 /* Prints the files and the next steps, or their JSON. */
@@ -120,16 +152,19 @@ static enum tally_err print_result(struct setup *setup)
 
     publication_margin(config, setup->genesis.event.genesis.stolen_keys, 0, &setup->margin);
     if (cli_flag(cli, "json")) return print_json(setup);
-    for (size_t i = 1; i < setup->made.count; i++)
-        text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
+    for (size_t i = setup->makes_root ? 1 : 0; i < setup->made.count; i++)
+        text_put(&key, "%s%s", key.at == 0 ? "" : ", ", setup->made.names[i]);
     cli_line(cli, "genesis", "%s (the first record of the ledger %s)", SETUP_GENESIS,
              setup->genesis.event.genesis.name);
     cli_line(cli, "trust", "%s (give it to every client and verifier)", SETUP_TRUST);
     requirement_print(cli->output, setup->trust.trust->needs_proofs,
                       setup->genesis.event.genesis.feature_level);
-    if (setup->made.count > 1)
-        cli_line(cli, "keys", "%s (give each person their own key)", keys);
-    cli_line(cli, "root key", "root (store it securely, not on a node)");
+    if (key.at > 0) cli_line(cli, "keys", "%s (give each person their own key)", keys);
+    if (setup->makes_root)
+        cli_line(cli, "root key", "root (store it securely, not on a node)");
+    else
+        cli_line(cli, "root keys", "%u, of which %u must sign (keep them offline, and apart)",
+                 setup->roots.count, setup->roots.threshold);
     if (is_restricted(setup)) {
         cli_line(cli, "readers", "NAME.pem (give each person their own certificate)");
         cli_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
@@ -140,7 +175,8 @@ static enum tally_err print_result(struct setup *setup)
                  setup->server.url);
     }
     publication_print(cli->output, &setup->margin);
-    print_starts(cli, config);
+    if (!cli_flag(cli, "production")) print_left_open(setup);
+    print_starts(setup);
     if (setup->server.url != NULL) server_files_print_steps(&setup->server, cli->output);
     (void)fputs("Then check the state of the cluster:\n", cli->output->out);
     if (setup->server.url != NULL) {
@@ -164,6 +200,48 @@ enum {
     YAML_SIZE = 64 * 1024,
 };
 
+static enum tally_err choose_passphrase(const char *name, struct passphrase ret_typed[2],
+                                        struct tally_diag *diag)
+{
+    const char *file = text_or_null(getenv("TALLY_PASSPHRASE_FILE"));
+    char prompt[LIMIT_NAME_SIZE + 32];
+
+    if (file != NULL) return passphrase_read(file, &ret_typed[0], diag);
+    (void)snprintf(prompt, sizeof prompt, "New passphrase for %.*s: ", LIMIT_NAME_SIZE, name);
+    enum tally_err err = passphrase_ask(prompt, &ret_typed[0], diag);
+
+    if (err == TALLY_OK)
+        err = passphrase_ask("Repeat the new passphrase: ", &ret_typed[1], diag);
+    if (err == TALLY_E_NOT_FOUND)
+        return fail(diag, TALLY_E_INVALID,
+                    "the new key '%.64s' needs a passphrase, but there is no terminal; list "
+                    "the person's .pub file in --people, or set TALLY_PASSPHRASE_FILE",
+                    name);
+    if (err != TALLY_OK ||
+        bytes_equal(passphrase_bytes(&ret_typed[0]), passphrase_bytes(&ret_typed[1])))
+        return err;
+    return fail(diag, TALLY_E_INVALID, "the two passphrases differ; repeat the command");
+}
+
+static enum tally_err create_key(struct cli *cli, const char *name, struct tally_diag *diag)
+{
+    struct passphrase typed[2] = {0};
+    struct key_spec spec = {.name = ""};
+
+    if (!cli_flag(cli, "production")) return keyfile_user_create(name, name, diag);
+    enum tally_err err = keyfile_name_check(name, diag);
+
+    (void)snprintf(spec.name, sizeof spec.name, "%.*s", LIMIT_NAME_SIZE, name);
+    if (err == TALLY_OK && disk_exists(name)) err = TALLY_E_CONFLICT;
+    if (err == TALLY_OK) err = choose_passphrase(name, typed, diag);
+    if (err == TALLY_OK) err = key_spec_generate(&spec, PUBKEY_ED25519);
+    if (err == TALLY_OK) err = key_spec_encrypt(&spec, passphrase_bytes(&typed[0]));
+    if (err == TALLY_OK) err = key_spec_create(name, &spec, diag);
+    secret_wipe(typed, sizeof typed);
+    secret_wipe(&spec, sizeof spec);
+    return err;
+}
+
 static enum tally_err make_key(struct setup *setup, const char *name)
 {
     struct tally_diag diag = {""};
@@ -171,11 +249,12 @@ static enum tally_err make_key(struct setup *setup, const char *name)
     for (size_t i = 0; i < setup->made.count; i++)
         if (strcmp(setup->made.names[i], name) == 0)
             return cli_failf(setup->cli, TALLY_E_CONFLICT, "--people: '%s' %s", name,
-                             i == 0 ? "is the name of the root key; choose another name"
-                                    : "appears twice; join a person's roles with '+'");
-    const enum tally_err err = keyfile_user_create(name, name, &diag);
+                             i == 0 && setup->makes_root
+                                 ? "is the name of the root key; choose another name"
+                                 : "appears twice; join a person's roles with '+'");
+    const enum tally_err err = setup->resumed ? TALLY_OK : create_key(setup->cli, name, &diag);
 
-    if (err == TALLY_E_CONFLICT && strcmp(name, "root") != 0)
+    if (err == TALLY_E_CONFLICT && setup->roots.count > 0)
         return cli_failf(
             setup->cli, err,
             "the key file '%s' already exists; to use that key, pass --people=%s.pub:ROLE",
@@ -206,7 +285,8 @@ static enum tally_err plan_person(struct setup *setup, const char *name)
     enum tally_err err = TALLY_OK;
 
     if (is_restricted(setup)) err = check_absent(setup, FILE_OF(name, ".pem"));
-    if (err == TALLY_OK && is_restricted(setup)) err = check_absent(setup, READER_FOLDER);
+    if (err == TALLY_OK && is_restricted(setup) && !setup->resumed)
+        err = check_absent(setup, READER_FOLDER);
     if (err == TALLY_OK && setup->server.url != NULL)
         err = check_absent(setup, FILE_OF(name, ".env"));
     if (err != TALLY_OK) return err;
@@ -219,10 +299,36 @@ static enum tally_err plan_person(struct setup *setup, const char *name)
     return TALLY_OK;
 }
 
+static enum tally_err plan_authority(struct setup *setup)
+{
+    struct reader_folder folder = {.lock = -1};
+    struct arena *arena = setup->cli->arena;
+    struct tally_diag diag = {""};
+
+    if (!setup->resumed)
+        return issuer_create(clock_wall_ms() / 1000, arena, &setup->authority)
+                   ? TALLY_OK
+                   : cli_fail(setup->cli, TALLY_E_NO_MEMORY, NULL);
+    if (!disk_exists(READER_FOLDER))
+        return cli_failf(setup->cli, TALLY_E_NOT_FOUND,
+                         "the folder '" READER_FOLDER
+                         "' of the first run is missing; put it back, or delete " DRAFT_FILE
+                         "* to start again");
+    /* Nobody could read a ledger whose authority has lost its key. */
+    enum tally_err err = reader_folder_open(READER_FOLDER, &folder, &diag);
+
+    reader_folder_close(&folder);
+    if (err == TALLY_OK)
+        err = disk_read(READER_FOLDER "/readers.ca", LIMIT_GENESIS_SIZE, arena,
+                        &setup->authority.certificate, &diag);
+    return cli_status(setup->cli, err, &diag);
+}
+
 static enum tally_err issue_certificates(struct setup *setup, struct tally_diag *diag)
 {
     struct reader_folder folder = {.lock = -1};
-    enum tally_err err = reader_folder_write(READER_FOLDER, &setup->authority, diag);
+    enum tally_err err =
+        setup->resumed ? TALLY_OK : reader_folder_write(READER_FOLDER, &setup->authority, diag);
 
     if (err == TALLY_OK) err = reader_folder_open(READER_FOLDER, &folder, diag);
     for (size_t i = 0; i < setup->people.count && err == TALLY_OK; i++)
@@ -270,6 +376,7 @@ static enum tally_err write_other_files(struct setup *setup)
 
     if (err == TALLY_OK && setup->server.url != NULL) {
         setup->server.trust = setup->trust.text;
+        setup->server.linkers = setup->admins[0] != '\0' ? setup->admins : NULL;
         err = server_files_write(&setup->server, &diag);
         for (size_t i = 0; i < setup->people.count && err == TALLY_OK; i++)
             err = write_settings(setup, setup->people.names[i], &diag);
@@ -291,7 +398,7 @@ static enum tally_err plan_server(struct setup *setup)
     server->certificate = cli_text(setup->cli, "tls-cert");
     server->key = cli_text(setup->cli, "tls-key");
     server->cluster = setup->cluster;
-    server->linkers = setup->admins[0] != '\0' ? setup->admins : NULL;
+    server->production = cli_flag(setup->cli, "production");
     server->authority = is_restricted(setup) ? READER_FOLDER : NULL;
     if (server->url != NULL)
         return cli_status(setup->cli, server_files_check(server, &diag), &diag);
@@ -351,6 +458,11 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     }
     err = keyfile_user_public_load(path, &vkey, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    if (root_holders_find(&setup->roots, vkey.public_key) != NULL && !setup->makes_root)
+        return cli_invalid(setup->cli,
+                           "--people: '%s' is also a root key; a root key stays offline, so "
+                           "create a separate one",
+                           path);
     if (is_restricted(setup) || setup->server.url != NULL) err = plan_person(setup, vkey.name);
     if (err != TALLY_OK) return err;
     text_put(&setup->yaml, "  - {id: '%s', kind: human, keys: [", vkey.name);
@@ -370,17 +482,31 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     return TALLY_OK;
 }
 
+static enum tally_err make_root(struct setup *setup)
+{
+    setup->makes_root = true;
+    setup->roots.threshold = 1;
+    const enum tally_err err = make_key(setup, "root");
+
+    return err == TALLY_OK ? root_holders_add(setup->cli, &setup->roots, "root") : err;
+}
+
 static enum tally_err write_yaml(struct setup *setup)
 {
     const char *people = cli_text(setup->cli, "people"),
                *policy = cli_text_or(setup->cli, "policy", "default");
-    enum tally_err err = make_key(setup, "root");
+    enum tally_err err = setup->roots.count == 0 ? make_root(setup) : TALLY_OK;
     char word[SETUP_WORD_SIZE];
 
     if (err != TALLY_OK) return err;
     put_quoted(&setup->yaml, "name: ", text_bytes(cli_text(setup->cli, "name")));
-    text_put(&setup->yaml, "\nfeature_level: %u\nroot: {threshold: 1, keys: [root.pub]}",
-             (unsigned)cli_number(setup->cli, "feature-level", LEVEL_NEWEST));
+    text_put(&setup->yaml, "\nfeature_level: %u\nroot: {threshold: %u, keys: [",
+             (unsigned)cli_number(setup->cli, "feature-level", LEVEL_NEWEST),
+             setup->roots.threshold);
+    for (uint32_t i = 0; i < setup->roots.count; i++)
+        put_quoted(&setup->yaml, i == 0 ? "" : ", ",
+                   text_bytes(setup->roots.items[i].public_path));
+    text_put(&setup->yaml, "]}");
     if (strcmp(policy, "none") != 0) put_quoted(&setup->yaml, "\npolicy: ", text_bytes(policy));
     text_put(&setup->yaml, "\nnodes:");
     for (uint32_t i = 0; i < setup->cli->arguments_count; i++)
@@ -419,6 +545,8 @@ static enum tally_err build_genesis(struct setup *setup)
     if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
     config_close(config);
     if (err == TALLY_E_MALFORMED) return TALLY_E_INVALID;
+    if (err == TALLY_OK)
+        err = genesis_decode(setup->file, setup->cli->arena, &setup->genesis, &diag);
     return cli_status(setup->cli, err, &diag);
 }
 
@@ -427,19 +555,9 @@ static enum tally_err build_genesis(struct setup *setup)
 static enum tally_err seal(struct setup *setup)
 {
     struct tally_diag diag = {""};
-    struct user_key root = {.name = ""};
+    enum tally_err err =
+        genesis_trust_make(&setup->genesis, setup->cli->arena, &setup->trust, &diag);
 
-    enum tally_err err = keyfile_user_load("root", &root, &diag);
-    if (err == TALLY_OK)
-        err = genesis_decode(setup->file, setup->cli->arena, &setup->genesis, &diag);
-    if (err == TALLY_OK)
-        err =
-            genesis_sign(&setup->genesis, &root.signer, setup->cli->arena, &setup->file, &diag);
-    keyfile_user_wipe(&root);
-    if (err == TALLY_OK)
-        err = genesis_decode(setup->file, setup->cli->arena, &setup->genesis, &diag);
-    if (err == TALLY_OK)
-        err = genesis_trust_make(&setup->genesis, setup->cli->arena, &setup->trust, &diag);
     if (err == TALLY_OK && setup->server.url != NULL) err = name_server(setup, &diag);
     if (err == TALLY_OK) err = file_create(SETUP_TRUST, setup->trust.text, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
@@ -447,6 +565,51 @@ static enum tally_err seal(struct setup *setup)
     if (err == TALLY_OK) return err;
     (void)remove(SETUP_TRUST);
     return cli_fail(setup->cli, err, &diag);
+}
+
+/* The original is written last, because it tells a later run that the other files exist. */
+static enum tally_err save_draft(struct setup *setup)
+{
+    struct tally_diag diag = {""};
+    enum tally_err err = file_write(DRAFT_FILE, setup->file, 0644, &diag);
+
+    if (err != TALLY_OK || setup->resumed) return cli_status(setup->cli, err, &diag);
+    if (is_restricted(setup))
+        err = reader_folder_write(READER_FOLDER, &setup->authority, &diag);
+    if (err == TALLY_OK) err = file_create(DRAFT_ORIGINAL, setup->file, 0644, &diag);
+    if (err == TALLY_OK) return err;
+    (void)remove(DRAFT_FILE);
+    if (is_restricted(setup) && err != TALLY_E_CONFLICT) scratch_remove(READER_FOLDER);
+    return cli_fail(setup->cli, err, &diag);
+}
+
+/* Writes nothing, and asks for no passphrase. */
+static enum tally_err check_options(struct setup *setup)
+{
+    struct cli *cli = setup->cli;
+    enum tally_err err = root_holders_read(cli, &setup->roots);
+
+    if (err != TALLY_OK) return err;
+    if (cli_flag(cli, "production") &&
+        cli_number(cli, "feature-level", LEVEL_NEWEST) < LEVEL_READERS)
+        return cli_invalid(cli,
+                           "--production requires feature level %d or later, at which the "
+                           "ledger records who may read; raise --feature-level",
+                           LEVEL_READERS);
+    setup->resumed = setup->roots.count > 0 && disk_exists(DRAFT_ORIGINAL);
+    if (!setup->resumed) err = check_absent(setup, DRAFT_FILE);
+    return err == TALLY_OK ? plan_server(setup) : err;
+}
+
+static enum tally_err finish(struct setup *setup)
+{
+    if (setup->resumed) {
+        (void)remove(DRAFT_FILE);
+        (void)remove(DRAFT_ORIGINAL);
+    }
+    const enum tally_err err = write_other_files(setup);
+
+    return err == TALLY_OK ? print_result(setup) : err;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -464,20 +627,26 @@ static enum tally_err run(struct cli *cli)
     setup->server.url = cli_text(cli, "server");
     setup->yaml = text_begin(yaml, YAML_SIZE);
     setup->linkers = text_begin(setup->admins, sizeof setup->admins);
-    enum tally_err err = write_yaml(setup);
+    enum tally_err err = check_options(setup);
 
-    if (err == TALLY_OK) err = plan_server(setup);
-    if (err == TALLY_OK && is_restricted(setup) &&
-        !issuer_create(clock_wall_ms() / 1000, setup->cli->arena, &setup->authority))
-        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (err == TALLY_OK) err = write_yaml(setup);
+    /* A person's new key can have the name of the server's folder. */
+    if (err == TALLY_OK && setup->server.url != NULL) err = check_absent(setup, SERVER_FOLDER);
+    if (err == TALLY_OK && is_restricted(setup)) err = plan_authority(setup);
     if (err == TALLY_OK) err = build_genesis(setup);
-    if (err == TALLY_OK) err = seal(setup);
-    for (size_t i = 0; err != TALLY_OK && i < setup->made.count; i++) {
+    if (err == TALLY_OK && setup->resumed)
+        err = root_holders_resume(cli, &setup->genesis, &setup->file);
+    if (err == TALLY_OK)
+        err = root_holders_sign(cli, &setup->roots, &setup->genesis, &setup->file);
+    const bool complete = setup->genesis.signers_count == setup->roots.count;
+
+    if (err == TALLY_OK) err = complete ? seal(setup) : save_draft(setup);
+    for (size_t i = 0; err != TALLY_OK && !setup->resumed && i < setup->made.count; i++) {
         (void)remove(FILE_OF(setup->made.names[i], ".pub"));
         (void)remove(setup->made.names[i]);
     }
-    if (err == TALLY_OK) err = write_other_files(setup);
-    if (err == TALLY_OK) err = print_result(setup);
+    if (err == TALLY_OK)
+        err = complete ? finish(setup) : root_holders_ask(cli, &setup->roots, &setup->genesis);
     reader_folder_wipe(setup->authority.key);
     return err;
 }
@@ -488,6 +657,15 @@ static const struct cli_option options[] = {
                 "initial people and their roles; a new key is written to the file WHO. Write "
                 "WHO.pub to use an existing key, or 'WHO:' to assign no role",
                 .required = true),
+    OPTION_FLAG("production",
+                "require several root keys, encrypt new keys, restrict reading, and configure "
+                "the server as 'tally serve init --production' does"),
+    OPTION_TEXT("root-keys", "FILE[,FILE]",
+                "existing root keys, instead of a new one: FILE.pub for a key whose holder "
+                "signs elsewhere, or the key file to sign here"),
+    OPTION_NUMBER(
+        "root-threshold", "N", 1, LIMIT_ROOT_THRESHOLD,
+        "number of those keys that must sign together later, for example in a recovery"),
     OPTION_TEXT(
         "policy", "NAME|FILE",
         "policy to start with: 'default' (the default), 'small', 'pipeline', 'none' or a "
@@ -510,10 +688,10 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID,
-     "a name, role, URL, certificate or LINE is invalid; no files were created"},
+    {TALLY_E_INVALID, "an option, a passphrase or a LINE is invalid; no files were created"},
     {TALLY_E_NOT_FOUND, "a public key file does not exist"},
-    {TALLY_E_CONFLICT, "an output file already exists"},
+    {TALLY_E_CONFLICT, "an output file already exists, or the draft is for another ledger"},
+    {TALLY_E_SIGNERS, "root keys must still sign " DRAFT_FILE "; then repeat the command"},
 };
 const struct cli_command command_setup = {
     .name = "setup",
@@ -526,11 +704,18 @@ const struct cli_command command_setup = {
         "signs the genesis. Then prints the commands that start the nodes. With --server, the "
         "administrators may sign access links for the console. The script tally-bootstrap runs "
         "all these steps over SSH.\n\n"
+        "Every key in --root-keys must sign the genesis. If some are held elsewhere, the "
+        "command writes " DRAFT_FILE
+        " for 'tally genesis sign', and finishes when you repeat it. With --production, it "
+        "asks at the terminal for the passphrase of each new key, or uses the one in the file "
+        "$TALLY_PASSPHRASE_FILE for all.\n\n"
         "All built-in policies require two administrators. With "
         "--policy=none, one administrator is enough, and 'tally events' lists which role may "
-        "append which event. To use several root keys or to register services as principals, "
+        "append which event. To register services as principals, "
         "write a genesis configuration instead (see 'tally help genesis new').",
-    .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
+    .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)\n"
+                "tally setup --production --name=acme --people=alice.pub:admin,bob.pub:admin "
+                "--root-keys=r1.pub,r2.pub,r3.pub --root-threshold=2 $(cat lines)",
     CLI_EXITS(exits),
     .arena_size_max = ARENA_SIZE_MAX,
     .run = run,

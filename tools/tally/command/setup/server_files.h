@@ -25,6 +25,7 @@ struct server_files {
     const char *linkers;           /* paths of public keys, separated by commas; or NULL */
     const char *authority;         /* the folder that issues the reader certificate, or NULL */
     struct bytes trust;
+    bool production; /* see `tally help serve init` */
 };
 
 /* Checks the folder, the URL, the certificate and the keys, and writes nothing.
