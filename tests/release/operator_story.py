@@ -18,8 +18,10 @@ NODES = {"n1": "10.0.0.1", "n2": "10.0.1.1", "n3": "10.0.2.1"}
 PEOPLE = {"alice": "10.0.4.1", "bob": "10.0.5.1", "carol": "10.0.6.1"}
 SERVER = "tally.acme.example"
 HOSTS = {**NODES, SERVER: "10.0.3.1", **{f"{name}.acme.example": address for name, address in PEOPLE.items()}}
-STEPS = [step for step in steps_of(Path(SOURCE, "docs/operations/setup.md")) if step.prompt in PEOPLE]
-[BOOTSTRAP] = [step.command for step in STEPS if step.program == "tally-bootstrap"]
+OMITTED = ("Add a witness", "Add a gate")  # they need two more machines; test_path.py runs them
+PAGE = steps_of(Path(SOURCE, "docs/operations/setup.md"))
+STEPS = [step for step in PAGE if step.prompt in PEOPLE and step.heading not in OMITTED]
+[BOOTSTRAP] = {step.command for step in STEPS if step.program == "tally-bootstrap"}
 CONFIRMATIONS = {"[fingerprint])? ": "yes\n", "[Y/n] ": "y\n"}
 CONTROL_C = "\x03"
 CARD = "Answers questions in German."
@@ -41,7 +43,8 @@ class Story:
     def prepare(self, release: Path) -> None:
         """Provide what the section "Before you start" lists, and Alice's model."""
         home = self.computers["alice"].home
-        shutil.copytree(release, home / "packages")
+        for computer in self.computers.values():
+            shutil.copytree(release, computer.home / "packages")
         request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
         good("openssl", *request.split(), "-subj", "/CN=tally", "-addext", f"subjectAltName=DNS:{SERVER}", cwd=home)
         good(Path(SOURCE, "cluster/sample-adapter"), home / "live-adapter", 0)
@@ -52,6 +55,7 @@ class Story:
         for name, computer in self.computers.items():
             shutil.copy(home / "https.crt", computer.root / "etc/acme.crt")
             self.shells[name].type("export TALLY_LOG_CA=/etc/acme.crt; sudo apt-get -qq update")
+            self.shells[name].type("(umask 077; echo remembered >typed); export TALLY_PASSPHRASE_FILE=$PWD/typed")
         self.server.as_root("""echo '/srv/share /mnt/backup none bind' >>/etc/fstab
             systemctl daemon-reload; systemctl start mnt-backup.mount""")
 
@@ -81,7 +85,6 @@ class Story:
         until((node.root / "srv/begun").exists, "dpkg configures the other package")
         self.fails("waiting for another run of apt", interrupt=True)
         node.as_root("systemctl kill --signal=KILL other-apt")
-        self.fails("starting tallyd@n2", interrupt=True)
 
     def the_servers_port_is_taken(self) -> None:
         self.server.as_root("systemd-run --unit=other-server /usr/sbin/sshd -D -p 443 -o PidFile=none")
@@ -91,9 +94,11 @@ class Story:
 
     def follow_the_page(self) -> None:
         for step in STEPS:
-            if step.command == BOOTSTRAP:
+            if step.command == BOOTSTRAP and step.status != 0:
                 self.unsuitable_machines_are_refused()
                 self.the_installation_is_interrupted()
+            elif step.command == BOOTSTRAP:
+                self.fails("starting tallyd@n2", interrupt=True)
                 self.the_servers_port_is_taken()
             if step.program in ("sudo", "scp"):  # these ask questions
                 result = self.computers[step.prompt].at_terminal(step.command, CONFIRMATIONS)

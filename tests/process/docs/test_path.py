@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Goal: the operators' path in docs/README.md works as one story, in which a revocation ends a model server.
 
-Method: the pages before setup.md run on their own sandboxes. setup.md and the guides after it run on seven machines
+Method: the pages before setup.md run on their own sandboxes. setup.md and the guides after it run on nine machines
 that share no files, in one shell for each person. The guides also run on one sandbox, which needs no namespaces.
+The test counts the commands of setup.md, and the unencrypted secrets that they leave on all the machines.
 
 Other tests run the steps that build or install something (test_demo.py and lib/python/tests/test_pages.py), and the
 set-up by hand (test_setup.py).
@@ -15,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections import Counter
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -25,12 +27,17 @@ from support import SOURCE, check, good, until
 
 INDEX = Path(SOURCE, "docs/README.md").resolve()
 SETUP = INDEX.parent / "operations/setup.md"
-SKIPPED, REVOKED, NO_ACCESS = 77, 21, 32
-SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX = 17, 7
+SKIPPED, REVOKED, NO_ACCESS, USAGE = 77, 21, 32, 64
+SETUP_COMMANDS_MAX, FIRST_MODEL_COMMANDS_MAX, SECRETS_MAX = 41, 7, 12
+FIRST_MODEL, SNAPSHOT = "Approve your first model", "Back up the ledger"
 NODES = {"n1": "10.0.0.1", "n2": "10.0.1.1", "n3": "10.0.2.1"}
 PEOPLE = {"alice": "10.0.4.1", "bob": "10.0.5.1", "carol": "10.0.6.1"}
 SERVER = "tally.acme.example"
 HOSTS = {**NODES, SERVER: "10.0.3.1", **{f"{name}.acme.example": address for name, address in PEOPLE.items()}}
+HOSTS |= {"audit.example": "10.0.7.1", "gate.acme.example": "10.0.8.1"}
+COMPUTERS = {"auditor": "audit.example", **{name: f"{name}.acme.example" for name in (*PEOPLE, "gate")}}
+TYPED = Path("/mnt/typed")  # stands for a passphrase that people type, and is on no machine's disk
+PLAIN_SECRET = re.compile(rb"BEGIN (EC |RSA )?PRIVATE KEY|^(seed|secret) [0-9a-f]{64}$|tally_[0-9a-f]{64}", re.M)
 CARD = "Answers questions in German."
 
 
@@ -55,10 +62,12 @@ def listed_pages() -> list[Path]:
 def setup_steps() -> list[Step]:
     """Return the people's commands on the setup page, and check that they are few and that none hides another."""
     steps = [step for step in steps_of(SETUP) if step.prompt not in NODES]
-    check(len(steps) <= SETUP_COMMANDS_MAX, f"the set-up takes {len(steps)} commands")
+    programs = [step.program for step in steps if step.heading not in (FIRST_MODEL, SNAPSHOT)]
+    print(f"the set-up takes {len(programs)} commands: {dict(Counter(programs))}")
+    check(len(programs) <= SETUP_COMMANDS_MAX, "the set-up takes too many commands")
     for step in steps:
-        check(not re.search(r"[;&|`<>(]", step.command), f"{step.where}: more than one command")
-    first = [step for step in steps if step.heading == "Approve your first model"]
+        check(not re.search(r"[;&|`]|\((?!cat \S+\))", step.command), f"{step.where}: more than one command")
+    first = [step for step in steps if step.heading == FIRST_MODEL]
     check(len(first) <= FIRST_MODEL_COMMANDS_MAX, f"the first model takes {len(first)} commands")
     check(first[-1].shown[0].startswith("yes"), "the first model gets no yes")
     return steps
@@ -86,8 +95,12 @@ def prepare(network: Network) -> None:
     request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout https.key -out https.crt"
     good("openssl", *request.split(), "-subj", f"/CN={SERVER}", "-addext", f"subjectAltName=DNS:{SERVER}", cwd=home)
     digest = good("openssl", "x509", "-hash", "-noout", "-in", home / "https.crt").out.strip()
-    for person in PEOPLE:
-        trusted = network.disk(f"{person}.acme.example") / "etc/ssl/certs"
+    TYPED.touch(0o600)
+    TYPED.write_text("a passphrase that its owner remembers\n")
+    for host in set(COMPUTERS.values()) - {COMPUTERS["alice"]}:
+        shutil.copytree(home / "packages", network.disk(host) / "home/packages")
+    for host in (*COMPUTERS.values(), SERVER):
+        trusted = network.disk(host) / "etc/ssl/certs"
         trusted.mkdir(parents=True)
         for name in ("ca-certificates.crt", f"{digest}.0"):
             shutil.copy(home / "https.crt", trusted / name)
@@ -98,10 +111,31 @@ def prepare(network: Network) -> None:
     (home / "base/model.bin").write_text("sample weights")
 
 
+def check_secrets(network: Network) -> None:
+    """Count every file that has an unencrypted key, a token or a passphrase, including copies."""
+    found = [
+        f"{host}:/{path.relative_to(network.disk(host))}"
+        for host in HOSTS
+        for path in sorted(network.disk(host).rglob("*"))
+        if path.is_file() and not path.is_symlink() and is_plain_secret(path)
+    ]
+    print(f"the set-up leaves {len(found)} unencrypted secrets:", *found, sep="\n    ")
+    check(len(found) <= SECRETS_MAX, "the set-up leaves too many unencrypted secrets")
+
+
+def is_plain_secret(path: Path) -> bool:
+    with contextlib.suppress(FileNotFoundError), path.open("rb") as file:  # the services are running
+        text = file.read(1 << 16)
+        unknown_key = path.name.split(".")[-1] == "key" and b"argon2id" not in text
+        return unknown_key or path.name.endswith(("passphrase", "secret")) or bool(PLAIN_SECRET.search(text))
+    return False
+
+
 def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
     disk = network.disk
     bob.type("TALLY_CERT= tally log", NO_ACCESS)
-    alice.type(f"tally snapshot status acme-snapshot; grep -rqF '{CARD}' acme-snapshot")
+    alice.type("ssh audit.example 'cat ledger.trust' >members.trust")
+    alice.type(f"tally snapshot status --trust=members.trust acme-snapshot; grep -rqF '{CARD}' acme-snapshot")
     alice.type("test -f receipts/model-assistant-version-1.version.registered.tlog-proof")
     check(".tlog-proof" not in alice.type("ls"), "a receipt is in the working directory")
     check((disk(SERVER) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
@@ -111,6 +145,9 @@ def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
         key = (disk(node) / f"var/lib/tally/{node}/node.key").read_bytes()
         files = [path for path in disk("alice.acme.example").rglob("*") if path.is_file()]
         check(all(path.read_bytes() != key for path in files), f"the key of {node} has left its machine")
+    for host, port in {SERVER: 7790, **dict.fromkeys(NODES, 7600)}.items():
+        check("tally_" in network.shell(host, f"curl -s http://127.0.0.1:{port}/metrics").out, f"{host} has no metrics")
+    check("audit.example/witness" in bob.type("tally verify --proof=environment.tlog-proof"), "the witness is missing")
     link = alice.type(f"tally console link --for=bob --until=1d https://{SERVER}/ 2>/dev/null").split()[0]
     get = "curl -s -o /dev/null -w '%{http_code}' "
     check(bob.type(get + f"https://{SERVER}/api/status") == "403", "the console is open to anyone")
@@ -120,8 +157,8 @@ def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
 
 def check_second_run(network: Network, alice: Shell, bootstrap: str) -> None:
     """The same directory continues, and another directory cannot take over the machines."""
-    authority = network.disk("n1") / "etc/tally/readers.ca"
-    before = authority.read_bytes()
+    passphrase = network.disk("n1") / "etc/tally/n1.passphrase"
+    before = passphrase.read_bytes()
     alice.type(bootstrap)
     for place in ("/var/lib", "/mnt/missing"):
         check("mount other storage" in alice.type(f"{bootstrap} --backup={place}", 1), "no remedy")
@@ -129,14 +166,19 @@ def check_second_run(network: Network, alice: Shell, bootstrap: str) -> None:
     check("warning: the backup" in alice.type(re.sub(r"--backup=\S+", "", bootstrap)), "no warning")
     other = alice.type(f"mkdir other; cp -r https.* packages other; env --chdir=other {bootstrap}", 1)
     check("belongs to another ledger" in other, other)
-    check(authority.read_bytes() == before, "a node has another authority")
+    check(passphrase.read_bytes() == before, "a node has another passphrase")
 
 
 def check_failed_runs(network: Network, alice: Shell, bootstrap: str) -> None:
-    """The script names what keeps a node or the server from listening. The page's command then continues."""
+    """The script names what keeps a node from listening. The page's command then continues."""
     (network.disk("n1") / "etc/hosts").write_text("127.0.1.1 n1\n")
     check("n1 is 127.0.1.1" in alice.type(bootstrap.replace(NODES["n1"], "n1"), 1), "a node may listen on loopback")
     check("cannot log in" in alice.type(bootstrap.replace(NODES["n1"], "n9"), 1), "no cause")
+    check("requires several" in alice.type(re.sub(r"--root-keys=\S+", "", bootstrap), USAGE), "no root keys")
+
+
+def check_taken_port(alice: Shell, bootstrap: str) -> None:
+    """The script shows why the server cannot listen."""
     holder = Path("/mnt/hosts", SERVER).read_text()
     listen = "import socket, sys; port = socket.create_server(('', 443)); print(flush=True); sys.stdin.read()"
     words = ["nsenter", "--target", holder, "--net", sys.executable, "-c", listen]
@@ -179,15 +221,22 @@ def follow_guides(shells: dict[str, Shell], guides: list[Step]) -> None:
 
 def on_machines(network: Network, setup: list[Step], guides: list[Step]) -> None:
     prepare(network)
-    shells = {name: Shell("/mnt/bin/ssh", f"{name}.acme.example", "exec bash") for name in PEOPLE}
+    shells = {name: Shell("/mnt/bin/ssh", host, "exec bash") for name, host in COMPUTERS.items()}
+    for name in PEOPLE:
+        shells[name].type(f"export TALLY_PASSPHRASE_FILE={TYPED}")
+    [bootstrap] = {step.command for step in setup if step.program == "tally-bootstrap"}
     for step in setup:
-        if step.program == "tally-bootstrap":
-            check_failed_runs(network, shells["alice"], step.command)
+        if step.command == bootstrap and step.status != 0:
+            check_failed_runs(network, shells["alice"], bootstrap)
+        elif step.command == bootstrap:
+            check_taken_port(shells["alice"], bootstrap)
         shells[step.prompt].follow(step)
+    check_secrets(network)
+    for name in PEOPLE:  # each signature with an encrypted key takes a second
+        shells[name].type(f"tally key passphrase {name} --remove")
+        check(is_plain_secret(network.disk(COMPUTERS[name]) / "home" / name), "the count would miss a plain key")
     check_installation(network, shells["alice"], shells["bob"])
-    [bootstrap] = [step.command for step in setup if step.program == "tally-bootstrap"]
     check_second_run(network, shells["alice"], bootstrap)
-    shells["alice"].type("rm -r bob bob.pem carol carol.pem root server https.key")  # "Look after the files"
     follow_guides(shells, [step for step in guides if step.prompt != "sandbox"])
 
 

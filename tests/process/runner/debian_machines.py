@@ -27,7 +27,7 @@ STAND_INS = {
         for file; do
             [ "$file" = "$target" ] || tar -cC "$(dirname "$file")" "${file##*/}" | ssh "${target%:}" 'tar -x'
         done""",
-    "sudo": 'exec "$@"',
+    "sudo": '[ "$1" != -u ] || shift 2; exec "$@"',
     "runuser": 'shift 3; exec "$@"',
     "apt": INSTALL,
     "apt-get": INSTALL,
@@ -36,6 +36,8 @@ STAND_INS = {
         case $unit in *.timer | *.service | daemon-reload) exec touch "/tmp/$unit.log" ;; esac
         ! grep -qs tally "/proc/$(cat "/tmp/$unit.pid" 2>/dev/null || echo 0)/cmdline" || exit 0
         start=$(sed -n "s/%i/${unit#*@}/; s|^ExecStart=/usr/s*bin/||p" "/etc/$(echo "$unit" | sed 's/@.*/@/').service")
+        options=$(sed -n 's/^OPTIONS=//p' "/etc/$unit/${unit#tally-}.conf" 2>/dev/null)
+        start=$(echo "$start" | sed "s|[$]OPTIONS|$options|")
         # The shell reports the service's process, and collects it when it exits.
         cd / && setsid --fork sh -c '$0 >"$1" 2>&1 & echo $!; wait' "$start" "/tmp/$unit.log" </dev/null 2>&1 |
             head -n 1 >"/tmp/$unit.pid" """,
@@ -100,6 +102,8 @@ class Network:
             for unit in (DEBIAN / f"{package}.service", DEBIAN / f"{package}@.service"):
                 if unit.exists():
                     shutil.copy(unit, root / "etc")
+            for unit in DEBIAN.glob(f"{package}.*.service"):
+                shutil.copy(unit, root / "etc" / unit.name.partition(".")[2])
             for program in programs:
                 if program == "tally-bootstrap":
                     shutil.copy(DEBIAN.parent / "bootstrap", root / "usr/local/bin" / program)
