@@ -99,7 +99,7 @@ def prepare(network: Network) -> None:
     TYPED.write_text("a passphrase that its owner remembers\n")
     for host in set(COMPUTERS.values()) - {COMPUTERS["alice"]}:
         shutil.copytree(home / "packages", network.disk(host) / "home/packages")
-    for host in (*COMPUTERS.values(), SERVER):
+    for host in COMPUTERS.values():
         trusted = network.disk(host) / "etc/ssl/certs"
         trusted.mkdir(parents=True)
         for name in ("ca-certificates.crt", f"{digest}.0"):
@@ -139,6 +139,8 @@ def check_installation(network: Network, alice: Shell, bob: Shell) -> None:
     alice.type("test -f receipts/model-assistant-version-1.version.registered.tlog-proof")
     check(".tlog-proof" not in alice.type("ls"), "a receipt is in the working directory")
     check((disk(SERVER) / "tmp/tally-backup.timer.log").exists(), "the backup timer was not started")
+    saved = network.shell(SERVER, "tally snapshot save --server-config=/etc/tally-server/server.yaml hourly")
+    check(saved.status == 0, saved.text)
     place = disk(SERVER) / "var/lib/tally-backup/snapshots"
     check(place.readlink() == Path("/mnt/backup/tally-snapshots"), "the backup is not on the other storage")
     for node in NODES:
@@ -224,6 +226,7 @@ def on_machines(network: Network, setup: list[Step], guides: list[Step]) -> None
     shells = {name: Shell("/mnt/bin/ssh", host, "exec bash") for name, host in COMPUTERS.items()}
     for name in PEOPLE:
         shells[name].type(f"export TALLY_PASSPHRASE_FILE={TYPED}")
+    shells["alice"].type("export TALLY_LOG_CA=$PWD/https.crt")  # the server's machine does not trust it
     [bootstrap] = {step.command for step in setup if step.program == "tally-bootstrap"}
     for step in setup:
         if step.command == bootstrap and step.status != 0:

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/os/disk.h"
@@ -147,6 +148,17 @@ static void put_addresses(const struct server_files *files, const struct http_ur
     text_put(yaml, "tls: {certificate: https.crt, key: https.key}\n");
 }
 
+/* The server fetches witnesses' cosignatures from its own URL, so it must trust that. */
+static enum tally_err put_log_ca(const struct server_files *files, struct text *yaml,
+                                 struct tally_diag *diag)
+{
+    const char *path = getenv("TALLY_LOG_CA");
+
+    if (path == NULL || access(path, R_OK) != 0) return TALLY_OK;
+    text_put(yaml, "\nlog_ca: log-ca.crt\n");
+    return copy(files, path, "log-ca.crt", diag);
+}
+
 /* Also copies the keys. Browsers store an access link only over HTTPS. */
 static enum tally_err put_access(const struct server_files *files, const struct http_url *url,
                                  struct text *yaml, struct tally_diag *diag)
@@ -163,6 +175,10 @@ static enum tally_err put_access(const struct server_files *files, const struct 
                        "  default_scope: none\n");
     else if (!url->tls)
         text_put(yaml, "  # Every user of this machine may read.\n  anonymous: full\n");
+    if (files->authority != NULL)
+        text_put(yaml,
+                 "  # Reader certificates open the log and its cosignatures, as on the nodes.\n"
+                 "  log_readers: true\n");
     if (linkers != NULL)
         text_put(yaml, "  # These people open the console to others with `tally console "
                        "link`.\n  links_by:\n");
@@ -189,6 +205,7 @@ static enum tally_err fill(const struct server_files *files, struct text *yaml,
     put_addresses(files, &url, yaml);
     enum tally_err err = put_access(files, &url, yaml, diag);
 
+    if (err == TALLY_OK && url.tls && files->production) err = put_log_ca(files, yaml, diag);
     text_put(yaml, "\n# Optional settings:\n");
     if (!files->production)
         text_put(yaml,

@@ -5,6 +5,7 @@
  *   tokens                an empty token file
  *   reader.pem            the reader certificate, if there is an authority
  *   https.crt, https.key  copies of the HTTPS certificate and its key, if they are given
+ *   log-ca.crt            a copy of $TALLY_LOG_CA, if that is set, for production with HTTPS
  *   NAME.pub              copies of the keys that may sign access links
  *
  * The functions belong to the command's thread. */
