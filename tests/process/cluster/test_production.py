@@ -14,13 +14,14 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.tile_server import Log
 from support import check, good, run, until
 
-INVALID, NOT_FOUND, CONFLICT, UNSIGNED, NO_ACCESS = 1, 7, 13, 25, 32
+INVALID, MALFORMED, NOT_FOUND, CONFLICT, UNSIGNED, NO_ACCESS = 1, 2, 7, 13, 25, 32
 NET = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}"
 URL = f"http://{NET}.9:7700/"
 DRAFT = Path("ledger.draft")
@@ -137,6 +138,18 @@ def server_is_closed() -> None:
     check("every team" not in Path("server.log").read_text(), "a token without a scope reads all documents")
 
 
+def later_tokens_expire() -> None:
+    tally(f"serve init --production --server={URL} --out=replica")
+    for path in Path("server/tokens"), Path("replica/tokens"):
+        issue = f"gateway token --tokens={path} --access=gate"
+        for options, days in ("--name=usual", 365), ("--name=brief --expires=2d", 2):
+            tally(f"{issue} {options}")
+            left = datetime.fromisoformat(path.read_text().split()[-1]) - datetime.now(UTC)
+            check(left.days == days - 1, f"{options}: the token lasts {left}")
+        path.write_text(path.read_text().replace(" 365d", " a year"))
+        tally(f"{issue} --name=endless", MALFORMED)
+
+
 def with_two_holders(line: str, pending: str) -> None:
     line += " --key=../held/r1 --with=../r2.pub"
     tally(line, UNSIGNED)
@@ -170,6 +183,7 @@ def main() -> None:
             enter(test.__name__)
             test()
         ledger_works()
+        later_tokens_expire()
 
 
 main()

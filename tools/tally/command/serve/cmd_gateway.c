@@ -1,6 +1,7 @@
 /* `tally gateway`: the preset of the server that serves the HTTP API, and its tokens. */
 #include <jansson.h>
 
+#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "command/options.h"
 #include "crypto/secret.h"
@@ -226,6 +227,18 @@ static enum tally_err revoke_token(struct cli *cli)
     return TALLY_OK;
 }
 
+/* The result is 0 for a token that never expires. */
+static enum tally_err choose_expiry(struct cli *cli, uint64_t *ret_ms)
+{
+    struct tally_diag diag = {""};
+
+    if (cli_flag(cli, "expires")) return cli_time(cli, "expires", ret_ms);
+    const enum tally_err err = tokens_lifetime(cli_text(cli, "tokens"), ret_ms, &diag);
+
+    if (*ret_ms != 0) *ret_ms += clock_wall_ms();
+    return cli_status(cli, err, &diag);
+}
+
 static enum tally_err run_token(struct cli *cli)
 {
     const char *name = cli_text(cli, "name"), *level = cli_text(cli, "access");
@@ -240,14 +253,14 @@ static enum tally_err run_token(struct cli *cli)
         return cli_invalid(
             cli,
             "give --access=gate for a caller that only checks artifacts, or --access=full");
-    if (cli_flag(cli, "expires") && cli_time(cli, "expires", &expires_ms) != TALLY_OK)
-        return TALLY_E_INVALID;
+    enum tally_err err = choose_expiry(cli, &expires_ms);
+    if (err != TALLY_OK) return err;
     if (cli_flag(cli, "scope") && scope_read(cli_text(cli, "scope"), scope, &diag) != TALLY_OK)
         return cli_fail(cli, TALLY_E_INVALID, &diag);
     if (options_person(cli, person) != TALLY_OK) return TALLY_E_INVALID;
     expires_ms -= expires_ms % 1000;
-    enum tally_err err = tokens_add(cli_text(cli, "tokens"), name, person, access, scope,
-                                    expires_ms, token, &diag);
+    err = tokens_add(cli_text(cli, "tokens"), name, person, access, scope, expires_ms, token,
+                     &diag);
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))
@@ -257,6 +270,9 @@ static enum tally_err run_token(struct cli *cli)
                        expires_ms == 0 ? NULL : out_json_time(expires_ms));
     else
         cli_printf(cli, "%s\n", token);
+    if (err == TALLY_OK && expires_ms != 0 && !cli_any(cli, "expires", "json"))
+        cli_note(cli, "the token expires at %s, after the file's default lifetime",
+                 OUT_TIME_MS(expires_ms));
     secret_wipe(token, sizeof token);
     return err;
 }
@@ -271,7 +287,8 @@ static const struct cli_option token_options[] = {
         "access", "gate|full",
         "access level: gate checks artifacts; full also reads the log and submits events"),
     OPTION_TEXT("expires", "WHEN",
-                "date such as 2027-12-31, or duration such as 90d (default: never)"),
+                "date such as 2027-12-31, or duration such as 90d (default: the duration in "
+                "the file's line '" TOKENS_LIFETIME "', or else never)"),
     OPTION_TEXT("scope", "SCOPE[,...]", SCOPE_HELP),
     OPTION_TEXT("for", "PERSON",
                 "principal to whom the token belongs; the server refuses the token while that "

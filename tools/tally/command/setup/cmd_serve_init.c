@@ -21,6 +21,7 @@
 #include "formats/note/trust.h"
 #include "formats/receipt/trust_chain.h"
 #include "http_server/tls.h"
+#include "server/api/tokens.h"
 #include "wire/http/url.h"
 #include "wire/wire.h"
 
@@ -212,7 +213,9 @@ static enum tally_err fill(const struct server_files *files, struct text *yaml,
                  "# monitoring: 127.0.0.1:7790   endpoint for Prometheus and health checks\n");
     text_put(yaml, "# notify: {targets: [...]}     see docs/guides/notify.md\n");
     if (err == TALLY_OK) err = put(files, "ledger.trust", files->trust, diag);
-    if (err == TALLY_OK) err = put(files, "tokens", bytes_of("", 0), diag);
+    if (err == TALLY_OK)
+        err = put(files, "tokens",
+                  text_bytes(files->production ? TOKENS_LIFETIME " 365d\n" : ""), diag);
     if (err == TALLY_OK && files->certificate != NULL)
         err = copy(files, files->certificate, "https.crt", diag);
     if (err == TALLY_OK && files->key != NULL) err = copy(files, files->key, "https.key", diag);
@@ -345,9 +348,10 @@ static const struct cli_option options[] = {
     OPTION_TEXT("authority", "DIR",
                 "certificate authority that issues the server's reader certificate "
                 "(default: " READER_FOLDER ", if it exists)"),
-    OPTION_FLAG("production",
-                "turn on the access log and monitoring, admit no anonymous caller, "
-                "and give tokens and links the default scope 'none'"),
+    OPTION_FLAG(
+        "production",
+        "turn on the access log and monitoring, admit no anonymous caller, "
+        "let tokens expire after 365 days, and give tokens and links the default scope 'none'"),
     OPTION_TEXT("out", "DIR", "the folder to create (default: " SERVER_FOLDER ")"),
     CLI_JSON,
 };

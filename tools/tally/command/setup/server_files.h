@@ -2,7 +2,7 @@
  *
  *   server.yaml           the configuration, with paths relative to the folder
  *   ledger.trust          a copy of the trust file
- *   tokens                an empty token file
+ *   tokens                a token file without tokens
  *   reader.pem            the reader certificate, if there is an authority
  *   https.crt, https.key  copies of the HTTPS certificate and its key, if they are given
  *   log-ca.crt            a copy of $TALLY_LOG_CA, if that is set, for production with HTTPS

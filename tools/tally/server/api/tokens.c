@@ -14,6 +14,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
+#include "base/text/duration.h"
 #include "base/text/moment.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -264,6 +265,29 @@ static enum tally_err append_line(int fd, const char *path, const char *name, co
     if (!file_write_on(fd, bytes_of(line, strlen(line))) || fsync(fd) != 0)
         return cannot_write(path, diag);
     return file_sync_directory(path, diag);
+}
+
+enum tally_err tokens_lifetime(const char *path, uint64_t *ret_ms, struct tally_diag *diag)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read(path, FILE_SIZE_MAX, &data, &size, diag);
+
+    *ret_ms = 0;
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    char *value = strstr((char *)data, TOKENS_LIFETIME);
+    if (value != NULL) {
+        value += strlen(TOKENS_LIFETIME);
+        value[strcspn(value, "\n")] = '\0';
+        text_cut_end(value);
+        if (!duration_parse(value + strspn(value, " \t"), ret_ms) || *ret_ms < 1000)
+            err = fail(diag, TALLY_E_MALFORMED,
+                       "the default lifetime in the token file '%s' is invalid; write, for "
+                       "example, '" TOKENS_LIFETIME " 90d'",
+                       path);
+    }
+    free(data);
+    return err;
 }
 
 enum tally_err tokens_add(const char *path, const char *name, const char *person,

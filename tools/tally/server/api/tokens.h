@@ -55,6 +55,13 @@ struct expiry tokens_expiry(struct tokens *tokens, char *ret_name, size_t size);
 /* Warns about each unexpired token without a scope. */
 void tokens_warn_unscoped(struct tokens *tokens);
 
+/* Begins the line with the lifetime of new tokens. To a server, the line is a comment. */
+#define TOKENS_LIFETIME "# default-lifetime:"
+
+/* Reads that lifetime, which is 0 without the line or the file. Errors: TALLY_E_MALFORMED,
+ * TALLY_E_IO, TALLY_E_TOO_LARGE. */
+TALLY_NODISCARD enum tally_err tokens_lifetime(const char *path, uint64_t *ret_ms,
+                                               struct tally_diag *diag);
 /* Creates a token and appends its line; a missing file is created with mode 0600. `expires_ms`
  * is 0 for no expiry, and `person` and `scope` are valid or empty. Errors: those of
  * tokens_open(), TALLY_E_INVALID (the name), and TALLY_E_CONFLICT (the name is in use). */
