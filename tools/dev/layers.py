@@ -29,7 +29,7 @@ HTTP = {"lib/http_server"}
 NODE = below("node", "fastpath raft store net core run")
 TOOL = LIB | tally("output submit/pending")
 LOG = tally("log log/source log/audit log/export log/mirror")
-ANSWERS = tally("explain cluster status compare diff review")
+ANSWERS = tally("explain cluster status compare diff compromise review")
 SERVER = HTTP | below("tools/tally/server", "runtime delivery signatures")
 
 # Layer -> the layers that it may include, all of which come before it. A file belongs to the longest layer that is its
@@ -88,7 +88,8 @@ MAY = {
     "tools/tally/cluster": TOOL | tally("log"),
     "tools/tally/status": TOOL | tally("log explain"),
     "tools/tally/diff": TOOL | tally("log compare"),
-    "tools/tally/review": TOOL | tally("log log/mirror status diff compare"),
+    "tools/tally/compromise": LIB,
+    "tools/tally/review": TOOL | tally("log log/mirror status diff compare compromise"),
     "tools/tally/submit": TOOL | LOG | ANSWERS,
     "tools/tally/report": TOOL | LOG | ANSWERS,
     # A pack's page is a stored format, so it and the verifier use nothing whose wording or decisions may change.

@@ -76,7 +76,10 @@ def main() -> None:
         listed = [(row["event"], row["subject"], row["why"]) for row in rows("compromised") if not row["key"]]
         expected = [
             ("stage.transitioned", "model/m/version/unvoted", "allowed only by a forged policy"),
+            ("version.quarantined", "model/m/version/stopped", "recorded under a forged policy; review it"),
+            ("version.quarantined", "model/m/version/released", "recorded under a forged policy; review it"),
             ("version.released", "model/m/version/released", "allowed only by a forged policy"),
+            ("version.quarantined", "model/m/version/overridden", "recorded under a forged policy; review it"),
             ("correction.recorded", "model/m/version/overridden", "allowed only by a forged policy"),
             ("model.updated", "model/m", "recorded under a forged policy; review it"),
         ]

@@ -1,5 +1,10 @@
-/* The report `compromised`: the events that depend on a compromised key. */
+/* The report `compromised`: the events that depend on a compromised key, and repairs. */
 
+#include <stdlib.h>
+
+#include "base/text/out_values.h"
+#include "compromise/fates.h"
+#include "compromise/survivors.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"
@@ -22,7 +27,8 @@ enum cause {
     CAUSE_KEY,
     CAUSE_POLICY,
     CAUSE_RESULT,
-    CAUSE_UNJUDGED
+    CAUSE_UNJUDGED,
+    CAUSE_SURVIVOR
 };
 static const char *const cause_words[] = {
     [CAUSE_SIGNED] = "signed in the window",
@@ -31,14 +37,16 @@ static const char *const cause_words[] = {
     [CAUSE_POLICY] = "allowed only by a forged policy",
     [CAUSE_RESULT] = "relies on a result that depends on a compromised key",
     [CAUSE_UNJUDGED] = "recorded under a forged policy; review it",
+    [CAUSE_SURVIVOR] = "relies on a record that rests on a compromised key",
 };
 
 struct compromised_row {
     struct event_row event;
     enum cause cause;
     /* Only for CAUSE_SIGNED and CAUSE_REVOCATION: */
-    struct tally_hash key_id;     /* of the compromised key */
-    struct optional_number since; /* the first record of its window */
+    struct tally_hash key_id;                /* of the compromised key */
+    struct optional_number since;            /* the first record of its window */
+    const char *in_force, *repair, *confirm; /* as in struct survivor; NULL if it is none */
 };
 
 static const struct row_column columns[] = {
@@ -46,6 +54,9 @@ static const struct row_column columns[] = {
     {"key", HASH_AT(struct compromised_row, key_id)},
     {"since_index", OPTIONAL_NUMBER_AT(struct compromised_row, since)},
     {"why", WORD_AT(struct compromised_row, cause, cause_words)},
+    {"in_force", TEXT_AT(struct compromised_row, in_force), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"repair", TEXT_AT(struct compromised_row, repair), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"confirm", TEXT_AT(struct compromised_row, confirm), .csv_group = CSV_AFTER_DOCUMENTS},
 };
 static const struct row_layout layout = {ROW_LAYOUT(struct compromised_row, columns),
                                          .head_count = EVENT_ROW_HEAD_COUNT};
@@ -57,7 +68,29 @@ struct affected {
     uint64_t size;                     /* the index of the last event, plus 1 */
     uint64_t upgrade;                  /* the record that raised the feature level to 7, or 0 */
     uint8_t *causes;                   /* enum cause of each record that has no row yet */
+    struct history authorities;        /* the events of authorities_types */
+    text_set failures;                 /* the hashes of the failed results */
+    struct survivors_scan *scan;
+    struct survivors survivors;
 };
+
+static void need_retracted(void *needs, const struct replay_item *item)
+{
+    needs_event(needs, &event_ref(&item->event, REL_CORRECTS)->event_hash, NULL, NULL);
+}
+
+/* Selects the earlier records that decide what stays in force, and how it is repaired. */
+static void need_context(struct needs *needs)
+{
+    struct mirror_query retractions = {MIRROR_TYPE, .type = EVENT_EVALUATION_RETRACTED,
+                                       .allowed = true};
+
+    needs_types(needs, authorities_types, needs->size);
+    needs_types(needs, fates_earlier_types, needs->size);
+    needs_each(needs, retractions, need_retracted, needs);
+    retractions.type = EVENT_ATTESTATION_RETRACTED;
+    needs_each(needs, retractions, need_retracted, needs);
+}
 
 /* No record before the start of a compromise is signed in its window or depends on it. */
 static void need_window(void *context, const struct replay_item *item)
@@ -65,9 +98,9 @@ static void need_window(void *context, const struct replay_item *item)
     struct needs *needs = context;
     const uint64_t since = item->event.key_revoked.compromised_since;
 
-    if (item->event.key_revoked.compromised)
-        needs_range(needs, since < item->record.index ? since : item->record.index,
-                    needs->size);
+    if (!item->event.key_revoked.compromised) return;
+    needs_range(needs, min_u64(since, item->record.index), needs->size);
+    need_context(needs);
 }
 
 static void compromised_needs(struct report *report, struct needs *needs)
@@ -207,6 +240,99 @@ static enum tally_err find_compromise(struct report *report, const struct replay
     return err;
 }
 
+/* ---- the records that stay in force ---- */
+
+static enum tally_err collect(struct report *report, const struct replay_item *item)
+{
+    struct affected *all = report->state;
+
+    if (!report_allowed(item)) return TALLY_OK;
+    region_reset(report->of_row);
+    if (report_is_adverse(report, item->record.index) ||
+        (event_is_stop(&item->event) &&
+         event_states_failure(&item->event, region_arena(report->of_row))))
+        (void)text_set_add(report->region, &all->failures, OUT_HEX(item->event.hash.bytes));
+    if (!needs_type_listed(authorities_types, item->event.type)) return TALLY_OK;
+    return report_history_add(&all->authorities, report->arena, item);
+}
+
+static bool is_failure(void *context, const struct history_event *item)
+{
+    const struct affected *all = context;
+    const struct tally_hash *result = &item->event.hash;
+
+    if (event_type_info(item->event.type)->effect == EFFECT_RETRACTS)
+        result = &event_ref(&item->event, REL_CORRECTS)->event_hash;
+    return MAP_GET(&all->failures, OUT_HEX(result->bytes)) != NULL;
+}
+
+static bool stands(void *context, const struct history_event *item)
+{
+    const struct affected *all = context;
+
+    return all->causes[item->index] == CAUSE_NONE;
+}
+
+static enum tally_err scan_record(struct report *report, const struct replay_item *item)
+{
+    const struct affected *all = report->state;
+
+    if (report_allowed(item))
+        survivors_add(all->scan, &(struct history_event){item->record.index,
+                                                         item->record.time_ms, item->event});
+    return TALLY_OK;
+}
+
+static enum tally_err find_survivors(struct report *report)
+{
+    struct affected *all = report->state;
+    const struct authorities *authorities = NULL;
+    enum tally_err err = report_each_kept(report, collect);
+
+    if (err == TALLY_OK)
+        err = authorities_build(&all->authorities, report->region, &authorities,
+                                &report->refusal);
+    if (err != TALLY_OK || authorities == NULL) return err;
+    all->scan = survivors_begin(authorities, (struct survivors_judge){is_failure, stands, all},
+                                report->region);
+    err = report_each_kept(report, scan_record);
+    all->survivors = survivors_end(all->scan, report_now(report));
+    for (size_t i = 0; i < all->survivors.count; i++) {
+        const struct survivor *each = &all->survivors.items[i];
+
+        if (all->causes[each->index] == CAUSE_NONE)
+            all->causes[each->index] =
+                each->link == RELIANCE_POLICY ? CAUSE_UNJUDGED : CAUSE_SURVIVOR;
+    }
+    return err;
+}
+
+static int compare_index(const void *key, const void *item)
+{
+    const uint64_t wanted = *(const uint64_t *)key,
+                   index = ((const struct survivor *)item)->index;
+
+    return wanted < index ? -1 : wanted > index;
+}
+
+/* ---- the rows ---- */
+
+static enum tally_err add_row(struct report *report, struct compromised_row row)
+{
+    const struct survivors *list = &((const struct affected *)report->state)->survivors;
+    const struct survivor *found = list->count == 0
+                                       ? NULL
+                                       : bsearch(&row.event.index, list->items, list->count,
+                                                 sizeof *list->items, compare_index);
+
+    if (found != NULL) {
+        row.in_force = found->effect;
+        row.repair = found->repair;
+        row.confirm = found->confirm;
+    }
+    return report_add(report, &row);
+}
+
 /* Find the events that depend on an attacker's events, even if their own keys were not
  * compromised. */
 static enum tally_err find_compromises(struct report *report)
@@ -215,7 +341,10 @@ static enum tally_err find_compromises(struct report *report)
 
     all->causes = arena_zalloc(report->arena, all->size + 1, 1);
     if (all->causes == NULL) return TALLY_E_NO_MEMORY;
-    return all->count == 0 ? TALLY_OK : report_each_kept(report, find_compromise);
+    if (all->count == 0) return TALLY_OK;
+    const enum tally_err err = report_each_kept(report, find_compromise);
+
+    return err == TALLY_OK ? find_survivors(report) : err;
 }
 
 static bool signed_by(const struct record *record, const struct tally_hash *key_id)
@@ -240,7 +369,7 @@ static enum tally_err add_in_window(struct report *report, const struct replay_i
                                         .key_id = compromised->key_id,
                                         .since = {true, compromised->since}};
 
-    return report_add(report, &row);
+    return add_row(report, row);
 }
 
 /* Add an event that depends on a compromised key but was not signed by one. */
@@ -252,7 +381,7 @@ static enum tally_err add_dependent(struct report *report, const struct replay_i
     if (cause == CAUSE_NONE) return TALLY_OK;
     const struct compromised_row row = {.event = event_row_of(report, item), .cause = cause};
 
-    return report_add(report, &row);
+    return add_row(report, row);
 }
 
 /* Lists the events of each window [since, revocation], and then the events that depend on
@@ -272,6 +401,7 @@ static enum tally_err compromised_end(struct report *report)
 const struct report_kind report_compromised = {.command = "report compromised",
                                                .layout = &layout,
                                                .state_size = sizeof(struct affected),
+                                               .lists_adverse = true,
                                                .needs = compromised_needs,
                                                .record = compromised,
                                                .state = find_compromises,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "compromise/remote.h"
 #include "diff/diff.h"
 #include "log/cluster.h"
 #include "review/review_names.h"
@@ -47,6 +48,18 @@ static enum tally_err for_each_request(const struct review_work *work, struct re
     return err;
 }
 
+static enum tally_err add_facts(struct review_work *work, struct review *review)
+{
+    const struct survivors_source source = {work->records.cluster, work->region,
+                                            work->records.diag};
+
+    if (review->requests_count == 0) return TALLY_OK;
+    enum tally_err err = for_each_request(work, review, review_add_facts);
+
+    if (err == TALLY_OK) err = authorities_read(source, NULL, &work->authorities);
+    return err == TALLY_OK ? for_each_request(work, review, review_add_compromises) : err;
+}
+
 /* The caller has set the query, the client and the source of the records. */
 static enum tally_err read_passes(struct review_work work, struct review **ret_review)
 {
@@ -62,8 +75,7 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
 
     if (err == TALLY_OK) err = review_list(&work, review);
     if (err == TALLY_OK) err = choose_store(&work);
-    if (err == TALLY_OK && !is_brief(query, review))
-        err = for_each_request(&work, review, review_add_facts);
+    if (err == TALLY_OK && !is_brief(query, review)) err = add_facts(&work, review);
     if (err == TALLY_OK && query->with_documents) {
         review->names = review_names_open(cluster_of(work.client), work.store);
         err = for_each_request(&work, review, review_add_documents);

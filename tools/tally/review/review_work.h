@@ -6,6 +6,8 @@
 
 #include "review/review.h"
 
+struct authorities;
+
 struct review_work {
     const struct review_query *query;
     struct tally_client
@@ -16,6 +18,7 @@ struct review_work {
     const char *me;                  /* principal/<id> of the person who asks; "" for anyone */
     uint32_t level;                  /* the ledger's feature level; 0: not asked yet */
     const struct dossier_act *asked; /* the request of a decided review; otherwise NULL */
+    const struct authorities *authorities; /* NULL if no key is compromised */
 };
 
 /* Like review_read(), but through `past` (past_cluster.h), and for the request `asked` even if
@@ -30,6 +33,9 @@ TALLY_NODISCARD enum tally_err review_list(struct review_work *work, struct revi
  * from them (review_facts.c). */
 TALLY_NODISCARD enum tally_err review_add_facts(const struct review_work *work,
                                                 struct review_request *request);
+/* Add the warnings `compromised_record` to a request that has `facts` (review_compromise.c). */
+TALLY_NODISCARD enum tally_err review_add_compromises(const struct review_work *work,
+                                                      struct review_request *request);
 /* Add the `reason` to a request. If it has `facts`, also add its `documents`, and those of its
  * discussion, its results and its retractions (review_documents.c). */
 TALLY_NODISCARD enum tally_err review_add_documents(const struct review_work *work,

@@ -29,6 +29,7 @@
 #include "status/effects.h"
 #include "status/identity.h"
 #include "submit/confirm.h"
+#include "submit/declaration.h"
 #include "submit/leftover.h"
 #include "submit/submit_receipt.h"
 #include "submit/summary.h"
@@ -207,6 +208,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
             json_pack("{s:b, s:b, s:s, s:s, s:O*}", "sent", 0, "dry_run", 1, "event", type,
                       "subject", event->subject, "warnings", submit->warnings);
 
+        if (result->outcome.allowed) declaration_add_json(object, submit->client, event);
         if (json_object_update_new(object, preview_json(&preview)) == 0 &&
             (submit->extra == NULL || json_object_update_missing(object, submit->extra) == 0))
             err = out_json(output, json_incref(object));
@@ -216,6 +218,7 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
         out_line(output, "event", "%s of %s by %s", type, event->subject,
                  out_actor(event->actor));
         err = preview_print(output, &preview);
+        if (result->outcome.allowed) declaration_print(output, submit->client, event);
     }
     return err == TALLY_OK ? preview_status(output, &preview) : output_fail(output, err, NULL);
 }

@@ -32,6 +32,7 @@
 #include "output/out.h"
 #include "status/denial.h"
 #include "status/effects.h"
+#include "submit/declaration.h"
 #include "submit/summary.h"
 
 /* ---- files that must not be replaced ---- */
@@ -335,6 +336,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         out_put(object, "documents_deleted", out_json_number(submit->deleted));
     (void)json_object_set(object, "effects", submit->effects);
     if (outcome->allowed) out_set_text(object, "next", submit->next);
+    if (outcome->allowed) declaration_add_json(object, submit->client, &submit->pending.event);
     if (submit->extra != NULL) (void)json_object_update_missing(object, submit->extra);
     return out_json(submit->output, object);
 }
@@ -403,6 +405,7 @@ static void print_allowed(struct submit *submit, const struct tally_outcome *out
         print_record(submit, outcome, "allowed");
         print_sequel(submit, &summary);
     }
+    declaration_print(submit->output, submit->client, &submit->pending.event);
     region_close(region);
 }
 

@@ -9,6 +9,7 @@
 #include "status/denial.h"
 #include "status/effects.h"
 #include "submit/confirm.h"
+#include "submit/declaration.h"
 #include "submit/pending.h"
 #include "submit/recovery_build.h"
 
@@ -52,7 +53,11 @@ static enum tally_err show(struct cli *cli, const struct preview *preview, json_
     if (!cli_flag(cli, "dry-run")) return confirm_changes(cli->output, preview->result);
     if (cli->output->json) {
         out_put(object, "dry_run", json_true());
+        if (denial.outcome->allowed)
+            declaration_add_json(object, preview->client, preview->event);
         err = out_json(cli->output, json_incref(object));
+    } else if (denial.outcome->allowed) {
+        declaration_print(cli->output, preview->client, preview->event);
     }
     return err == TALLY_OK ? preview_status(cli->output, preview) : err;
 }

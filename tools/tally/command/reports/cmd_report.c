@@ -537,8 +537,8 @@ REPORT(command_report_compromised, "compromised", interval_options,
        "events signed by keys that it enrolled since then, or that replaced it.\n\n"
        "Other people's grants, votes, results, approvals and releases are listed if they "
        "depend on the key, for example because only a policy that it signed allowed them. "
-       "Their registrations of models, versions and data are not listed; find those with "
-       "'tally log'." INTERVAL,
+       "Each record that stays in force has the command that repairs it, and the command with "
+       "which an admin confirms it." INTERVAL,
        "");
 REPORT(command_report_compute, "compute", compute_options,
        "show the compute used for fine-tuning, by model and base",
