@@ -211,6 +211,20 @@ groups:
         annotations:
           summary: "The server {{ $labels.instance }} cannot use its resource '{{ $labels.resource }}'"
           do: "Check the mount, permissions and free space of the folder, or read the cause for a bucket in the server's log. docs/reference/server.md lists the resources."
+      - alert: TallyAccessOutOfDate
+        expr: tally_server_access_lag_seconds > 120
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} does not learn of suspensions and compromised keys"
+          do: "Read the cause in the server's log. Until it reaches the nodes, a person who was suspended meanwhile can read its copy of the log."
+      - alert: TallyIdentityProviderDown
+        expr: tally_oidc_issuer_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} cannot fetch the keys of an identity provider"
+          do: "Read the cause in the server's log. Open sessions and tokens with known keys still work, even if the provider has withdrawn such a key."
       # The window is shorter than the wait, so that a single failure raises no alert.
       - alert: TallyRequestsFail
         expr: rate(tally_http_failures_total[5m]) / rate(tally_http_requests_total[5m]) > 0.05

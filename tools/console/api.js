@@ -20,7 +20,7 @@ async function get(path, parameters = {}) {
     );
   const { ok, status } = response;
   if (status === 401) globalThis.dispatchEvent?.(new Event('refused')); // for session.js
-  if (status === 401) throw new Error('your session has ended; reload the page to sign in again');
+  if (status === 401) throw new Error('your session has ended; reload the page');
   if (ok) return response;
   const text = await response.text();
   throw Object.assign(new Error(complaint(text, status)), { status, busy: /"error":"E_BUSY"/.test(text) });

@@ -552,8 +552,8 @@ static const char *own_advice(const struct documents_server *server, unsigned st
                    : "give an enrolled key with --key or TALLY_KEY, or set TALLY_TOKEN";
     /* A key's credential and a JWT have a dot, and the server says why it refuses them. */
     if (status == 401 && strchr(server->authorization, '.') == NULL)
-        return "the token of TALLY_TOKEN or TALLY_TOKEN_FILE is unknown or has expired; "
-               "replace it, or unset it to use your key";
+        return "the token of TALLY_TOKEN or TALLY_TOKEN_FILE is unknown or has expired, "
+               "or its owner is suspended; replace it, or unset it to use your key";
     if (status == 405) return "the server is read-only or too old; ask its operator";
     if (status == 413)
         return "the document is larger than the server or its proxy accepts; ask the operator "

@@ -5,21 +5,17 @@ Method: Alice and the auditor follow the page in their own folders, without the 
 with its certificate, and the server gets credentials that each fail one check.
 """
 
-import base64
 import json
 import os
 import shutil
 import ssl
-import struct
-import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import DESCRIPTION
-from runner.installation import ADMINS, PEOPLE, Installation, certificate, install, read, tally, token_of
+from runner.installation import ADMINS, PEOPLE, Installation, certificate, install, read, reader_credential, tally, token_of
 from runner.pages import Shell, local_shell, steps_of
 from runner.tile_server import Log
 from support import SOURCE, check, good, run, until
@@ -31,17 +27,8 @@ RECORDS = "tile/entries/000.p/1"
 OPTION = "  log_readers: true\n"
 
 
-def credential(name: str, origin: str, *, key: str = "", life: int = 600, version: int = 1) -> str:
-    """Sign a credential as docs/reference/witness.md describes it."""
-    der = base64.b64decode(read(f"{name}.pem").split("-----")[2])
-    signed = b"tally reader credential v%d\0" % version + struct.pack(">Q", int(time.time()) + life)
-    signed += b"".join(struct.pack(">H", len(part)) + part for part in (origin.rstrip("/").encode(), der))
-    signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", f"{key or name}.pem"], input=signed)
-    return "tally_reader." + base64.b64encode(signed + signature).decode()
-
-
 def status(system: Installation, name: str, path: str = "latest") -> int:
-    return int(system.visitor(credential(name, system.url)).get(path).status)
+    return int(system.visitor(reader_credential(name, system.url)).get(path).status)
 
 
 def set_up(system: Installation, samples: Path) -> None:
@@ -128,18 +115,18 @@ def nothing_else_opens(system: Installation) -> None:
         check(status(system, "alice", path) in (401, 403), f"a certificate does not open /{path}")
     tally("reader init --authority=other")
     tally("reader issue stranger --access=full --authority=other")
-    valid = credential("alice", system.url)
+    valid = reader_credential("alice", system.url)
     for token, cause in (
         ("", "requires"),
-        (credential("alice", system.url, key="serving"), "signature"),
-        (credential("alice", system.url, version=2), "malformed"),
-        (credential("alice", system.url, life=-1), "clocks"),
-        (credential("alice", system.url, life=1500), "clocks"),
-        (credential("alice", system.url.replace(":7700", ":7701")), "origin"),
-        (credential("alice", system.url.replace(".100:", ".102:")), "origin"),
-        (credential("alice", system.url.replace("https", "http")), "origin"),
-        (credential("stranger", system.url), "does not admit"),
-        (credential("brief", system.url), "certificate has expired"),
+        (reader_credential("alice", system.url, key="serving"), "signature"),
+        (reader_credential("alice", system.url, version=2), "malformed"),
+        (reader_credential("alice", system.url, life=-1), "clocks"),
+        (reader_credential("alice", system.url, life=1500), "clocks"),
+        (reader_credential("alice", system.url.replace(":7700", ":7701")), "origin"),
+        (reader_credential("alice", system.url.replace(".100:", ".102:")), "origin"),
+        (reader_credential("alice", system.url.replace("https", "http")), "origin"),
+        (reader_credential("stranger", system.url), "does not admit"),
+        (reader_credential("brief", system.url), "certificate has expired"),
         *((valid[:size], "malformed") for size in range(13, len(valid) - 4, 44)),
         ("tally_reader." + "A" * 8000, "malformed"),
     ):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: access follows the person. No credential outlasts a departure, a compromise or its expiry, even after a restore.
+"""Goal: no credential outlasts a departure, a compromise or its expiry, even after a restore.
 
 Method: every kind of credential asks every kind of route after each of these. A refused one also asks every route of
 the OpenAPI description. The credentials of other people, and those of no person, must keep working.
@@ -27,7 +27,7 @@ sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(Path(__file__).res
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from oidc_issuer import Issuer
 from runner.http_api import DESCRIPTION, Response
-from runner.installation import certificate, install, tally
+from runner.installation import certificate, install, reader_credential, tally
 from support import check, good, run, until
 
 HOST = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
@@ -75,6 +75,10 @@ def link(signer, reader, life="1d", **more):
     return Caller({"Cookie": "__Host-tally=" + url.strip().split("link=")[1]}, **more)
 
 
+def reader(name, life=600):
+    return Caller({"Authorization": f"Bearer {reader_credential(name, SITE, life=life)}"}, routes=["/checkpoint"])
+
+
 def key_bytes(path):
     return base64.b64decode(re.search(r"\+[0-9a-f]{8}\+(\S+)", Path(path).read_text())[1])[1:]
 
@@ -109,7 +113,8 @@ class World:
         oidc = {"session_secret": "secret", "issuers": [self.issuer.settings([rule])]}
         both = {"cluster": [os.environ["TALLY_CLUSTER"]], "trust": "ledger.trust", "public_url": SITE, "timeout": "5s"}
         both |= {"documents": {"folder": "documents"}}
-        main = {"access": {"tokens": "tokens", "links_by": [f"{name}.pub" for name in PEOPLE], "oidc": oidc}}
+        signers = [f"{name}.pub" for name in PEOPLE]
+        main = {"access": {"tokens": "tokens", "links_by": signers, "oidc": oidc, "log_readers": True}}
         proxied = {
             "tls": {"certificate": "https.crt", "key": "https.key", "client_ca": "ca.crt"},
             "access": {"proxy_secret": "secret", "proxy": "full", "full_clients": PEOPLE},
@@ -163,6 +168,7 @@ class World:
             "certificate": Caller(secret, PROXIED, certificate=name),
             "proxy": Caller(secret | {"X-Forwarded-User": name}, PROXIED),
             "key": self.by_key(name),
+            "reader": reader(name),
         }
 
     def signed(self, name, command="incident-open"):
@@ -208,7 +214,7 @@ def only_stops_pass(world, callers):
     other, futile = world.signed("bob", "environment-register"), world.signed("carol")
     for kind, caller in callers.items():
         reply = caller.ask("/v1/batches", world.signed("bob"))
-        check(reply.status in (REFUSED if kind in ("gate token", "key") else {OK}), (kind, reply))
+        check(reply.status in (REFUSED if kind in ("gate token", "key", "reader") else {OK}), (kind, reply))
         for batch in other, futile:
             check(caller.ask("/v1/batches", batch).status in REFUSED, kind)
 
@@ -285,7 +291,7 @@ def main(stack):
     others |= {"no person's token": world.robot, "a similar name": token("carol2"), "a guest": link("alice", "guest")}
     expired = world.signed_in("bob", iat=int(time.time()) - 900, exp=int(time.time()) - 600)
     expired |= {"token": token("brief", "--access=full --expires=2s"), "link": link("alice", "bob", "2s")}
-    expired["key"] = world.by_key("bob", -1)
+    expired |= {"key": world.by_key("bob", -1), "reader": reader("bob", -1)}
     for callers in carol, dave, others:
         admitted(callers)
     world.stop(MAIN, PROXIED, PRESET)

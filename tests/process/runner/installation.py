@@ -3,6 +3,7 @@
 The current directory is the administrators' machine, and os.environ has their settings.
 """
 
+import base64
 import contextlib
 import itertools
 import json
@@ -11,7 +12,9 @@ import secrets
 import shlex
 import shutil
 import ssl
+import struct
 import subprocess
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -56,6 +59,15 @@ def certificate(name: str, names: str, authority: str = "") -> None:
          "-subj", f"/CN={name}", "-addext", f"subjectAltName={names}", *options,
          "-keyout", f"{name}.key", "-out", f"{name}.crt")  # fmt: skip
     Path(f"{name}.key").chmod(0o600)
+
+
+def reader_credential(name: str, origin: str, *, key: str = "", life: int = 600, version: int = 1) -> str:
+    """Sign a credential as docs/reference/witness.md describes it."""
+    der = base64.b64decode(read(f"{name}.pem").split("-----")[2])
+    signed = b"tally reader credential v%d\0" % version + struct.pack(">Q", int(time.time()) + life)
+    signed += b"".join(struct.pack(">H", len(part)) + part for part in (origin.rstrip("/").encode(), der))
+    signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", f"{key or name}.pem"], input=signed)
+    return "tally_reader." + base64.b64encode(signed + signature).decode()
 
 
 def on(machine: str) -> list[str]:

@@ -95,7 +95,7 @@ END_TEST
 START_TEST(the_scope_is_signed)
 {
     static const char *const others[] = {"", ":", ":all", ":model/a", ":model/a,base"};
-    const struct link link = {"carol", 4000000000, "model/a,base"};
+    const struct link link = {.name = "carol", .until_s = 4000000000, .scope = "model/a,base"};
     char text[LINK_TEXT_SIZE], other[LINK_TEXT_SIZE];
     struct link found;
 

@@ -33,7 +33,7 @@ export async function post(route, request) {
     });
     const { status } = response;
     if (status === 401) globalThis.dispatchEvent?.(new Event('refused')); // for session.js
-    if (status === 401) return { status, body: { detail: 'your session has ended; reload the page to sign in again' } };
+    if (status === 401) return { status, body: { detail: 'your session has ended; reload the page' } };
     if (!response.headers.get('Content-Type')?.includes('json') && !response.ok)
       return { status, body: { detail: `the console or its proxy answered with the status ${status}` } };
     return { status, body: { ...(await response.json()) } };

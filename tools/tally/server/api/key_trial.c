@@ -42,10 +42,13 @@ enum tally_err key_trial_event(struct key_trial *trial, json_t *draft)
 
 enum tally_err key_trial_note(struct key_trial *trial)
 {
+    struct tally_hash digest;
+
+    hash_sha256(trial->key->encoded_key.data, trial->key->encoded_key.size, &digest);
     return key_trial_event(trial,
                            json_pack("{s:s, s:{s:s, s:o}}", "subject", trial->key->principal,
                                      "annotation_added", "kind", "access", "digest",
-                                     out_json_hex(trial->ledger_id.bytes, TALLY_HASH_BYTES)));
+                                     out_json_hex(digest.bytes, TALLY_HASH_BYTES)));
 }
 
 bool key_trial_failed(const struct key_trial *trial, uint16_t rule)

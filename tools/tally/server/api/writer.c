@@ -426,8 +426,8 @@ enum tally_err writer_send_once(struct call *call, writer_build *build)
     return TALLY_OK;
 }
 
-/* A stop has the authority of its signers, whoever delivers it. A key that can sign nothing must
- * not let its holder fill the log with denials, and read the ledger's state from them. The
+/* A stop has the authority of its signers, whoever delivers it. A key that can sign nothing
+ * must not let its holder fill the log with denials, and read the ledger's state from them. The
  * events of a batch share their signers. */
 static enum tally_err admit_stops(struct call *call, const struct batch *batch)
 {

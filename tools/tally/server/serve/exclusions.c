@@ -68,7 +68,7 @@ static void take_event(struct exclusion_reading *reading, const struct history_e
     struct tally_hash key_id;
 
     switch (event->type) {
-    case EVENT_KEY_ENROLLED: /* this also separates a confirmed key from those that it replaced */
+    case EVENT_KEY_ENROLLED: /* a confirmed key leaves its rotation chain */
         pubkey_id(event->key_enrolled.public_key, &key_id);
         *chain_of(reading, &key_id) = NULL;
         break;
