@@ -234,6 +234,20 @@ tests:
           - {labels: '{alertname="TallyServerResourceFails", resource="documents"}', value: 1}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m}
 
+  - name: a server loses the nodes and its identity provider for a while
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x10"}
+      - {series: 'tally_server_access_lag_seconds{job="server", instance="a"}', values: "0+60x7 0x2"}
+      - {series: 'tally_oidc_issuer_up{job="server", instance="a"}', values: "1 0x6 1x2"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="TallyAccessOutOfDate"}', value: 1}
+          - {labels: '{alertname="TallyIdentityProviderDown"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m}
+
   - name: one bucket failed once, and another keeps failing
     interval: 1m
     input_series:
