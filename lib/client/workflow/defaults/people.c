@@ -307,11 +307,30 @@ enum tally_err find_compiled(struct workflow_run *run, struct tally_hash *ret_di
     return workflow_set(run, "policy", out_json_hex(policy.data, policy.size));
 }
 
+static bool may_have_forged(void *index, const struct history_event *item)
+{
+    return item->event.key_revoked.compromised &&
+           item->event.key_revoked.compromised_since <= *(const uint64_t *)index;
+}
+
+/* A forged first policy stays in force, so the admins must be able to publish it again. */
+static enum tally_err find_forgery(struct workflow_run *run, uint64_t index,
+                                   const struct history_event **ret_declaration)
+{
+    const struct history_search search = {.types = SEARCH_TYPES(EVENT_KEY_REVOKED),
+                                          .from = index,
+                                          .accept = may_have_forged,
+                                          .context = &index};
+
+    return search_first(run->cluster, &search, run->arena, ret_declaration, &run->diag);
+}
+
 enum tally_err find_policy(struct workflow_run *run)
 {
     struct history history;
     struct history_policy now;
     struct tally_hash digest, previous;
+    const struct history_event *declaration = NULL;
     enum tally_err err = history_policies(run->cluster, run->arena, &history, &run->diag);
 
     if (err != TALLY_OK) return find_checked(run, err);
@@ -326,7 +345,9 @@ enum tally_err find_policy(struct workflow_run *run)
     if (err != TALLY_OK || !hash_equal(&previous, &digest)) return err;
     /* The newest policy needs no second record if it is in force, and not only scheduled. */
     err = history_policy_now(run->cluster, run->arena, &now, &run->diag);
-    if (err == TALLY_OK && now.version == version)
+    if (err == TALLY_OK && version == 1 && last->index > 0)
+        err = find_forgery(run, last->index, &declaration);
+    if (err == TALLY_OK && now.version == version && declaration == NULL)
         (void)snprintf(run->unchanged, sizeof run->unchanged,
                        "this policy is already in force as version %llu",
                        (unsigned long long)version);
