@@ -21,6 +21,7 @@ PRINTERS = {
 }
 # The console's own queries have no schema, so their keys must be strings in the files that build them.
 BUILDERS = "server/console/*.c cluster/*.c explain/*.c status/deadlines.c ../../lib/client/read/catalog_json.c"
+BUILDERS += " server/sign_in/sign_in.c"
 # These files read decoded protocol buffers, or the tokens of the Markdown parser.
 OTHER_DATA = ("verify/", "ui/markdown.js")
 # Properties of the browser's objects and of the OpenAPI description, and the end of an event type in a template.
