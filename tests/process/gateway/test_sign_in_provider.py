@@ -165,6 +165,20 @@ class Outages:
         until(lambda: self.server.status(bearer(Key().sign(self.issuer.claims()))) == UNAVAILABLE, "an undecided key")
         self.expect(when + ", an expired JWT", self.expired, UNAUTHORIZED if has_keys else UNAVAILABLE)
 
+    def stop_just_after_a_fetch(self) -> None:
+        """The first request starts the pause between two fetches, and each further one starts it again."""
+        stranger = bearer(Key().sign(self.issuer.claims(**STAFF)))
+
+        def stop(headers: dict[str, str]) -> int:
+            return self.server.post(headers, "v1/batches", self.stop).status
+
+        self.table.expect("a stop with a stranger's key", stop(stranger), UNAUTHORIZED)
+        self.issuer.keys = [Key(), *self.issuer.keys]
+        self.table.expect("a stop with a new key", stop(self.issuer.bearer(**STAFF)), OK)
+        with self.issuer.down():
+            self.table.expect("a stop with an expired JWT as an outage begins", stop(self.expired), OK)
+        until(lambda: metric(self.server, self.issuer, "issuer_up"), "the provider's return")
+
     def hang_during_sign_ins(self) -> None:
         """More browsers wait for the provider than the server has workers."""
         visitors = [self.server.visitor() for _ in range(24)]
@@ -189,6 +203,7 @@ def lifetime(table: Table, issuer: Issuer) -> None:
         until(lambda: server.status(withdrawn) == OK, "the first key")
         rotation(table, server, issuer)
         outages = Outages(table, server, issuer, own)
+        outages.stop_just_after_a_fetch()
         outages.hang_during_sign_ins()
         with issuer.down():
             outages.try_all("down")

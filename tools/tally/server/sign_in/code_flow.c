@@ -143,7 +143,7 @@ static struct http_response send_to_provider(struct attempt *attempt)
     attempt->page = wanted_page(attempt);
     if (attempt->discovery == NULL || !key_cache_health(party->cache).up)
         return !attempt->request->expired &&
-                       key_cache_recheck(party->cache, KEY_CACHE_FOR_STATE) != KEY_CACHE_DOWN
+                       key_cache_recheck(party->cache, KEY_CACHE_FOR_STATE, 0) != KEY_CACHE_DOWN
                    ? http_park(KEY_CACHE_WAIT_MS)
                    : failure(attempt, 503, unavailable, NULL);
     if (!provider_offers_sign_in(party->settings, attempt->discovery, &diag))

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -18,7 +19,7 @@
 
 enum {
     REFRESH_MS = 60 * 1000,
-    PAUSE_MS = 2000, /* after a failure, and between the fetches that requests cause */
+    PAUSE_MS = KEY_CACHE_PAUSE_MS,
     FILE_MAX = 1024 * 1024,
     LINE_SIZE = 768,
 };
@@ -41,7 +42,8 @@ struct key_cache {
     uint64_t failures;
     bool key_wanted; /* a request waits for a new key */
     /* These times are monotonic. */
-    uint64_t awaited_ms;      /* since when requests wait for a fetch, or 0 */
+    uint64_t awaited_ms;      /* when the fetch that requests wait for is due, or 0 */
+    uint64_t fetched_ms;      /* when the latest finished fetch began */
     uint64_t pause_end_ms[2]; /* before which a request with that need causes none */
 };
 
@@ -128,6 +130,7 @@ bool key_cache_refresh(struct key_cache *cache)
     struct tally_diag diag = {"the document at 'jwks_uri' is not a JSON Web Key Set"};
 
     (void)pthread_mutex_lock(&cache->fetching);
+    const uint64_t began_ms = clock_monotonic_ms();
     json_t *set = provider_fetch(cache->settings, &diag);
     struct jose_keys *keys = jose_keys_open(set);
     const bool fetched = keys != NULL;
@@ -138,6 +141,7 @@ bool key_cache_refresh(struct key_cache *cache)
     (void)pthread_mutex_lock(&cache->mutex);
     if (fetched) replace_keys(cache, keys, set);
     record_attempt(cache, !fetched, &diag);
+    cache->fetched_ms = began_ms;
     (void)pthread_mutex_unlock(&cache->mutex);
     json_decref(set);
     (void)pthread_mutex_unlock(&cache->fetching);
@@ -150,9 +154,14 @@ static bool await_turn(struct key_cache *cache, bool *ret_for_key)
     const uint64_t began_ms = clock_monotonic_ms();
 
     (void)pthread_mutex_lock(&cache->mutex);
-    while (cache->tried && cache->awaited_ms == 0 &&
-           clock_monotonic_ms() - began_ms < (cache->failing ? PAUSE_MS : REFRESH_MS)) {
-        const struct timespec deadline = clock_deadline(PAUSE_MS);
+    while (cache->tried) {
+        const uint64_t now_ms = clock_monotonic_ms();
+        const uint64_t regular_ms = began_ms + (cache->failing ? PAUSE_MS : REFRESH_MS);
+        const uint64_t due_ms = cache->awaited_ms != 0 ? cache->awaited_ms : regular_ms;
+
+        if (now_ms >= due_ms) break;
+        const struct timespec deadline =
+            clock_deadline((uint32_t)min_u64(due_ms - now_ms, PAUSE_MS));
 
         (void)pthread_cond_timedwait(&cache->wanted, &cache->mutex, &deadline);
     }
@@ -186,17 +195,20 @@ static enum tally_err keep_current(void *context)
     return TALLY_OK;
 }
 
-enum key_cache_state key_cache_recheck(struct key_cache *cache, enum key_cache_need need)
+enum key_cache_state key_cache_recheck(struct key_cache *cache, enum key_cache_need need,
+                                       uint64_t since_ms)
 {
     (void)pthread_mutex_lock(&cache->mutex);
     const uint64_t now_ms = clock_monotonic_ms();
+    const uint64_t due_ms = max_u64(now_ms, cache->pause_end_ms[need]);
+    const bool met = since_ms != 0 ? cache->fetched_ms >= since_ms : now_ms < due_ms;
     enum key_cache_state state = cache->failing ? KEY_CACHE_DOWN : KEY_CACHE_CURRENT;
 
-    if (!cache->failing && cache->file.path == NULL && now_ms >= cache->pause_end_ms[need]) {
+    if (!cache->failing && cache->file.path == NULL && !met) {
         cache->key_wanted |= need == KEY_CACHE_FOR_NEW_KEY;
-        if (cache->awaited_ms == 0) cache->awaited_ms = now_ms;
+        if (cache->awaited_ms == 0 || due_ms < cache->awaited_ms) cache->awaited_ms = due_ms;
         (void)pthread_cond_signal(&cache->wanted);
-        state = now_ms - cache->awaited_ms < KEY_CACHE_WAIT_MS ? KEY_CACHE_FETCHING
+        state = now_ms < cache->awaited_ms + KEY_CACHE_WAIT_MS ? KEY_CACHE_FETCHING
                                                                : KEY_CACHE_DOWN;
     }
     (void)pthread_mutex_unlock(&cache->mutex);

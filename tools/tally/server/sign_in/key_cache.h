@@ -10,7 +10,11 @@
 #include "server/sign_in/jose.h"
 #include "server/sign_in/settings.h"
 
-enum { KEY_CACHE_WAIT_MS = 2000 }; /* after which a fetch that is awaited counts as failed */
+enum {
+    KEY_CACHE_WAIT_MS = 2000, /* after which a fetch that is awaited counts as failed */
+    KEY_CACHE_PAUSE_MS =
+        2000, /* after a failure, and between the fetches that requests cause */
+};
 
 struct key_cache;
 
@@ -35,8 +39,10 @@ enum key_cache_state {
 };
 enum key_cache_need { KEY_CACHE_FOR_STATE, KEY_CACHE_FOR_NEW_KEY };
 /* Asks the thread for a fetch, unless the same need has just been met. Expired tokens therefore
- * cannot delay a new key. */
-enum key_cache_state key_cache_recheck(struct key_cache *cache, enum key_cache_need need);
+ * cannot delay a new key. Unless the monotonic `since_ms` is 0, a fetch that began before it
+ * does not count, and the next one follows after the pause. */
+enum key_cache_state key_cache_recheck(struct key_cache *cache, enum key_cache_need need,
+                                       uint64_t since_ms);
 /* Fetches on the calling thread, and returns whether that succeeded. */
 bool key_cache_refresh(struct key_cache *cache);
 

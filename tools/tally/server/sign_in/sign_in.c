@@ -125,15 +125,24 @@ bool sign_in_has_unscoped_rule(const struct sign_in *sign_in)
 /* ---- callers --------------------------------------------------------------------------- */
 
 struct identified {
+    const struct http_request *request;
     bool found; /* the request has the credential */
     bool early; /* a fetch that is running may change the caller */
     struct caller caller;
 };
 
+static bool may_have_stop(const struct http_request *request)
+{
+    return !http_is_read(request) && strcmp(request->path, "/v1/batches") == 0;
+}
+
+/* A stop is never refused because of a fetch that preceded it: the provider may since have
+ * added a key, or gone down. */
 static bool is_current(struct key_cache *cache, enum key_cache_need need,
                        struct identified *result)
 {
-    const enum key_cache_state state = key_cache_recheck(cache, need);
+    const uint64_t since_ms = may_have_stop(result->request) ? result->request->arrived_ms : 0;
+    const enum key_cache_state state = key_cache_recheck(cache, need, since_ms);
 
     result->early = state == KEY_CACHE_FETCHING;
     return state == KEY_CACHE_CURRENT;
@@ -190,7 +199,7 @@ static struct identified identify_token(const struct sign_in *sign_in,
                                         const struct http_request *request)
 {
     const char *token = sign_in == NULL ? NULL : http_bearer(request);
-    struct identified result = {.caller.name = "an unverified JWT"};
+    struct identified result = {.request = request, .caller.name = "an unverified JWT"};
     struct jwt jwt;
 
     if (token == NULL || strchr(token, '.') == strrchr(token, '.')) return result;
@@ -217,7 +226,7 @@ static struct identified identify_token(const struct sign_in *sign_in,
 static struct identified identify_session(const struct sign_in *sign_in,
                                           const struct http_request *request)
 {
-    struct identified result = {.found = false};
+    struct identified result = {.request = request};
 
     if (!sign_in_has_console(sign_in)) return result;
     const enum browser_session session =
@@ -255,7 +264,8 @@ bool sign_in_hold(const struct sign_in *sign_in, const struct http_request *requ
     if (!identify_token(sign_in, request).early &&
         (http_is_read(request) || !identify_session(sign_in, request).early))
         return false;
-    *ret_response = http_park(KEY_CACHE_WAIT_MS);
+    *ret_response =
+        http_park(KEY_CACHE_WAIT_MS + (may_have_stop(request) ? KEY_CACHE_PAUSE_MS : 0U));
     return true;
 }
 
