@@ -282,6 +282,16 @@ def gateway_that_may_not_read(world, others):
     check(world.robot.ask("/v1/ledger").status == OK, "a token without a person works as before")
     reply = others["gate token"].ask("/v1/ledger")
     check(reply.status == UNDECIDED and b"full access" in reply.body, reply)
+    limited = Path("edge.pem").read_text()
+    install("edge.pem", Path("alice.pem").read_text())
+    until(lambda: others["gate token"].ask("/v1/ledger").status == OK, "a full certificate")
+    install("edge.pem", limited)
+
+    def refuses():
+        tally(f"incident open --key=bob --incident=x{secrets.token_hex(4)} --severity=high --kind=harm")
+        return others["gate token"].ask("/v1/ledger").status == UNDECIDED
+
+    until(refuses, "the last answer ends with the right to read")
 
 
 def main(stack):

@@ -208,6 +208,9 @@ static enum exclusion look_up(const struct access_watch *watch, const char *name
     if (found == EXCLUSION_NONE) found = exclusion_of_person(&watch->known, name);
     if (found == EXCLUSION_NONE && !hash_is_zero(&caller->signer))
         found = exclusion_of_signer(&watch->known, &caller->signer);
+    /* A server that has lost the right to read will never learn of another suspension. */
+    if (found == EXCLUSION_NONE && watch->gate_only && caller->person[0] != '\0')
+        return EXCLUSION_UNKNOWN;
     return found;
 }
 
