@@ -143,6 +143,7 @@ def another_key_does_not_pass_for_the_witness(system: Installation) -> None:
 
 def access_ends(system: Installation) -> None:
     check(all(status(system, name) == 200 for name in ("serving", "carol", "laptop")), "they read")
+    check("log_readers" in tally(f"reader open --dry-run {ADMINS}").err, "opening warns that they would not")
     tally("reader renew witness")
     issued = tally("reader list --json").json()["certificates"]
     serial = next(one["serial"] for one in issued if one["name"] == "witness")

@@ -148,6 +148,12 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
                         LEVEL_READERS, (unsigned)recording.now.status->feature_level);
     if (err == TALLY_OK && admission != NULL)
         err = review_admission(cli, &recording, admission);
+    if (err == TALLY_OK && admission == NULL &&
+        (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0)
+        cli_note(cli,
+                 "warning: once the ledger is open, a server with 'log_readers' refuses reader "
+                 "certificates, so its witnesses and the gates that require them fail; give "
+                 "them tokens in TALLY_LOG_TOKEN_FILE, or restrict reading again");
     if (err == TALLY_OK)
         err = append_event(&recording, EVENT_READING_CHANGED, NULL, "reading_changed",
                            json_incref(payload));
