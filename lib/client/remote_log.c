@@ -234,7 +234,7 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
         err = TALLY_E_ACCESS;
         meaning = log->authorization[0] == '\0'
                       ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server, or "
-                        "TALLY_CERT"
+                        "give a reader certificate (--cert)"
                       : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
     } else if (is_gateway_error(status)) {
         err = TALLY_E_BUSY;

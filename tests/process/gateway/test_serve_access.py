@@ -292,6 +292,10 @@ def gateway_that_may_not_read(world, others):
         return others["gate token"].ask("/v1/ledger").status == UNDECIDED
 
     until(refuses, "the last answer ends with the right to read")
+    world.stop(MAIN)
+    proxy = "--proxy-secret-file=secret --proxy-access=gate"
+    world.start(MAIN, f"tally gateway --listen={HOST}:{MAIN} --public-url={SITE} {proxy} --cert=edge.pem")
+    check(Caller(others["proxy"].headers).ask("/v1/ledger").status == OK, "a proxy's user works as before")
 
 
 def main(stack):

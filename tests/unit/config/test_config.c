@@ -172,7 +172,7 @@ static const struct row node_rows[] = {
     {"data: !!str d\n" LISTEN "peers: []\n",
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
     {PLAIN "lok: info\n",
-     "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
+     "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, passphrase_file, listen, "
      "advertise, peers, tls, "
      "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"},
     {PLAIN "rate_limits: {default: {burst: 1}}\n",
@@ -228,7 +228,8 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:3:9: a peer must have both 'id' and 'key', or neither\n"},
     {PLAIN "init: {genesis: g}\n", "etc/n1.yaml:4:7: key 'key' is missing\n"},
     {"lok: 1\npeers: 3\ndata: ''\n",
-     "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
+     "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, passphrase_file, listen, "
+     "advertise, peers, "
      "tls, "
      "profile, future_ms, memory_mib, leader_priority, log, watch, rate_limits, readers\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"

@@ -214,8 +214,7 @@ static const struct cli_option run_options[] = {
     OPTION_TEXT("from-log", "URL",
                 "URL of the log's tiles, or the comma-separated URLs of all its tile servers "
                 "(default: the trust file's)"),
-    OPTION_TEXT("cert", "FILE", "PEM file with a full reader certificate, for a private log",
-                .variable = "TALLY_CERT"),
+    OPTION_TEXT("cert", "FILE", "PEM file with a full reader certificate, for a private log"),
     CLI_CERT_KEY,
     OPTION_TEXT(
         "passphrase-file", "FILE",

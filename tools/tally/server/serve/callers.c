@@ -11,8 +11,8 @@
 #include "http_server/bearer.h"
 #include "server/console/readers.h"
 #include "server/serve/access_watch.h"
-#include "server/sign_in/sign_in.h"
 #include "server/serve/log_readers.h"
+#include "server/sign_in/sign_in.h"
 
 static bool is_listed(const char *list, const char *name)
 {
@@ -34,12 +34,15 @@ static struct caller caller_of(enum access access, const char *kind, const char 
 }
 
 /* A proxy that appends its header to the user's own must not let the user choose. */
-static struct caller proxied_caller(enum access access, const struct http_request *request)
+static struct caller proxied_caller(const struct server_settings *settings,
+                                    const struct http_request *request)
 {
+    const enum access access = settings->access.proxy;
     struct caller caller = request->user == NULL ? caller_of(access, "the proxy", "")
                                                  : caller_of(access, "user ", request->user);
 
-    if (request->user != NULL)
+    /* A gateway that may have only gate access cannot insist on checking every user. */
+    if (request->user != NULL && server_reads_log(settings))
         (void)snprintf(caller.person, sizeof caller.person, "%s", request->user);
     for (size_t i = 0; i < request->headers.count; i++) {
         const struct http_field *field = &request->headers.items[i];
@@ -77,7 +80,7 @@ static struct caller caller_by_credentials(const struct server *server,
         if (is_listed(settings->gate_clients, request->names[i]))
             return caller_of(ACCESS_GATE, "certificate ", request->names[i]);
     if (request->proxied && settings->proxy != ACCESS_NONE)
-        return proxied_caller(settings->proxy, request);
+        return proxied_caller(server->settings, request);
     caller.access = settings->anonymous;
     caller.anonymous = true;
     return caller;
@@ -91,12 +94,12 @@ bool callers_can_be_people(const struct access_settings *access)
            access->proxy_secret_file != NULL || access->oidc != NULL;
 }
 
-/* A token or a certificate also belongs to the principal that has its name. */
+/* These credentials also belong to the principal that has their name. */
 static struct caller judged(const struct server *server, struct caller caller, bool final)
 {
-    const bool named = text_begins(caller.name, "token ") ||
-                       text_begins(caller.name, "reader ") ||
-                       text_begins(caller.name, "certificate ");
+    const bool named =
+        text_begins(caller.name, "token ") || text_begins(caller.name, "reader ") ||
+        text_begins(caller.name, "user ") || text_begins(caller.name, "certificate ");
 
     if (server->watch != NULL)
         access_watch_apply(server->watch, named ? strchr(caller.name, ' ') + 1 : "", final,
