@@ -193,6 +193,7 @@ def every_metric_exists(system: System) -> None:
     there = {name for name, _ in system.healthy} | {"tally_network_certificate_expiry_timestamp_seconds"}
     there |= {"tally_snapshot_last_success_timestamp_seconds", "tally_bucket_failures_total"}
     there |= {"tally_snapshot_on_server_disk"}  # test_snapshot looks for it
+    there |= {"tally_oidc_issuer_up"}  # test_sign_in_provider looks for it
     # No gate runs here; test_enforcement compares this page with a gate's metrics.
     there |= set(re.findall(r"tally_gate_\w+", Path(SOURCE, "docs/reference/metrics.md").read_text()))
     for file in (RULES, RULES.with_name("dashboard.json")):
