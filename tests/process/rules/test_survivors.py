@@ -14,7 +14,7 @@ from runner.http_api import Client, serve
 from support import SOURCE, Cluster, check, good, run
 
 ROLES = "admin+approver+auditor+author+deployer+evaluator+operator+owner+responder+reviewer+steward+validator"
-PEOPLE = f"ada:{ROLES} bo:{ROLES} eve:{ROLES} cem:author dee:auditor fay:auditor gus:auditor"
+PEOPLE = f"ada:{ROLES} bo:{ROLES} eve:{ROLES} cem:author dee:auditor fay:auditor gus:auditor hal:auditor"
 PRODUCTION = "--environment=production"
 BLANKS = {
     "FILE": "why.txt",
@@ -84,6 +84,12 @@ ada model update --model=sound --owner=bo
 ada+eve role grant --principal=dee --role=author
 ! dee model create --model=by-role --owner=dee --risk-tier=low
 dee hold place --hold=own-role --scope=model/sound --authority=audit --order=why.txt
+eve role revoke --principal=dee --role=author
+ada+eve role grant --principal=dee --role=auditor --expires=9d
+! eve role revoke --principal=dee --role=auditor
+ada principal suspend --principal=hal --cause=departure
+eve+ada principal reinstate --principal=hal
+eve principal suspend --principal=hal --cause=departure
 eve delegation grant --principal=ci --scope=model --events=version.registered --expires=9d
 ! ci register m/delegated --base=llama --kind=full @
 !! eve base register --base=planted @

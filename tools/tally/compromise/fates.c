@@ -61,6 +61,7 @@ const struct fate fates[] = {
     {EVENT_PRINCIPAL_NAMED, FATE_INERT, .when = CASE_OWN_KEY},
     {EVENT_PRINCIPAL_NAMED, .effect = "it sets the name of {subject}",
      .repair = "tally principal name --principal={name} --name=NAME", .slot = "name"},
+    {EVENT_PRINCIPAL_SUSPENDED, FATE_INERT, .when = CASE_ENDS_FORGERY},
     {EVENT_PRINCIPAL_SUSPENDED, .effect = "{subject} is suspended",
      .repair = "tally principal reinstate --principal={name}", .slot = "suspension",
      .ends = {"active"}},
@@ -78,6 +79,7 @@ const struct fate fates[] = {
      .effect = "{subject} has the role {role}[ for {scope}]",
      .repair = "tally role revoke --principal={name} --role={role}[ --scope={scope}]",
      .slot = ROLE, .topic = ROLE},
+    {EVENT_ROLE_REVOKED, FATE_INERT, .when = CASE_ENDS_FORGERY},
     {EVENT_ROLE_REVOKED, .effect = "{subject} has lost the role {role}[ for {scope}]",
      .repair = "tally role grant --principal={name} --role={role}[ --scope={scope}]"
                "[ --expires={old.expires}]",

@@ -26,6 +26,7 @@ enum fate_case {
     CASE_STOPPED,      /* the artifact was observed to have stopped */
     CASE_VALUE,        /* it corrects a licence, a data class or a kind */
     CASE_RETRACTION,   /* it retracts a registration */
+    CASE_ENDS_FORGERY, /* undoing it would restore what the attacker had granted */
     CASE_LOWERED_TIER, /* it is sound itself, but a surviving record had lowered the tier */
 };
 

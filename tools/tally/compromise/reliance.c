@@ -233,6 +233,25 @@ struct reliance reliance_of(const struct authorities *authorities,
     return found;
 }
 
+bool ends_only_forgery(const struct authorities *authorities, const struct history_event *item)
+{
+    const struct grounds_list held = grounds_of(authorities, item->event.subject);
+    const bool suspends = item->event.type == EVENT_PRINCIPAL_SUSPENDED;
+    uint64_t end = item->index;
+
+    for (size_t i = held.count; i > 0; i--) {
+        const struct ground *each = held.items[i - 1];
+        const bool is_forged = each->reliance.link >= RELIANCE_AUTHORITY;
+
+        if (suspends && each->type == EVENT_PRINCIPAL_REINSTATED && each->item->index < end)
+            return is_forged;
+        if (each->ended != end) continue;
+        if (!is_forged) return false;
+        end = each->item->index; /* a forged grant may have replaced a sound one */
+    }
+    return end != item->index;
+}
+
 /* ---- who may confirm a record ---- */
 
 /* Is the principal an admin, or does it have one of `roles` for the event's subject? */

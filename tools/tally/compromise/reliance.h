@@ -46,6 +46,8 @@ uint32_t authorities_level(const struct authorities *authorities, uint64_t index
 
 struct reliance reliance_of(const struct authorities *authorities,
                             const struct history_event *item);
+/* Does this suspension, or revocation of a role, end only what a compromise cancels anyway? */
+bool ends_only_forgery(const struct authorities *authorities, const struct history_event *item);
 /* Did a holder of the global role `admin`, or of a global publisher's role, sign the event? */
 bool signed_by_admin(const struct authorities *authorities, const struct history_event *item);
 /* Did somebody cosign the event who is such an admin, or whose role an `approvals` clause for

@@ -137,6 +137,9 @@ static bool is_case(const struct survivors_scan *scan, enum fate_case when)
         return event_corrects_registration(event);
     case CASE_RETRACTION:
         return event_retracts_registration(event);
+    case CASE_ENDS_FORGERY:
+        return scan->reliance.link != RELIANCE_NONE &&
+               ends_only_forgery(scan->authorities, scan->item);
     case CASE_LOWERED_TIER:
         return lowered_tier(scan) != NULL;
     case CASE_ANY:
