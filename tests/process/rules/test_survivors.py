@@ -150,6 +150,9 @@ ada dataset quarantine --dataset=loans --cause=safety
 ! eve dataset release --dataset=loans --report=why.txt
 ! eve dataset register --dataset=planted @
 ! eve+ada environment register --environment=staging --kind=test
+ada model create --model=m --owner=ada --risk-tier=high
+! eve model update --model=m --risk-tier=low
+ada model update --model=m --risk-tier=medium
 """
 FIRST_POLICY = f"""
 ada dataset register --dataset=loans @

@@ -204,10 +204,27 @@ static const char *value_set(const struct survivors_scan *scan, const struct fat
     return fill(scan, fate->when == CASE_TIER ? "{risk_tier}" : "{owner}");
 }
 
+/* Does a sound event without an approver set a tier that is below the last sound one? */
+static bool keeps_tier_lowered(const struct survivors_scan *scan, const struct fate *fate)
+{
+    const struct event *event = &scan->item->event;
+    const uint32_t *sound_tier = MAP_GET(&scan->sound_tiers, event->subject);
+
+    return fate->when == CASE_TIER && scan->reliance.link == RELIANCE_NONE &&
+           sound_tier != NULL && event->model.tier < *sound_tier &&
+           !cosigned_by_approver(scan->authorities, scan->item);
+}
+
 /* A policy lets one person repeat a low tier, which must not replace a forged consent. */
 static void supersede(const struct survivors_scan *scan, const struct fate *fate,
                       struct candidate *candidate)
 {
+    if (candidate->lowers_tier && keeps_tier_lowered(scan, fate)) {
+        if (!text_same(candidate->value, value_set(scan, fate)))
+            candidate->survivor.effect = region_strdup(
+                scan->region, fill(scan, "{subject} still has a lower risk tier than before"));
+        return;
+    }
     if (sets_value(fate) && scan->reliance.link == RELIANCE_NONE &&
         text_same(candidate->value, value_set(scan, fate))) {
         if ((candidate->was_cosigned || candidate->lowers_tier) &&
