@@ -148,8 +148,8 @@ static enum tally_err check_private(const char *path, const struct stat *status,
         return fail(diag, TALLY_E_INVALID, "%s: not a regular file", path);
     if ((mode & ~allowed) == 0) return TALLY_OK;
     return fail(diag, TALLY_E_INVALID,
-                "%s: other users can access this secret key (mode %03o); run %s %s, or "
-                "pass the key through a pipe",
+                "%s: other users can access this secret file (mode %03o); run %s %s, or "
+                "pass the secret through a pipe",
                 path, (unsigned)mode, by_root ? "this as root: chmod 440" : "chmod 600", path);
 }
 

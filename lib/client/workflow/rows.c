@@ -124,6 +124,8 @@ static const struct workflow rows[] = {
      .answers_field = "suspension",
      .answers = EVENT_PRINCIPAL_SUSPENDED,
      .summary = "end the suspension of a principal",
+     .text = "The principal's links, tokens and sessions become valid again, unless they have "
+             "expired or were revoked. End those of a lost device first.",
      .example = "--principal=p7f3"},
     {.name = "key enrol",
      .type = EVENT_KEY_ENROLLED,

@@ -312,13 +312,18 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     return TALLY_OK;
 }
 
-static enum tally_err find_since(struct workflow_run *run, uint64_t time_ms,
+static enum tally_err find_since(struct workflow_run *run, const char *text, uint64_t time_ms,
                                  uint64_t *ret_index)
 {
     const enum tally_err err =
         history_since(run->cluster, time_ms, run->arena, ret_index, &run->diag);
 
     if (err != TALLY_E_NOT_FOUND) return find_checked(run, err);
+    if (duration_parse(text, &(uint64_t){0}))
+        return context_failf(run->context, err,
+                             "the ledger has no record at or after %s, because %s is in the "
+                             "future; for the past, use -%s",
+                             OUT_TIME_MS(time_ms), text, text);
     return context_failf(run->context, err, "the ledger has no record at or after %s",
                          OUT_TIME_MS(time_ms));
 }
@@ -341,7 +346,7 @@ static enum tally_err number_value(struct workflow_run *run, const struct event_
                                 option, text);
     } else if (!is_record || !decimal_parse(text, strlen(text), INT64_MAX, &number)) {
         err = time_of(run, option, text, &number);
-        if (err == TALLY_OK && is_record) err = find_since(run, number, &number);
+        if (err == TALLY_OK && is_record) err = find_since(run, text, number, &number);
     }
     if (err != TALLY_OK) return err;
     *ret_value = out_json_number(number);

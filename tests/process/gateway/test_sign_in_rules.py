@@ -218,6 +218,7 @@ def mistakes(table: Table, issuer: Issuer, other: Issuer) -> None:
         *(({"audience": audience}, "audience") for audience in ("", CLIENT)),
         ({"audiences": ["tally"]}, "audiences"),
         ({"audience": None, "rules": [rule({"sub": "a"}, person_claim=None)]}, "person"),
+        ({"rules": [rule({"sub": "a"}, person_claim=None)]}, "requires a rule with"),
         ({"scopes": ["email"]}, "openid"),
         *(({name: "missing.file"}, "missing.file") for name in ("ca", "client_secret")),
         *(({"client_id": None, "keys": name}, name) for name in ("missing.file", replace("empty.jwks", "{}"))),

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Goal: offboarding ends all of a person's access and nobody else's, and says truthfully what is left.
 
-Method: the commands of docs/operations/end-access.md run against one node and a server. Afterwards each
-credential is tried.
+Method: the commands of docs/operations/end-access.md run on a production ledger with one node, a server and a root
+threshold of 2. Afterwards each credential is tried. The keys are plain where possible, to save time.
 """
 
 import contextlib
@@ -73,9 +73,9 @@ def opening(link: str) -> str:
 def credentials(person: str) -> list[str]:
     """Issue a person's credentials, and return a command that reads with each."""
     _, token = (sh(line).out.strip() for line in page("End access: a leaver or a lost laptop", person))
-    sh(f"tally reader renew {person}-laptop")
+    sh(f"tally reader renew {person}-laptop && cp {person}.pem {person}-old.pem")
     probes = [
-        *(f"tally log --cert={name}.pem" for name in (person, f"{person}-laptop", f"renewed/{person}-laptop")),
+        *(f"tally log --cert={name}.pem" for name in (f"{person}-old", f"{person}-laptop", f"renewed/{person}-laptop")),
         f"{CURL} -H 'Authorization: Bearer {token}' {SITE}v1/records",
         opening(sh(f"tally console link --for={person} --until=1d {SITE}").out),
     ]
@@ -126,6 +126,7 @@ def a_leaver() -> None:
     before = state()
     again = offboard("carol")
     check(again["complete"] and not again["done"] and state() == before, again)
+    check("quorum" in kinds(again["depends"]), "a repetition omits that too few approvers remain")
     for kind in ("model", "service", "delegation"):
         sh(next(one for one in again["depends"] if one["what"] == kind)["command"].replace("NAME", "alice"))
     check(kinds(offboard("ci")["done"]) == ["suspension", "delegation"], "a service keeps its delegation")
@@ -136,14 +137,27 @@ def a_lost_laptop() -> None:
     since = sh("tally model create --key=dan --model=forged --owner=dan --risk-tier=low --json").json()["index"]
     suspension = sh("tally principal suspend --principal=gus --cause=misuse --json").json()["event_hash"]
     sh("tally principal reinstate --principal=gus --key=dan --with=bob")
+    check("use -12h" in sh(page("Stop the laptop", "dan")[1].replace("SINCE", "12h"), NOT_FOUND).err, "no remedy")
     said = [sh(line.replace("SINCE", str(since))).out for line in page("Stop the laptop", "dan")]
-    check("certificates still read" in said[0] and "which does not end it" in said[2], said)
+    check("certificates still read" in said[0] and "which does not end it" in said[3], said)
+    check("Add --with" in said[2], said[2])
     have_ended(probes)
     sh("tally reader renew gus", DENIED)  # the reinstatement was forged
     sh(f"tally principal reinstate --principal=gus --with=bob --suspension={suspension}")
-    said = [sh(line).out for part in ("End its links and sessions", "Restore her access") for line in page(part, "dan")]
-    until(lambda: attempt(opening(said[-1])).status == 0, "the new link works")
-    sh("tally model create --key=dan-new --cert=dan-new.pem --model=new --owner=dan --risk-tier=low")
+    for line in page("End its links and sessions", "dan"):
+        sh(line)
+    sh("tally key passphrase alice --remove")
+    keygen, enrol, *rest = page("Restore her access", "dan")
+    sh(keygen)
+    alone = sh(enrol.replace("--with=root-b", ""), SIGNERS).err
+    check("--with" in alone and "principal/root-a" not in alone and not list(Path().rglob("*.pending")), alone)
+    apart = enrol.replace("root-b", "root-b.pub")
+    sh(apart, SIGNERS)
+    sh(f"tally sign --key=root-b {next(Path().rglob('*.pending'))} && {apart}")
+    reinstated, _, link, *_ = (sh(line).out for line in rest)
+    check("valid again" in reinstated, reinstated)
+    until(lambda: attempt(opening(link)).status == 0, "the new link works")
+    sh("cmp dan.pub server/dan.pub && . ./dan.env && tally model create --model=new --owner=dan --risk-tier=low")
     have_ended(probes)
 
 
@@ -160,6 +174,7 @@ def the_second_admin_is_elsewhere() -> None:
 
 def the_files_are_elsewhere() -> None:
     sh(f"{TOKEN} --name=job --for=principal/fay --expires=9d && tally reader issue pad --access=gate --for=fay")
+    check("exactly the principal's" in sh(f"{TOKEN} --name=typo --for=fa").err, "no warning")
     sh(f"{TOKEN} --name=bad --for='a b'", INVALID)
     sh("cp -a readers stale; mkdir away")
     line = "cd away; cat ../alice | tally principal offboard --principal=fay --key=/dev/stdin --with=../bob.pub --json"
@@ -191,12 +206,14 @@ def too_few_admins_would_remain() -> None:
     sh("tally role revoke --principal=dan --role=admin --with=bob")
     locked = offboard("bob --with=bob", DENIED)
     check(not locked["done"] and "role grant" in locked["left"][0]["command"], locked)
+    for name in "bob", "nobody":
+        check("--record-denial" not in sh(f"tally principal offboard --principal={name} --with=bob", DENIED).err, name)
 
 
 def reading_is_open() -> None:
     sh("tally reader open --with=bob")
     check("not restricted" in sh("tally principal suspend --principal=gus --cause=misuse").out, "no warning")
-    check("reading" in kinds(offboard("gus --as-root --key=root")["unchecked"]), "no warning")
+    check("reading" in kinds(offboard("gus --as-root --key=root-a --with=root-b")["unchecked"]), "no warning")
     check(sh("tally report access --json").json()["covers"]["reading"].startswith("open"), "not reported as open")
 
 
@@ -218,12 +235,19 @@ def commands_honour_the_key_variable() -> None:
 
 def main() -> None:
     sh(f"""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=tally \
-            -addext subjectAltName=IP:{NET}.9 -keyout https.key -out https.crt &&
-        tally setup --name=acme --policy=small --restrict-reading --server={SITE} --tls-cert=https.crt \
-            --tls-key=https.key --people={PEOPLE} "$(tallyd setup --name=n1 --address={NET}.1)" """)
+            -addext subjectAltName=IP:{NET}.9 -keyout https.key -out https.crt""")
+    sh("umask 077; openssl rand -hex -out passphrase 16")
+    for name in "root-a", "root-b", *re.findall(r"(\w+):", PEOPLE):
+        sh(f"tally keygen --name={name} --out={name}")
+    member = sh(f"tallyd setup --name=n1 --address={NET}.1").out.strip()
+    people = PEOPLE.replace(":", ".pub:")
+    setup = f"""tally setup --name=acme --policy=small --production --server={SITE} --tls-cert=https.crt \
+            --tls-key=https.key --people={people} --root-keys=root-a.pub,root-b.pub --root-threshold=2 '{member}'"""
+    sh(setup, SIGNERS)
+    sh(f"tally genesis sign --key=root-a ledger.draft && tally genesis sign --key=root-b ledger.draft && {setup}")
     with running("tallyd run --config=n1.yaml"):
         until(lambda: attempt("tally cluster status").status == 0, "the node is ready")
-        with running("tally serve --config=server/server.yaml"):
+        with running(f"tally serve --config=server/server.yaml --monitoring={NET}.9:7790"):
             until(lambda: attempt(f"{CURL} {SITE}v1/health").status == 0, "the server is ready", 20)
             a_leaver()
             a_lost_laptop()
@@ -241,4 +265,5 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="tally-leaver-") as home:
         os.chdir(home)
         os.environ.update(XDG_DATA_HOME=f"{home}/data", TALLY_LOG_CA=f"{home}/https.crt", no_proxy="*")
+        os.environ["TALLY_PASSPHRASE_FILE"] = f"{home}/passphrase"
         main()

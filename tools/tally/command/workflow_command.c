@@ -405,6 +405,11 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
     if (run->row->type == EVENT_PRINCIPAL_SUSPENDED &&
         (err == TALLY_OK || err == TALLY_E_QUORUM))
         offboard_tell_remaining(cli, submit->client, run->subject);
+    if (run->row->type == EVENT_PRINCIPAL_REINSTATED &&
+        (err == TALLY_OK || err == TALLY_E_QUORUM) && !cli_flag(cli, "json"))
+        cli_line(cli, "access",
+                 "the principal's links, tokens and sessions are valid again, unless they have "
+                 "expired or were revoked");
     return err;
 }
 

@@ -496,8 +496,8 @@ static void add_credential(struct report *report, const struct read_credential *
         (MAP_GET(suspended, person) != NULL || MAP_GET(suspended, namesake) != NULL))
         warning = what == HELD_TOKEN ? "refused while its holder is suspended; "
                                      : "its holder is suspended, which does not end it; ";
-    span->note =
-        region_printf(report->region, "%s%sunproven, from %s", warning, state, one->file);
+    span->note = region_printf(report->region, "%s%sread from '%s', not proven by the ledger",
+                               warning, state, one->file);
 }
 
 static const char *unseen_files(struct report *report, const char *paths, const char *option)

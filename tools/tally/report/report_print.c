@@ -182,11 +182,11 @@ static void print_covers(const struct report *report, const struct source *sourc
         (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");
     if (report->has_from || report->has_to)
-        (void)fprintf(to, "interval   from %s to %s%s: %llu records\n",
+        (void)fprintf(to, "interval   from %s to %s%s: %llu record%s\n",
                       report->has_from ? OUT_TIME_MS(report->from_ms) : "genesis",
                       report->has_to ? "before " : "",
                       report->has_to ? OUT_TIME_MS(report->to_ms) : "the end of the log",
-                      (unsigned long long)report->inside);
+                      (unsigned long long)report->inside, report->inside == 1 ? "" : "s");
     print_verified(report, result, to);
     if (source->trust != NULL) {
         (void)fprintf(to, "checkpoint signed %s %s%s; cosigned by",

@@ -54,8 +54,9 @@ static void print_list(struct output *output, const struct survivors *list)
                  each->repair);
     }
     out_line(output, "",
-             "Fill in any word in capitals, and sign with unaffected keys. To keep a genuine "
-             "record, run the 'confirm' command that 'tally report compromised' shows.");
+             "Fill in any word in capitals, and sign with unaffected keys. Add --with=FILE "
+             "where the policy requires a further signer. To keep a genuine record, run the "
+             "'confirm' command that 'tally report compromised' shows.");
 }
 
 void declaration_print(struct output *output, struct tally_client *client,

@@ -180,7 +180,9 @@ static enum tally_err refuse_precondition(struct submit *submit,
         output_note(output, "the event is kept in %s; delete that file to abandon the event",
                     submit->pending_path);
     output_note(output, "the event was not recorded%s",
-                denial.remedy == NULL ? "; --record-denial records the denied attempt" : "");
+                denial.remedy == NULL && !submit->options.lacks_record_denial
+                    ? "; --record-denial records the denied attempt"
+                    : "");
     return TALLY_E_DENIED;
 }
 
@@ -736,13 +738,25 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     if (err == TALLY_E_FAULT && event_is_stop(&submit->pending.event))
         output_note(output, "%s", stop_fault_remedy(submit->pending.event.type));
     /* The limit on denials has the same code, and its message already gives the remedy. */
-    if (err == TALLY_E_SIGNERS && submit->has_key &&
-        strstr(diag->text, "recorded denials") == NULL)
+    const bool wrong_signers =
+        err == TALLY_E_SIGNERS && strstr(diag->text, "recorded denials") == NULL;
+
+    if (wrong_signers && submit->pending.event.actor[0] == '\0') {
+        output_note(output, "give one root key with --key, and the others with "
+                            "--with=FILE,...; use FILE.pub for a holder who signs later");
+        /* The event lists its signers, so its file would only block the corrected command. */
+        if (submit->has_pending && !submit->resumed &&
+            disk_remove(submit->pending_path, NULL) == TALLY_OK) {
+            submit->has_pending = false;
+            return err;
+        }
+    } else if (wrong_signers && submit->has_key) {
         output_note(
             output,
             "the key is named '%s', so it signs as principal/%s and must be enrolled for "
             "that principal",
             submit->key.name, submit->key.name);
+    }
     /* After a timeout, `diag` states whether the event may have been recorded. */
     if (submit->out == NULL) return err;
     if (err == TALLY_E_TIMEOUT && !submit->has_own_id &&

@@ -49,6 +49,7 @@ struct submit_options {
     bool ignores_pending;       /* it has done so with the same OUT */
     bool once;                  /* the command has --once (client/workflow/once.h) */
     bool record_denial;         /* also if only a precondition fails */
+    bool lacks_record_denial;   /* the command has no such option to suggest */
     bool dry_run;               /* only print the dry run, and write nothing */
     bool no_wait;               /* for a membership change to take effect (members.h) */
     uint32_t change_timeout_ms; /* the limit of that wait */

@@ -134,8 +134,7 @@ static enum tally_err list_recipes(struct offboard *offboard, struct tally_diag 
 
 static bool is_among(const struct staff_role *role, const struct policy *policy, uint64_t roles)
 {
-    return !role->revoked &&
-           (role->grant.expires_ms == 0 || role->grant.expires_ms > clock_wall_ms()) &&
+    return (role->grant.expires_ms == 0 || role->grant.expires_ms > clock_wall_ms()) &&
            (policy_role_bit(policy, role->grant.name) & roles) != 0;
 }
 
@@ -151,7 +150,7 @@ static uint32_t count_others(const struct offboard *offboard, const struct staff
         if (other->suspended || text_same(map_key(other), offboard->name)) continue;
         MAP_EACH (&other->keys, valid) has_key = has_key || *valid;
         MAP_EACH (&other->roles, role)
-            if (is_among(role, policy, roles) &&
+            if (!role->revoked && is_among(role, policy, roles) &&
                 (role->grant.scope[0] == '\0' || text_is_below(scope, role->grant.scope)))
                 has_role = true;
         if (has_role && has_key) count++;
@@ -170,7 +169,8 @@ static uint32_t need_of(const struct policy_clause *clause, uint64_t *ret_roles)
     return 1;
 }
 
-/* Names the rules for which the leaver's role made the number of holders just enough. */
+/* Names the rules for which the leaver's role made the number of holders just enough. A revoked
+ * role counts, because an earlier run may have revoked it. */
 static void list_quorums_of(struct offboard *offboard, const struct staff *staff,
                             const struct policy *policy, const struct staff_role *role)
 {

@@ -163,6 +163,7 @@ static enum tally_err open_submit(struct offboard *offboard, const struct offboa
         .trust_file = cli_text(cli, "trust"),
         .receipt_file = offboard->dry_run ? NULL : cli->receipt,
         .restarts = true,
+        .lacks_record_denial = true,
         .dry_run = offboard->dry_run,
         .workflow = &cli->context,
     };

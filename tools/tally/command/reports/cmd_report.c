@@ -538,7 +538,8 @@ REPORT(command_report_compromised, "compromised", interval_options,
        "Other people's grants, votes, results, approvals and releases are listed if they "
        "depend on the key, for example because only a policy that it signed allowed them. "
        "Each record that stays in force has the command that repairs it, and the command with "
-       "which an admin confirms it." INTERVAL,
+       "which an admin confirms it. Add --with where the policy requires a further "
+       "signer." INTERVAL,
        "");
 REPORT(command_report_compute, "compute", compute_options,
        "show the compute used for fine-tuning, by model and base",

@@ -273,6 +273,11 @@ static enum tally_err run_token(struct cli *cli)
     if (err == TALLY_OK && expires_ms != 0 && !cli_any(cli, "expires", "json"))
         cli_note(cli, "the token expires at %s, after the file's default lifetime",
                  OUT_TIME_MS(expires_ms));
+    if (err == TALLY_OK && person[0] != '\0' && !cli_flag(cli, "json"))
+        cli_note(cli,
+                 "'%s' must be exactly the principal's name, or a suspension will not stop the "
+                 "token; this command does not check the name",
+                 person);
     secret_wipe(token, sizeof token);
     return err;
 }
@@ -291,8 +296,8 @@ static const struct cli_option token_options[] = {
                 "the file's line '" TOKENS_LIFETIME "', or else never)"),
     OPTION_TEXT("scope", "SCOPE[,...]", SCOPE_HELP),
     OPTION_TEXT("for", "PERSON",
-                "principal to whom the token belongs; the server refuses the token while that "
-                "principal is suspended"),
+                "exact name of the principal to whom the token belongs; the server refuses the "
+                "token while that principal is suspended"),
     OPTION_FLAG("revoke", "revoke the token with this name instead"),
     CLI_JSON,
 };

@@ -37,8 +37,10 @@ static enum tally_err print_status(struct cli *cli, const struct witness *witnes
     }
     cli_line(cli, "ledger", "%s", witness->origin);
     cli_line(cli, "key", "%s", vkey);
-    cli_line(cli, "audited", "%" PRIu64 " records", witness->audited.size);
-    cli_line(cli, "cosigned", "%" PRIu64 " records", witness->cosigned.size);
+    cli_line(cli, "audited", "%" PRIu64 " record%s", witness->audited.size,
+             witness->audited.size == 1 ? "" : "s");
+    cli_line(cli, "cosigned", "%" PRIu64 " record%s", witness->cosigned.size,
+             witness->cosigned.size == 1 ? "" : "s");
     if (!signs)
         cli_line(cli, "stopped", "%s",
                  witness->stopped == NULL ? "a submitted checkpoint contradicts the copy"

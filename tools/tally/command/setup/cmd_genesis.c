@@ -35,9 +35,9 @@ static void print_missing(struct cli *cli, const struct genesis *genesis)
     json_t *missing = cli_keep(cli, json_missing(genesis));
 
     if (json_array_size(missing) == 0)
-        cli_line(cli, "missing",
-                 "no signatures; next, run 'tally genesis seal', or return the file "
-                 "if 'tally setup' wrote it");
+        cli_line(cli, "signed",
+                 "by all root keys; next, run 'tally genesis seal', or return the file if "
+                 "'tally setup' wrote it");
     JSON_EACH (missing, id)
         cli_line(cli, "missing", "signature of the root key with id %s", json_string_value(id));
 }
@@ -54,8 +54,9 @@ static void print_keys(struct cli *cli, const uint8_t (*keys)[EVENT_KEY_BYTES], 
 
 static void print_principal(struct cli *cli, const struct event_principal *principal)
 {
-    cli_line(cli, "principal", "%s, %u keys, %u roles", principal->id, principal->keys_count,
-             principal->roles_count);
+    cli_line(cli, "principal", "%s, %u key%s, %u role%s", principal->id, principal->keys_count,
+             principal->keys_count == 1 ? "" : "s", principal->roles_count,
+             principal->roles_count == 1 ? "" : "s");
     print_keys(cli, principal->public_keys, principal->keys_count);
     for (uint32_t i = 0; i < principal->roles_count; i++)
         cli_line(cli, "", "role %s", principal->roles[i]);
@@ -71,10 +72,10 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
                  genesis->config.members[i].name, genesis->config.members[i].site);
     for (uint32_t i = 0; i < facts->principals_count; i++)
         print_principal(cli, &facts->principals[i]);
-    cli_line(cli, "roots",
-             "%u keys, threshold %u; verification tolerates %u compromised node %s",
-             facts->root_keys_count, facts->root_threshold, facts->stolen_keys,
-             facts->stolen_keys == 1 ? "key" : "keys");
+    cli_line(
+        cli, "roots", "%u key%s, threshold %u; verification tolerates %u compromised node %s",
+        facts->root_keys_count, facts->root_keys_count == 1 ? "" : "s", facts->root_threshold,
+        facts->stolen_keys, facts->stolen_keys == 1 ? "key" : "keys");
     print_keys(cli, facts->root_keys, facts->root_keys_count);
     cli_line(cli, "event", "%s", OUT_HEX(genesis->event.hash.bytes));
 }

@@ -213,8 +213,8 @@ static enum tally_err send_round(struct notifier *notifier, bool *ret_ok,
     notifier->verified = status.size;
     if (current == TALLY_OK && !status.behind) notifier->current_ms = clock_monotonic_ms();
     if (begins)
-        output_note(notifier->output, "verified %" PRIu64 " records; following the log",
-                    status.size);
+        output_note(notifier->output, "verified %" PRIu64 " record%s; following the log",
+                    status.size, status.size == 1 ? "" : "s");
     return TALLY_OK;
 }
 

@@ -81,6 +81,15 @@ static void check_rule(struct config *file, const struct issuer_settings *issuer
                        "suspension ends the person's sessions");
 }
 
+static bool names_person(const struct issuer_settings *issuer)
+{
+    const struct claim_rule *rules = issuer->rules.items;
+
+    for (uint32_t i = 0; i < issuer->rules.count; i++)
+        if (rules[i].person.text != NULL || rules[i].person_claim.text != NULL) return true;
+    return false;
+}
+
 static void check_client(struct config *file, const struct sign_in_settings *settings,
                          const struct issuer_settings *issuer)
 {
@@ -110,6 +119,9 @@ static void check_client(struct config *file, const struct sign_in_settings *set
     config_require(file, at, !text_same(issuer->client_id.text, issuer->audience.text),
                    "'audience' must differ from 'client_id', so that an ID token cannot serve "
                    "as a bearer token");
+    config_require(file, at, names_person(issuer),
+                   "'client_id' requires a rule with 'person_claim' or 'person', because no "
+                   "other rule lets anybody sign in");
 }
 
 static void check_issuer(struct config *file, const struct issuer_settings *issuer)
