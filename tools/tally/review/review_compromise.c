@@ -1,7 +1,7 @@
 /* Warns of the records that a version rests on and that have survived a key compromise.
  *
- * It reads only the subjects that the version rests on, so its cost does not depend on the
- * length of the log. The repairs need the whole log, so a warning refers to the report. */
+ * It reads only the subjects that the version rests on, and the incidents.
+ * The repairs need the whole log, so a warning refers to the report. */
 #include <inttypes.h>
 
 #include "base/os/clock.h"
