@@ -178,6 +178,8 @@ static void write_node_files(void)
         "node.key",
         text_bytes(text("tally-key v1\nkind node\nname %s\nincarnation %" PRIu64 "\nseed %s\n",
                         node->name, node->incarnation, hex(&seed, sizeof seed))));
+    write_key("admin", &staff[ADMINS]);
+    write_key("second-admin", &staff[ADMINS + 1]);
     write_key("author", staff_author(MODEL_UNCHANGED));
     write_key("approver", &staff[REVIEWERS]);
     write_key("second-approver", &staff[REVIEWERS + 1]);
@@ -187,6 +189,13 @@ static void write_node_files(void)
         live = text("%s%s %s %s\n", live, model->name, model->live->input.subject,
                     model->live->input.root);
     write_file("live.txt", text_bytes(live));
+}
+
+void administration_withhold(void)
+{
+    write_node_files();
+    recorder_withhold(node_folder);
+    node_folder = NULL;
 }
 
 void administration_end(void)

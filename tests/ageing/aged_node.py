@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from pathlib import Path
 
-from support import check, good, run, until
+from support import BIN, SOURCE, check, good, run, until
 
 MIB = 1024 * 1024
 START_SECONDS = 600
@@ -28,10 +28,20 @@ def peak_mib(process: subprocess.Popen) -> float:
     return int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
 
+def play(folder: Path, years: int, settings: list[str]) -> bool:
+    """Play a history into the folder, unless an earlier run has left it there. Return whether it has no fault."""
+    if not folder.exists():
+        folder.mkdir(parents=True)
+        command = ["ageing", f"--years={years}", f"--folder={folder}", *settings]
+        if subprocess.run(command, cwd=SOURCE, check=False).returncode == 0:
+            (folder / "passed").touch()
+    return (folder / "passed").exists()
+
+
 class AgedNode:
     """Works on a copy of `history` in `folder`. Its processes end when `stack` is closed."""
 
-    def __init__(self, history: Path, folder: Path, stack: ExitStack) -> None:
+    def __init__(self, history: Path, folder: Path, stack: ExitStack, programs: str = BIN) -> None:
         self.folder, self.stack = folder, stack
         self.host = f"127.{20 + secrets.randbelow(200)}.{2 + secrets.randbelow(250)}.1"
         self.url = f"tls+tcp://{self.host}:7500"
@@ -39,6 +49,8 @@ class AgedNode:
         self.trust = str(folder / "ledger.trust")
         self.env = os.environ | {"TALLY_CLUSTER": self.url, "TALLY_TRUST": self.trust, "TALLY_CA": self.trust}
         self.env |= {"XDG_CACHE_HOME": str(folder / "cache"), "XDG_STATE_HOME": str(folder / "cache")}
+        self.env["PATH"] = programs + os.pathsep + self.env["PATH"]
+        self.processes: list[subprocess.Popen] = []
         shutil.copytree(history, folder)
         self.install()
         self.tallyd = self.start("tallyd", "run", "--config=node.yaml")
@@ -56,12 +68,13 @@ class AgedNode:
             path.replace(self.folder / "data" / path.name)
 
     def start(self, *command: str) -> subprocess.Popen:
-        with (self.folder / f"{command[0]}.log").open("w") as log:
+        with (self.folder / f"{command[0]}.log").open("a") as log:
             process = subprocess.Popen(
                 command, cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
         self.stack.enter_context(process)
         self.stack.callback(process.terminate)
+        self.processes.append(process)
         return process
 
     def status(self) -> dict:
@@ -73,12 +86,12 @@ class AgedNode:
         status = self.status()
         return bool(status) and status["records"] == status["published"]
 
-    def serve(self) -> None:
+    def serve(self, *, resume: bool = True) -> subprocess.Popen:
         """Start the server, and wait until it has verified the log, which would slow down the timed pages."""
         settings = {"cluster": [self.url], "trust": self.trust, "state": "server", "listen": f"{self.host}:7700"}
         settings |= {"monitoring": f"{self.host}:7701", "access": {"anonymous": "full"}}
         (self.folder / "server.yaml").write_text(json.dumps(settings))
-        if (self.folder / "audit").exists():  # the packs have verified the log already
+        if resume and (self.folder / "audit").exists():  # the packs have verified the log already
             shutil.copytree(self.folder / "audit", self.folder / "server/log")
         server = self.start("tally", "serve", "--config=server.yaml")
         end = time.monotonic() + REPLAY_SECONDS
@@ -86,6 +99,7 @@ class AgedNode:
             if server.poll() is not None or time.monotonic() > end:
                 raise CommandError("the server is not ready: " + (self.folder / "tally.log").read_text()[-600:])
             time.sleep(1)
+        return server
 
     def is_server_ready(self) -> bool:
         try:

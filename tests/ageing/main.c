@@ -24,10 +24,11 @@ static const char usage[] =
     "  --train-every=N    train a model at most every N days, 1 to 30 (default: 1)\n"
     "  --test-every=N     evaluate and monitor every N nights, 1 to 13 (default: 1)\n"
     "  --upgrade-after=N  begin at feature level 6, and upgrade near the end of year N\n"
-    "  --folder=DIR       write a node's files into this empty folder; the history ends now\n";
+    "  --folder=DIR       write a node's files into this empty folder; the history ends now\n"
+    "  --withhold=N       with --folder, sign N further days, up to 14, into withheld.txt\n";
 
 static struct {
-    unsigned years, models, people, train_every, test_every, upgrade_after;
+    unsigned years, models, people, train_every, test_every, upgrade_after, withhold;
     const char *folder;
 } options = {
     .years = 10, .models = MODEL_KINDS, .people = 20, .train_every = 1, .test_every = 1};
@@ -147,7 +148,11 @@ static void play_day(void)
         if (date.month % 3 == 0) administration_change_policy();
         if (date.month % (2 * MONTHS) == 0) model_change_base(&models[MODEL_CONTINUAL]);
     }
-    for (unsigned i = 0; i < models_count; i++) look_after(&models[i], date);
+    for (unsigned i = 0; i < models_count; i++) {
+        recorder_set_team(1 + i);
+        look_after(&models[i], date);
+    }
+    recorder_set_team(0);
     /* This endpoint loses a replica every day, and nobody ends the observations. */
     serving_start_replica(&models[MODEL_AUTOMATIC]);
     if (date.day == INCIDENT_DAY)
@@ -192,6 +197,7 @@ static bool take_option(const char *word)
            take_number(word, "--people=", TEAMS + 4, PEOPLE_MAX, &options.people) ||
            take_number(word, "--train-every=", 1, MONTH_DAYS, &options.train_every) ||
            take_number(word, "--test-every=", 1, 13, &options.test_every) ||
+           take_number(word, "--withhold=", 1, 14, &options.withhold) ||
            take_number(word, "--upgrade-after=", 1, 19, &options.upgrade_after);
 }
 
@@ -200,7 +206,8 @@ int main(int argc, char **argv)
     bool is_valid = true;
 
     for (int i = 1; i < argc && is_valid; i++) is_valid = take_option(argv[i]);
-    if (!is_valid || options.upgrade_after >= options.years) {
+    if (!is_valid || options.upgrade_after >= options.years ||
+        (options.withhold > 0 && options.folder == NULL)) {
         (void)fputs(usage, stderr);
         return 64;
     }
@@ -210,8 +217,9 @@ int main(int argc, char **argv)
     must(sign_init());
     staff_name(options.people);
     administration_begin(options.upgrade_after > 0 ? LEVEL_AGEING - 1 : LEVEL_NEWEST,
-                         options.folder == NULL ? FIXTURE_TIME_MS
-                                                : clock_wall_ms() - days * DAY_MS,
+                         options.folder == NULL
+                             ? FIXTURE_TIME_MS
+                             : clock_wall_ms() - (days + options.withhold) * DAY_MS,
                          options.folder);
     staff_register();
     evaluations_revise_tests();
@@ -226,6 +234,8 @@ int main(int argc, char **argv)
     /* A first year at level 6 has another history, because of its denials. */
     if (options.upgrade_after == 0 && options.years > 1) oracle_compare_years();
     oracle_report_answers();
+    if (options.withhold > 0) administration_withhold();
+    while (today() < days + options.withhold) play_day();
     administration_end();
     models_end();
     return faults_report() == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

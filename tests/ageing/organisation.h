@@ -53,6 +53,8 @@ void staff_delegate(void);
 /* Open the ledger. `folder` receives the files that a real node needs; it may be NULL. */
 void administration_begin(uint32_t level, uint64_t time_ms, const char *folder);
 void administration_end(void);
+/* Complete the folder now; see recorder_withhold(). */
+void administration_withhold(void);
 const char *administration_policy_digest(void);
 void administration_change_policy(void);
 void administration_replace_node(void);

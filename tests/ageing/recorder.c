@@ -1,13 +1,17 @@
 #include "ageing/recorder.h"
 
 #include <ctype.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "ageing/faults.h"
 #include "base/assert.h"
+#include "base/os/file.h"
+#include "base/os/scratch.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/json/event_describe.h"
@@ -30,6 +34,9 @@ static struct arena *strings;
 static uint64_t start_ms;
 static unsigned day;
 static bool is_on_disk;
+static FILE *withheld;   /* or NULL */
+static char spare[1024]; /* the folder of the database that gets the withheld events */
+static unsigned team;
 
 void must(enum tally_err err)
 {
@@ -185,8 +192,45 @@ void recorder_close(void)
 {
     transcript_entries(&run);
     ledger_run_close(&run);
+    if (withheld != NULL) {
+        must(fclose(withheld) == 0 ? TALLY_OK : TALLY_E_IO);
+        scratch_remove(spare);
+    }
     arena_close(strings);
     strings = NULL;
+}
+
+static void copy_to_spare(const char *folder, const char *name)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+
+    must(file_read(text("%s/%s", folder, name), INT32_MAX, &data, &size, &last_diag));
+    must(file_write(text("%s/%s", spare, name), bytes_of(data, size), 0600, &last_diag));
+    free(data);
+}
+
+void recorder_withhold(const char *folder)
+{
+    glob_t files = {0};
+
+    ledger_close(run.ledger);
+    store_close(run.store);
+    (void)snprintf(spare, sizeof spare, "%s/spare", folder);
+    withheld = fopen(text("%s/withheld.txt", folder), "we");
+    if (withheld == NULL || mkdir(spare, 0700) != 0 || mkdir(text("%s/db", spare), 0700) != 0 ||
+        glob(text("%s/db/*", folder), 0, NULL, &files) != 0)
+        must(TALLY_E_IO);
+    for (size_t i = 0; i < files.gl_pathc; i++)
+        copy_to_spare(folder, files.gl_pathv[i] + strlen(folder) + 1);
+    globfree(&files);
+    must(store_rocksdb_open(text("%s/db", spare), &run.store, &last_diag));
+    must(ledger_open(run.store, &run.ledger, &last_diag));
+}
+
+void recorder_set_team(unsigned number)
+{
+    team = number;
 }
 
 struct ledger_run *recorder_run(void)
@@ -371,6 +415,7 @@ static struct recorded record_draft(const struct draft *draft)
                     draft->subject, draft->signers->name, draft->body);
     const struct bytes batch = batch_of(draft);
 
+    if (withheld != NULL) (void)fprintf(withheld, "%u %s\n", team, hex(batch.data, batch.size));
     if (day % TRIAL_EVERY_DAYS == 0) ledger_run_try(&run, batch);
     apply(fixture_block_events(&run.fixture, &run.chain, false, &batch, 1));
     const struct ledger_event_result *result = run.result.events;

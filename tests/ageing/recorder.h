@@ -35,6 +35,12 @@ struct recorder_start {
 };
 void recorder_open(const struct recorder_start *start);
 void recorder_close(void);
+/* Leave FOLDER/db as it is, and go on with a copy. Each further event becomes a line "TEAM
+ * BATCH" of FOLDER/withheld.txt, with the signed batch in hex, for a benchmark to send to real
+ * nodes. */
+void recorder_withhold(const char *folder);
+/* Teams from 1 on work concurrently. An event of team 0 follows all earlier events. */
+void recorder_set_team(unsigned number);
 /* The ledger. The arena of its fixture is reset before each event and each checkpoint. */
 struct ledger_run *recorder_run(void);
 uint32_t recorder_level(void);

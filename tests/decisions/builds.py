@@ -17,9 +17,9 @@ FOLDER = "build/decisions/0.6.0"
 PROGRAMS = ("eligibility_driver", "eligibility_driver_small", "ageing")
 
 
-def build(source: Path) -> Build:
+def build(source: Path, targets: tuple[str, ...] = PROGRAMS) -> Build:
     settings = ("-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DTALLY_TESTS=ON")
-    if subprocess.call(["tools/dev/build", "build/release", *settings, "--", *PROGRAMS], cwd=source, stdout=sys.stderr):
+    if subprocess.call(["tools/dev/build", "build/release", *settings, "--", *targets], cwd=source, stdout=sys.stderr):
         sys.exit(f"decisions: the build in {source} failed")
     return Build(source / "build/release/bin")
 
@@ -45,10 +45,10 @@ def extract_release() -> None:
     subprocess.run(["git", "apply", f"--directory={FOLDER}", only_tests, PATCH], cwd=ROOT, check=True)
 
 
-def release() -> Build:
+def release(targets: tuple[str, ...] = PROGRAMS) -> Build:
     """Build 0.6.0 from its own sources. The patch adds the transcript to its test programs."""
     stamp, wanted = ROOT / FOLDER / "extracted", COMMIT.encode() + PATCH.read_bytes()
     if not stamp.exists() or stamp.read_bytes() != wanted:
         extract_release()
         stamp.write_bytes(wanted)
-    return build(ROOT / FOLDER)
+    return build(ROOT / FOLDER, targets)
