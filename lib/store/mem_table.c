@@ -181,6 +181,21 @@ struct mem_item *mem_table_set(struct mem_table *table, struct bytes key, struct
     return old;
 }
 
+struct mem_table mem_table_copy(const struct mem_table *table)
+{
+    struct mem_table copy = {0};
+
+    for (size_t i = 0; i < table->count; i++) {
+        struct mem_item *const *items = table->leaves[i]->items;
+        struct mem_leaf *leaf = add_leaf(&copy, i);
+
+        leaf->count = table->leaves[i]->count;
+        for (size_t k = 0; k < leaf->count; k++)
+            leaf->items[k] = mem_item_new(mem_item_key(items[k]), mem_item_value(items[k]));
+    }
+    return copy;
+}
+
 void mem_table_clear(struct mem_table *table)
 {
     for (size_t i = 0; i < table->count; i++) {

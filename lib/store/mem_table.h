@@ -44,6 +44,8 @@ struct mem_item *mem_table_seek_back(const struct mem_table *table, struct bytes
  * ownership of `item`. Returns the old item, which the caller must free(), or NULL. */
 struct mem_item *mem_table_set(struct mem_table *table, struct bytes key,
                                struct mem_item *item);
+/* Return a table with a copy of each item. */
+struct mem_table mem_table_copy(const struct mem_table *table);
 /* Free all items and leave the table empty. */
 void mem_table_clear(struct mem_table *table);
 

@@ -7,12 +7,14 @@
 #include "store/mem_table.h"
 #include "store/store_internal.h"
 
-/* A key is in at most one of its family's two tables. */
-enum { OLDER, NEWER, AGES };
+/* A key is in at most one of its family's first two tables, which hide the third. That one
+ * is borrowed from `shared`. */
+enum { OLDER, NEWER, SHARED, AGES };
 
 struct store_overlay {
     struct store store;
     struct store *base;
+    struct store_changes *shared;                      /* or NULL */
     struct mem_table tables[STORE_FAMILIES + 1][AGES]; /* the last family has the blocks */
 };
 
@@ -40,6 +42,7 @@ static enum tally_err get(struct store *store, enum store_family family, struct 
     const struct mem_item *item = mem_table_get(&self->tables[family][NEWER], key);
 
     if (item == NULL) item = mem_table_get(&self->tables[family][OLDER], key);
+    if (item == NULL) item = mem_table_get(&self->tables[family][SHARED], key);
     if (item != NULL) return store_value_copy(mem_item_value(item), ret_value);
     return self->base->ops->get(self->base, family, key, ret_value, diag);
 }
@@ -150,6 +153,16 @@ enum tally_err store_overlay_open(struct store *base, struct store **ret_store)
     return TALLY_OK;
 }
 
+void store_overlay_share(struct store *store, struct store_changes *changes)
+{
+    struct store_overlay *self = (struct store_overlay *)store;
+
+    ASSERT(store->ops == &ops && self->shared == NULL);
+    self->shared = store_changes_hold(changes);
+    for (size_t family = 0; family <= STORE_FAMILIES; family++)
+        self->tables[family][SHARED] = changes->tables[family];
+}
+
 void store_overlay_age(struct store *store)
 {
     struct store_overlay *self = (struct store_overlay *)store;
@@ -160,6 +173,8 @@ void store_overlay_age(struct store *store)
 
         mem_table_clear(&tables[OLDER]);
         tables[OLDER] = tables[NEWER];
-        tables[NEWER] = (struct mem_table){0};
+        tables[NEWER] = tables[SHARED] = (struct mem_table){0};
     }
+    store_changes_release(self->shared);
+    self->shared = NULL;
 }

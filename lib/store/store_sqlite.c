@@ -24,6 +24,7 @@
 #include "base/fail.h"
 #include "base/os/scratch.h"
 #include "crypto/hash.h"
+#include "store/store_changes.h"
 #include "store/store_internal.h"
 
 /* ---- the VFS that checks pages --------------------------------------------------------- */
@@ -230,6 +231,7 @@ struct store_sqlite {
     sqlite3_stmt *statements[ROW_STATEMENTS];
     uint64_t mark; /* store_sqlite_marked() */
     struct store_alarm alarm;
+    struct store_changes *changes;
     size_t uncommitted; /* puts to a temporary store */
     bool damaged;
     bool failed; /* SQLite may have rolled the transaction back, so nothing more is done */
@@ -365,6 +367,7 @@ static enum tally_err put_rows(struct store *store, const struct store_put *puts
     int code = SQLITE_OK;
 
     for (size_t i = 0; i < puts_count && code == SQLITE_OK; i++) code = put_row(self, &puts[i]);
+    store_changes_add(&self->changes, puts, puts_count);
     /* SQLite evicts clean pages first. Without commits, changed pages would fill the cache and
      * leave no space for the pages that are only read. */
     if (self->path[0] == '\0') self->uncommitted += puts_count;
@@ -505,6 +508,7 @@ static void close_sqlite(struct store *store)
         (void)snprintf(path, sizeof path, "%s%s", self->path, suffixes[i]);
         (void)unlink(path);
     }
+    store_changes_release(self->changes);
     free(self->path);
     free(self);
 }
@@ -643,15 +647,22 @@ enum tally_err store_sqlite_mark(struct store *store, uint64_t number, struct ta
     struct store_sqlite *self = lock_store(store);
     char sql[64];
 
-    ASSERT(self->dialect == &with_history && number > self->mark);
-    (void)snprintf(sql, sizeof sql, "INSERT INTO marks VALUES(%" PRIu64 ")", number);
+    ASSERT(self->dialect == &with_history && number >= self->mark);
+    (void)snprintf(sql, sizeof sql, "INSERT OR IGNORE INTO marks VALUES(%" PRIu64 ")", number);
     self->mark = number;
+    store_changes_release(self->changes);
+    self->changes = store_changes_open(number);
     return unlock_with(self, execute(self, sql), diag);
 }
 
 uint64_t store_sqlite_marked(const struct store *store)
 {
     return ((const struct store_sqlite *)store)->mark;
+}
+
+const struct store_changes *store_sqlite_changes(const struct store *store)
+{
+    return ((const struct store_sqlite *)store)->changes;
 }
 
 enum tally_err store_sqlite_seek(struct store *store, uint64_t least, uint64_t most,

@@ -33,17 +33,23 @@ TALLY_NODISCARD enum tally_err store_sqlite_open_temporary(size_t cache_size,
 
 /* ---- history ---- */
 
+struct store_changes;
+
 /* Like store_sqlite_open(), for a file of another layout. It remembers each key's value at
  * every mark, unless the key is erased, and other threads can read what it has committed. The
  * caller must keep other processes away from it. */
 TALLY_NODISCARD enum tally_err store_sqlite_open_history(const char *path,
                                                          struct store **ret_store,
                                                          struct tally_diag *diag);
-/* Give the present values this number, which must exceed that of the previous mark. */
+/* Give the present values this number, which must exceed that of the previous mark. If
+ * that mark still has the present values, its number may be repeated. */
 TALLY_NODISCARD enum tally_err store_sqlite_mark(struct store *store, uint64_t number,
                                                  struct tally_diag *diag);
 /* Return the number of a writer's newest mark, or 0; or that of a reader's position. */
 uint64_t store_sqlite_marked(const struct store *store);
+/* Return what a writer has written since that mark (store_changes.h), valid until its next
+ * write. NULL: it was too much, or the mark was set before the file was opened. */
+const struct store_changes *store_sqlite_changes(const struct store *store);
 
 /* A reader that finds damage stores `value` in *flag. */
 struct store_alarm {

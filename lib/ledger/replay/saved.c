@@ -46,11 +46,15 @@ enum tally_err replay_save(struct ledger_replay *replay, struct tally_diag *diag
 {
     ASSERT(replay->kind == REPLAY_SAVED || replay->kind == REPLAY_WITH_HISTORY);
     ASSERT(replay->last == RECORD_STATE && !replay->voids.open);
-    if (replay->saved == replay_size(replay)) return TALLY_OK;
-    enum tally_err err = flush_position(replay, diag);
+    const uint64_t size = replay_size(replay), marked = store_sqlite_marked(replay->store);
+    enum tally_err err = replay->saved == size ? TALLY_OK : flush_position(replay, diag);
 
+    if (err == TALLY_OK && replay->kind == REPLAY_WITH_HISTORY &&
+        store_sqlite_changes(replay->store) == NULL)
+        err = store_sqlite_mark(replay->store, size, diag);
+    if (replay->saved == size && store_sqlite_marked(replay->store) == marked) return err;
     if (err == TALLY_OK) err = store_sqlite_commit(replay->store, diag);
-    if (err == TALLY_OK) replay->saved = replay_size(replay);
+    if (err == TALLY_OK) replay->saved = size;
     return err;
 }
 
@@ -255,18 +259,23 @@ enum tally_err replay_open_reader(const struct replay_origin *origin, struct sto
 enum tally_err replay_open_private(const struct replay_origin *origin, uint64_t size,
                                    struct ledger_replay **ret_replay, struct tally_diag *diag)
 {
+    struct store_changes *changes = origin->saved == size ? origin->changes : NULL;
     struct store *past = NULL, *overlay = NULL;
     enum tally_err err = replay_open_reader(origin, &past, diag);
 
-    if (err == TALLY_OK) err = store_sqlite_seek(past, 1, size, diag);
+    if (err == TALLY_OK)
+        err = changes == NULL ? store_sqlite_seek(past, 1, size, diag)
+                              : store_sqlite_seek(past, changes->mark, changes->mark, diag);
     if (err == TALLY_OK) err = store_overlay_open(past, &overlay);
     if (err != TALLY_OK) {
         store_close(past);
         return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
     }
+    if (changes != NULL) store_overlay_share(overlay, changes);
     err = open_on(&(struct replay_sink){0}, overlay, REPLAY_PRIVATE, ret_replay, diag);
     if (err != TALLY_OK) return err;
     (*ret_replay)->origin = *origin;
+    (*ret_replay)->origin.changes = NULL; /* only the overlay holds them */
     (*ret_replay)->past = past;
     return TALLY_OK;
 }

@@ -37,7 +37,9 @@ void replay_discard(struct ledger_replay *replay);
 /* ---- history ---- */
 
 /* A replay with `history` has files of other names. About every 1,000 records it marks its
- * state, and other threads can open a private replay at any mark that has been saved. */
+ * state, and other threads can open a private replay at any mark that has been saved. With
+ * the changes since that mark, they can also open one at a save. A save sets a mark only if
+ * those changes are not known (store_sqlite_changes()). */
 
 /* Change that interval for the process, before any replay is open. It is for tests. */
 void replay_set_mark_interval(uint64_t records);
@@ -56,6 +58,9 @@ void replay_keep_tree(struct ledger_replay *replay);
 struct replay_origin {
     const char *folder;
     struct store_alarm alarm;
+    /* A copy of store_sqlite_changes() after the save of `saved` records, or NULL. */
+    struct store_changes *changes;
+    uint64_t saved;
     /* For a proof, `hold` returns that replay and keeps it open until `release`, which is
      * always called. It gets alarm.value, and may return NULL. */
     const struct ledger_replay *(*hold)(void *context, uint64_t value);
@@ -67,6 +72,7 @@ TALLY_NODISCARD enum tally_err replay_open_reader(const struct replay_origin *or
                                                   struct store **ret_store,
                                                   struct tally_diag *diag);
 /* Open a private replay at the last mark of at most `size` records, which must have been saved.
+ * If `size` is that of the origin's changes, it opens at `size` itself.
  * It writes to memory, has no state tree, and passes no signatures to the sink. Push only the
  * records that the origin has saved. Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err replay_open_private(const struct replay_origin *origin,

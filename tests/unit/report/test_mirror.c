@@ -13,12 +13,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/work.h"
 #include "crypto/hash.h"
 #include "formats/event/event_documents.h"
 #include "formats/record/proof_extra.h"
 #include "ledger/replay/saved.h"
 #include "log/mirror/mirror.h"
 #include "mirror_fixture.h"
+#include "store/store_changes.h"
 #include "store/store_sqlite.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
@@ -102,6 +104,89 @@ START_TEST(private_replays)
     expect_proof(follower);
     replay_close(follower);
     mirror_reader_close(reader);
+}
+END_TEST
+
+static int count_marks(void)
+{
+    sqlite3 *db = NULL;
+    sqlite3_stmt *count = NULL;
+
+    ck_assert_int_eq(sqlite3_open_v2("m/state/history", &db, SQLITE_OPEN_READONLY, NULL), 0);
+    ck_assert_int_eq(sqlite3_prepare_v2(db, "SELECT count(*) FROM marks", -1, &count, NULL), 0);
+    ck_assert_int_eq(sqlite3_step(count), SQLITE_ROW);
+    const int marks = sqlite3_column_int(count, 0);
+
+    (void)sqlite3_finalize(count);
+    (void)sqlite3_close(db);
+    return marks;
+}
+
+/* Opens the state at the reader's size, which may cost the rules only a few reads. */
+static struct ledger_replay *open_shared(struct mirror_reader *reader)
+{
+    struct ledger_replay *replay = NULL;
+    const uint64_t before = work_done();
+
+    MUST(mirror_replay_at(reader, mirror_reader_size(reader), NULL, &replay, &diag));
+    ck_assert_uint_le(work_done() - before, (uint64_t)8 * WORK_ACCESS);
+    expect_state(replay);
+    return replay;
+}
+
+/* A reader stays at each checkpoint. Then its replay goes on, with or without further marks. */
+START_TEST(readers_share_the_saved_state)
+{
+    struct mirror_reader *readers[BLOCKS];
+    size_t count = 0;
+
+    make_history(3, BLOCKS, NEWEST);
+    replay_set_mark_interval(_i == 0 ? RECORDS_MAX : 5 * MARK_RECORDS);
+    reopen();
+    for (uint64_t size = 0; size < records.count;) {
+        MUST(update(size = checkpoint_after(size)));
+        readers[count++] = open_reader(size);
+    }
+    ck_assert(count > 3 && (_i > 0 || count_marks() == 1));
+    for (size_t i = 0; i < count; i++) {
+        struct ledger_replay *replay = open_shared(readers[i]);
+
+        MUST(mirror_reader_refresh(readers[i], &diag));
+        MUST(mirror_replay_to(readers[i], replay, records.count, check_each, replay, &diag));
+        replay_close(replay);
+        mirror_reader_close(readers[i]);
+    }
+}
+END_TEST
+
+/* The first process leaves a state without a mark at its end, as earlier releases do. */
+START_TEST(restarts_add_one_mark)
+{
+    make_history(3, BLOCKS, NEWEST);
+    const uint64_t half = checkpoint_after(records.count / 2);
+
+    replay_set_mark_interval(RECORDS_MAX);
+    for (int step = 0; step < 4; step++) {
+        const uint64_t size = step < 3 ? half : records.count;
+
+        if (step < 3) reopen();
+        MUST(update(size));
+        struct mirror_reader *reader = open_reader(size);
+
+        replay_close(open_shared(reader));
+        expect_states(reader, 61);
+        mirror_reader_close(reader);
+        ck_assert_int_eq(count_marks(), step == 0 ? 1 : 2);
+    }
+    struct store_changes *changes = store_changes_open(1);
+    const size_t large = STORE_CHANGES_SIZE_MAX / 2;
+    struct store_put put = {.value = bytes_of(arena_zalloc(arena, large, 1), large)};
+
+    for (size_t i = 0; i < 3; i++) {
+        put.key = bytes_of(i < 2 ? "a" : "b", 1);
+        store_changes_add(&changes, &put, 1);
+        ck_assert((changes != NULL) == (i < 2));
+    }
 }
 END_TEST
 
@@ -481,6 +566,8 @@ int main(void)
 
     tcase_add_checked_fixture(tc, cli_run_open, teardown);
     tcase_add_loop_test(tc, private_replays, 0, NEWEST + 1);
+    tcase_add_loop_test(tc, readers_share_the_saved_state, 0, 2);
+    tcase_add_test(tc, restarts_add_one_mark);
     tcase_add_loop_test(tc, indexes, NEWEST - 1, NEWEST + 1);
     tcase_add_test(tc, invalid_signature);
     tcase_add_test(tc, log_that_does_not_extend_the_copy);

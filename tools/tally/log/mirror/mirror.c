@@ -29,6 +29,7 @@
 #include "log/mirror/mirror_internal.h"
 #include "program/allocated.h"
 #include "program/region.h"
+#include "store/store_changes.h"
 
 /* ---- verifying --------------------------------------------------------------------------- */
 
@@ -63,8 +64,10 @@ static enum tally_err take_adverse(void *context, const struct replay_item *item
     return terms_add_adverse(&mirror->terms, item);
 }
 
-/* Makes a note visible. An empty one hides everything, and ends the readers' generation. */
-static enum tally_err show(struct mirror *mirror, struct bytes note)
+/* Makes a note visible. An empty one hides everything, and ends the readers' generation.
+ * `changes` are those of the state at the note's size, or NULL. */
+static enum tally_err show(struct mirror *mirror, struct bytes note,
+                           const struct store_changes *changes)
 {
     struct export_checkpoint parsed = {0};
     struct buffer *copy = NULL;
@@ -74,8 +77,12 @@ static enum tally_err show(struct mirror *mirror, struct bytes note)
         copy = buffer_copy(note);
         if (copy == NULL) return TALLY_E_NO_MEMORY;
     }
+    struct store_changes *shared = store_changes_copy(changes);
+
     (void)pthread_mutex_lock(&mirror->lock);
     if (copy == NULL) mirror->generation++;
+    store_changes_release(mirror->changes);
+    mirror->changes = shared;
     buffer_release(mirror->note);
     mirror->note = copy;
     mirror->size = parsed.checkpoint.size;
@@ -91,7 +98,7 @@ static void close_audit(struct mirror *mirror, bool discard)
     if (discard) {
         audit_discard(mirror->audit);
         mirror->replayed = 0;
-        (void)show(mirror, (struct bytes){0});
+        (void)show(mirror, (struct bytes){0}, NULL);
     } else {
         audit_close(mirror->audit);
     }
@@ -126,7 +133,7 @@ static enum tally_err open_audit(struct mirror *mirror)
     if (err == TALLY_OK)
         err = store_get(store_of(mirror), STORE_INDEX, KEY_NOTE, &note, &mirror->result.diag);
     if (err == TALLY_OK || err == TALLY_E_NOT_FOUND)
-        err = show(mirror, bytes_of(note.data, note.size));
+        err = show(mirror, bytes_of(note.data, note.size), NULL);
     store_value_free(&note);
     mirror->replayed = mirror->result.size;
     return err;
@@ -148,7 +155,7 @@ static enum tally_err advance(struct mirror *mirror)
     if (err == TALLY_OK) err = audit_save(mirror->audit);
     if (err != TALLY_OK || !mirror->result.whole) return err;
     replay_keep_tree(audit_replay(mirror->audit));
-    return show(mirror, note);
+    return show(mirror, note, store_sqlite_changes(store_of(mirror)));
 }
 
 /* Adds what the open audit has counted since the previous call. */
@@ -303,6 +310,7 @@ void mirror_close(struct mirror *mirror)
     terms_close(&mirror->terms);
     arena_close(mirror->source.arena);
     buffer_release(mirror->note);
+    store_changes_release(mirror->changes);
     mirror_remove(mirror);
     tile_folder_close(mirror->folder);
     (void)pthread_mutex_destroy(&mirror->verifying);
@@ -581,6 +589,11 @@ enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_
     struct buffer *note =
         err == TALLY_OK && mirror->note != NULL ? buffer_hold(mirror->note) : NULL;
 
+    if (note != NULL) {
+        store_changes_release(reader->origin.changes);
+        reader->origin.changes = store_changes_hold(mirror->changes);
+        reader->origin.saved = mirror->size;
+    }
     (void)pthread_mutex_unlock(&mirror->lock);
     if (note == NULL) return err == TALLY_OK ? mirror_busy(mirror, diag) : err;
     buffer_release(reader->note);
@@ -626,6 +639,7 @@ void mirror_reader_close(struct mirror_reader *reader)
     if (reader == NULL) return;
     for (size_t i = 0; i < PAGES; i++) free(reader->pages[i].data);
     store_close(reader->store);
+    store_changes_release(reader->origin.changes);
     arena_close(reader->scratch);
     buffer_release(reader->note);
     free(reader);

@@ -149,8 +149,9 @@ TALLY_NODISCARD enum tally_err mirror_find(struct mirror_reader *reader,
 /* ---- private replays ---- */
 
 /* Opens a private replay with the state after the first `size` records, from 1 to the reader's
- * size. If that is inside a batch, the replay stops before the batch; see replay_size(). It
- * costs a replay of about 1,000 records and a batch at most, and some 5 MiB.
+ * size. If that is inside a batch, the replay stops before the batch; see replay_size(). At
+ * the reader's size, it shares the state that the last update computed. Otherwise it costs a
+ * replay of about 1,000 records and a batch at most, and some 5 MiB.
  *
  * Every function of ledger/replay/replay.h works on it, and replay_close() closes it. It writes
  * only to its own memory, and verifies no signatures. `sink` may be NULL; its `signature` is

@@ -33,6 +33,7 @@ struct mirror {
     struct buffer *note; /* of the visible checkpoint, or NULL */
     uint64_t size;       /* its records, or 0 */
     bool repaired;       /* files were restored, so a failed verification is worth repeating */
+    struct store_changes *changes; /* of the state at `size`, or NULL */
     enum tally_err conflict;
     struct tally_diag conflict_diag;
 
