@@ -145,3 +145,17 @@ enum tally_err deadline_of_record(const struct entries *entries, const struct ev
         return TALLY_OK;
     }
 }
+
+enum tally_err deadline_expires_later(const struct entries *entries, const struct event *event,
+                                      uint64_t now_ms, bool *ret_later)
+{
+    struct terms terms;
+
+    *ret_later = false;
+    if (event->type != EVENT_STAGE_TRANSITIONED) return TALLY_OK;
+    const enum tally_err err =
+        terms_get(entries, event->subject, text_bytes(event->environment), &terms);
+
+    *ret_later = err == TALLY_OK && terms.of_level_7 && terms.expires_ms > now_ms;
+    return err;
+}

@@ -19,5 +19,10 @@ TALLY_NODISCARD enum tally_err deadline_of_record(const struct entries *entries,
                                                   const struct event *event, uint64_t index,
                                                   uint64_t now_ms,
                                                   struct deadline *ret_deadline);
+/* Tells with one read whether the event is an approval that certainly has not expired, which
+ * saves the answer that deadline_of_record() computes. Errors: those of the entries. */
+TALLY_NODISCARD enum tally_err deadline_expires_later(const struct entries *entries,
+                                                      const struct event *event,
+                                                      uint64_t now_ms, bool *ret_later);
 
 #endif

@@ -86,13 +86,13 @@ struct answers {
 
 enum { NAME_BYTES = 8, NAME_SIZE = 2 * NAME_BYTES + 1 };
 
-/* Keys are stored as 64-bit hashes. */
+/* Keys are stored as 64-bit hashes. A collision only causes a needless evaluation. */
 static const char *name_of(struct bytes key, char to[NAME_SIZE])
 {
-    struct tally_hash hash;
+    uint8_t hash[NAME_BYTES];
 
-    hash_leaf(key.data, key.size, &hash);
-    bytes_hex(hash.bytes, NAME_BYTES, to);
+    hash_short(0, key.data, key.size, hash);
+    bytes_hex(hash, NAME_BYTES, to);
     return to;
 }
 

@@ -21,6 +21,7 @@
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "log/recoveries.h"
+#include "report/needs.h"
 #include "report/rows/row_spool.h"
 
 /* ---- documents ------------------------------------------------------------------------- */
@@ -160,32 +161,46 @@ bool report_is_adverse(const struct report *report, uint64_t index)
 
 /* ---- kept records ---- */
 
+/* An entry's number has the record's index above its event type. */
+enum { KEPT_TYPE_BITS = 16 };
+
 enum tally_err report_keep(struct report *report, const struct replay_item *item)
 {
-    return spool_add(&report->kept, item->record.index, item->leaf, &report->refusal);
+    const uint64_t number = item->record.index << KEPT_TYPE_BITS | (uint16_t)item->event.type;
+
+    return spool_add(&report->kept, number, item->leaf, &report->refusal);
 }
 
 struct visitor {
     struct report *report;
     struct region *scratch;
     report_item_fn *visit;
+    const enum event_type *types; /* NULL: all */
 };
 
-static enum tally_err visit_kept(void *context, uint64_t index, struct bytes leaf)
+static enum tally_err visit_kept(void *context, uint64_t number, struct bytes leaf)
 {
     const struct visitor *visitor = context;
     struct replay_item item;
 
+    if (visitor->types != NULL && !needs_type_listed(visitor->types, (uint16_t)number))
+        return TALLY_OK;
     region_reset(visitor->scratch);
-    const enum tally_err err =
-        replay_decode(leaf, index, region_arena(visitor->scratch), &item, NULL);
+    const enum tally_err err = replay_decode(leaf, number >> KEPT_TYPE_BITS,
+                                             region_arena(visitor->scratch), &item, NULL);
 
     return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
 }
 
 enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
 {
-    struct visitor visitor = {report, region_open(), visit};
+    return report_each_kept_of(report, NULL, visit);
+}
+
+enum tally_err report_each_kept_of(struct report *report, const enum event_type *types,
+                                   report_item_fn *visit)
+{
+    struct visitor visitor = {report, region_open(), visit, types};
     const enum tally_err err =
         spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
 

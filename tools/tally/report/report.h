@@ -202,6 +202,10 @@ const char *report_rule_name(const struct report *report, uint64_t policy_versio
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
 /* Visit the kept records in order. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_each_kept(struct report *report, report_item_fn *visit);
+/* Likewise, but decode only the events of these types. The list ends with 0. */
+TALLY_NODISCARD enum tally_err report_each_kept_of(struct report *report,
+                                                   const enum event_type *types,
+                                                   report_item_fn *visit);
 /* Visit the records of the bundle, after the last record. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_bundle_each(struct report *report, report_item_fn *visit);
 

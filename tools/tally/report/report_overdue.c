@@ -10,7 +10,7 @@
 
 #include "base/limits.h"
 #include "base/text/out_values.h"
-#include "client/read/history.h"
+#include "client/read/search.h"
 #include "crypto/hash.h"
 #include "formats/event/event_extras.h"
 #include "formats/event/level.h"
@@ -78,6 +78,7 @@ struct overdue {
     /* For each series of evaluations or monitoring reports of a serving artifact: */
     MAP_OF(struct series_end) ends;
     struct history newest; /* the records in `ends` */
+    bool has_evaluations;  /* they are among those */
     uint32_t level;        /* of the ledger */
     struct open_breach *breaches;
     uint32_t breaches_count;
@@ -108,7 +109,7 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
 
     if (event->type == EVENT_EVALUATION_RETRACTED && corrected != NULL)
         set_mark(report, RETRACTED, &corrected->event_hash);
-    return event->type == EVENT_EVALUATION_RECORDED ||
+    return (event->type == EVENT_EVALUATION_RECORDED && report->reader == NULL) ||
                    event->type == EVENT_MONITORING_REPORTED || deadline_is_set_by(event->type)
                ? report_keep(report, item)
                : TALLY_OK;
@@ -322,6 +323,43 @@ static enum tally_err load_newest(struct report *report, const struct replay_ite
     return report_history_add(&overdue->newest, report->arena, item);
 }
 
+struct evaluation_pass {
+    struct report *report;
+    report_item_fn *visit;
+};
+
+static void visit_evaluation(void *context, const struct replay_item *item)
+{
+    const struct evaluation_pass *pass = context;
+
+    if (report_inside(pass->report, item->record.time_ms))
+        (void)needs_ok(pass->report->needs, pass->visit(pass->report, item));
+}
+
+static enum tally_err each_evaluation(struct report *report, report_item_fn *visit)
+{
+    if (report->reader == NULL)
+        return report_each_kept_of(report, SEARCH_TYPES(EVENT_EVALUATION_RECORDED), visit);
+    const struct mirror_query query = {MIRROR_TYPE, .type = EVENT_EVALUATION_RECORDED,
+                                       .allowed = true, .to = report->needs->to};
+
+    needs_each(report->needs, query, visit_evaluation,
+               &(struct evaluation_pass){report, visit});
+    return report->needs->err;
+}
+
+/* Most records are evaluations, and only suites_of_records() needs them. */
+static enum tally_err load_evaluations(struct report *report)
+{
+    struct overdue *overdue = report->state;
+
+    if (overdue->has_evaluations) return TALLY_OK;
+    overdue->has_evaluations = true;
+    const enum tally_err err = each_evaluation(report, note_newest);
+
+    return err == TALLY_OK ? each_evaluation(report, load_newest) : err;
+}
+
 /* Adds a row unless the result on which a suite depends is a recent pass. `fault` tells why it
  * is no pass, or is NULL. */
 static enum tally_err check_suite(struct report *report, struct duty duty, const char *suite,
@@ -352,7 +390,7 @@ static enum tally_err suites_of_records(struct report *report, struct duty duty,
                                         struct suites *suites)
 {
     const struct history *newest = &((const struct overdue *)report->state)->newest;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = load_evaluations(report);
 
     for (uint32_t i = 0; i < newest->count && err == TALLY_OK; i++) {
         const struct history_event *item = &newest->events[i];
@@ -578,9 +616,13 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
     const uint64_t moment_ms = report_moment(report);
     char note[NOTE_SIZE];
     struct deadline deadline;
-    const enum tally_err err = deadline_of_record(report_entries(report), event,
-                                                  item->record.index, moment_ms, &deadline);
+    bool later = false;
+    enum tally_err err =
+        deadline_expires_later(report_entries(report), event, moment_ms, &later);
 
+    if (err != TALLY_OK || later) return err;
+    err = deadline_of_record(report_entries(report), event, item->record.index, moment_ms,
+                             &deadline);
     if (err != TALLY_OK || !deadline_is_listed(&deadline, moment_ms)) return err;
     struct duty duty = {.what = deadline_name(deadline.kind),
                         .subject = event->subject,
@@ -618,24 +660,27 @@ static enum tally_err check_deadline(struct report *report, const struct replay_
 static enum tally_err overdue_state(struct report *report)
 {
     struct overdue *overdue = report->state;
+    const enum event_type *reports = SEARCH_TYPES(EVENT_MONITORING_REPORTED);
     struct governance governance = {.level = 0};
     enum tally_err err = governance_get(report_entries(report), &governance);
 
     overdue->level = governance.level;
     if (err == TALLY_OK) err = report_serving_visit(report, mark_serving);
-    if (err == TALLY_OK) err = report_each_kept(report, note_newest);
-    if (err == TALLY_OK) err = report_each_kept(report, load_newest);
+    if (err == TALLY_OK) err = report_each_kept_of(report, reports, note_newest);
+    if (err == TALLY_OK) err = report_each_kept_of(report, reports, load_newest);
     overdue->of_limits = region_open();
     if (err == TALLY_OK) err = report_serving_visit(report, check_target);
-    if (err == TALLY_OK) err = report_each_kept(report, check_undeployed);
+    if (err == TALLY_OK)
+        err = report_each_kept_of(report, deadline_event_types, check_undeployed);
     region_close(overdue->of_limits);
-    return err == TALLY_OK ? report_each_kept(report, check_deadline) : err;
+    return err == TALLY_OK ? report_each_kept_of(report, deadline_event_types, check_deadline)
+                           : err;
 }
 
 static void overdue_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type types[] = {
-        EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED, EVENT_MONITORING_REPORTED, 0};
+    static const enum event_type types[] = {EVENT_EVALUATION_RETRACTED,
+                                            EVENT_MONITORING_REPORTED, 0};
 
     (void)report;
     needs_types(needs, types, needs->to);
