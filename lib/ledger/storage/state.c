@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "ledger/storage/answer_reads.h"
+#include "ledger/storage/value_cache.h"
 #include "store/store.h"
 
 /* ---- the filter of event ids ----------------------------------------------------------- */
@@ -158,27 +159,13 @@ static void subject_cache_flushed(struct subject_cache *subject_cache)
 
 /* ---- opening --------------------------------------------------------------------------- */
 
-enum {
-    CACHE_SLOTS = 4096, /* 2 MiB */
-    SMALL_CACHE_SLOTS = 1024,
-    CACHE_DATA_SIZE = 496, /* key and value together; larger ones are not cached */
-    ABSENT = UINT16_MAX,   /* as a value_size: the store has no such key */
-    PUTS_FIRST = 1024,     /* initial capacity */
-};
+enum { PUTS_FIRST = 1024 }; /* initial capacity */
 
 /* The index entry of a pending put. It is small because memory access dominates the cost of a
  * lookup. */
 struct slot {
     uint32_t hash; /* the lower half */
     uint32_t put;  /* its number, from 1; 0: the slot is free */
-};
-
-/* A current value, pending or stored; state_set() writes through. */
-struct cached {
-    uint64_t hash;
-    uint32_t epoch;                /* the slot is empty unless this is the state's */
-    uint16_t key_size, value_size; /* key_size 0: empty */
-    uint8_t data[CACHE_DATA_SIZE];
 };
 
 struct ledger_state {
@@ -192,9 +179,7 @@ struct ledger_state {
     size_t slots_count; /* a power of two, at least twice the puts */
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
     size_t written_count, written_capacity;
-    struct cached *cache;
-    size_t cache_slots; /* a power of two */
-    uint32_t epoch;     /* of the cache */
+    struct value_cache *cache; /* of current values, pending or stored */
     struct subject_cache subjects;
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
@@ -245,7 +230,7 @@ static uint64_t hash_of(const struct ledger_state *state, enum store_family fami
     return hash ^ hash >> 29;
 }
 
-static enum tally_err open_with(struct store *store, size_t cache_slots,
+enum tally_err state_open_sized(struct store *store, enum state_cache_size cache_size,
                                 struct ledger_state **ret_state)
 {
     struct ledger_state *state = calloc(1, sizeof *state);
@@ -256,8 +241,7 @@ static enum tally_err open_with(struct store *store, size_t cache_slots,
     state->slots_count = 2 * (size_t)PUTS_FIRST;
     state->puts = calloc(state->puts_capacity, sizeof *state->puts);
     state->slots = calloc(state->slots_count, sizeof *state->slots);
-    state->cache_slots = cache_slots;
-    state->cache = calloc(cache_slots, sizeof *state->cache);
+    state->cache = value_cache_open(cache_size);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
         answer_reads_open(&state->answer_reads) != TALLY_OK ||
@@ -276,12 +260,7 @@ static enum tally_err open_with(struct store *store, size_t cache_slots,
 
 enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
 {
-    return open_with(store, CACHE_SLOTS, ret_state);
-}
-
-enum tally_err state_open_small(struct store *store, struct ledger_state **ret_state)
-{
-    return open_with(store, SMALL_CACHE_SLOTS, ret_state);
+    return state_open_sized(store, STATE_CACHE_FULL, ret_state);
 }
 
 void state_filter_ids(struct ledger_state *state)
@@ -332,7 +311,7 @@ void state_close(struct ledger_state *state)
     free(state->puts);
     free(state->slots);
     free(state->written);
-    free(state->cache);
+    value_cache_close(state->cache);
     free(state);
 }
 
@@ -342,40 +321,6 @@ void state_close(struct ledger_state *state)
 static bool cacheable(enum store_family family, struct bytes key)
 {
     return family == STORE_STATE && !is_event_id(family, key);
-}
-
-/* The value's data is NULL when it is known that there is none. */
-static bool cache_get(struct ledger_state *state, uint64_t hash, struct bytes key,
-                      struct bytes *ret_value)
-{
-    const struct cached *cached = &state->cache[hash & (state->cache_slots - 1)];
-
-    if (cached->epoch != state->epoch) return false;
-    if (cached->hash != hash || cached->key_size != key.size) return false;
-    if (memcmp(cached->data, key.data, key.size) != 0) return false;
-    *ret_value = cached->value_size == ABSENT
-                     ? (struct bytes){0}
-                     : bytes_of(cached->data + cached->key_size, cached->value_size);
-    return true;
-}
-
-/* `found` is NULL for a key that does not exist. */
-static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes key,
-                      const struct bytes *found)
-{
-    const struct bytes value = found == NULL ? (struct bytes){0} : *found;
-    struct cached *cached = &state->cache[hash & (state->cache_slots - 1)];
-
-    if (key.size + value.size > CACHE_DATA_SIZE) {
-        cached->key_size = 0; /* the slot may hold this key's old value */
-        return;
-    }
-    cached->epoch = state->epoch;
-    cached->hash = hash;
-    cached->key_size = (uint16_t)key.size;
-    cached->value_size = found == NULL ? ABSENT : (uint16_t)value.size;
-    memcpy(cached->data, key.data, key.size);
-    if (value.size > 0) memcpy(cached->data + key.size, value.data, value.size);
 }
 
 /* ---- pending puts ---------------------------------------------------------------------- */
@@ -470,7 +415,8 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* An event hash is worth caching only once it is looked up. It is written only once, so the
      * value that a lookup caches stays valid. */
-    if (cacheable(family, key) && key.data[0] != 'e') cache_set(state, hash, key, &value);
+    if (cacheable(family, key) && key.data[0] != 'e')
+        value_cache_set(state->cache, hash, key, &value);
     if (slot->put != 0) {
         struct store_put *put = put_in(state, slot);
 
@@ -509,7 +455,7 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
 
     if (is_event_id(family, key) && recent_ids_new(&state->ids, id_beginning(key), hash))
         return TALLY_E_NOT_FOUND;
-    if (cacheable(family, key) && cache_get(state, hash, key, &value))
+    if (cacheable(family, key) && value_cache_get(state->cache, hash, key, &value))
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
     const struct slot *slot = find_slot(state, hash, family, key);
     if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
@@ -517,10 +463,10 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
     /* Most entries that decisions look up, such as status assertions, incidents and holds, do
      * not exist. state_set() does not write event hashes through. */
     if (err == TALLY_E_NOT_FOUND && cacheable(family, key) && key.data[0] != 'e')
-        cache_set(state, hash, key, NULL);
+        value_cache_set(state->cache, hash, key, NULL);
     if (err != TALLY_OK) return err;
     value = bytes_of(stored.data, stored.size);
-    if (cacheable(family, key)) cache_set(state, hash, key, &value);
+    if (cacheable(family, key)) value_cache_set(state->cache, hash, key, &value);
     err = copy_out(value, arena, ret_value);
     store_value_free(&stored);
     return err;
@@ -624,7 +570,7 @@ void state_discard(struct ledger_state *state)
     state->slots_count = 2 * (size_t)PUTS_FIRST;
     clear_puts(state);
     subject_cache_clear(&state->subjects);
-    if (++state->epoch == 0) memset(state->cache, 0, state->cache_slots * sizeof *state->cache);
+    value_cache_clear(state->cache);
 }
 
 enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)

@@ -1,7 +1,7 @@
 /* state - A write buffer and cache between apply and the store.
  *
  * It holds the writes since the last flush and makes them visible to reads. It also caches the
- * values that most events need (keys and principals), and decoded subject states. A
+ * values that were recently read or written (value_cache.h), and decoded subject states. A
  * flush writes everything in one store_put(), with only the last value of each key.
  *
  * Results never depend on what is cached or how writes are grouped. The hash seed is random so
@@ -24,8 +24,14 @@ struct ledger_state;
 
 /* Errors: TALLY_E_NO_MEMORY, TALLY_E_IO (no seed from the operating system). */
 TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_state **ret_state);
-/* The same with a smaller cache, for a state that is discarded after each batch. */
-TALLY_NODISCARD enum tally_err state_open_small(struct store *store,
+/* The bytes of cached values. A process can have many trials and views at once. */
+enum state_cache_size {
+    STATE_CACHE_TRIAL = 512 << 10, /* a state that is discarded after each batch */
+    STATE_CACHE_VIEW = 2 << 20,    /* a view of the past */
+    STATE_CACHE_FULL = 8 << 20,    /* that of state_open(); store/budget.c allows for it */
+};
+TALLY_NODISCARD enum tally_err state_open_sized(struct store *store,
+                                                enum state_cache_size cache_size,
                                                 struct ledger_state **ret_state);
 /* Drop the pending writes and all cached values, so that the next reads see the store. */
 void state_discard(struct ledger_state *state);
