@@ -70,25 +70,33 @@ bool value_check(struct codec *codec, bool valid)
     return !codec->in.bad;
 }
 
-void value_long_string(struct codec *codec, const char **string)
+/* Returns the length of the string. */
+static inline size_t code_text(struct codec *codec, const char **string)
 {
     struct bytes_reader *in = &codec->in;
 
     if (!codec->reads) {
-        bytes_put(&codec->out, *string, strlen(*string) + 1);
-        return;
+        const size_t size = strlen(*string);
+
+        bytes_put(&codec->out, *string, size + 1);
+        return size;
     }
     const size_t left = in->bad ? 0 : in->size - in->at;
     const char *text = left == 0 ? "" : (const char *)in->data + in->at;
-    const size_t size = strnlen(text, left);
+    const size_t size = text[0] == '\0' ? 0 : strnlen(text, left);
 
     *string = bytes_get(in, size + 1) == NULL ? "" : text;
+    return size;
+}
+
+void value_long_string(struct codec *codec, const char **string)
+{
+    (void)code_text(codec, string);
 }
 
 void value_string(struct codec *codec, const char **string)
 {
-    value_long_string(codec, string);
-    if (!value_check(codec, strlen(*string) <= LIMIT_SUBJECT_SIZE)) *string = "";
+    if (!value_check(codec, code_text(codec, string) <= LIMIT_SUBJECT_SIZE)) *string = "";
 }
 
 void value_code_string(struct codec *codec, void *value)
@@ -106,7 +114,12 @@ void value_bytes(struct codec *codec, void *data, size_t size)
 
 void value_hash(struct codec *codec, struct tally_hash *hash)
 {
-    value_bytes(codec, hash->bytes, sizeof hash->bytes);
+    const uint8_t *from = codec->reads ? bytes_get(&codec->in, sizeof hash->bytes) : NULL;
+
+    if (from != NULL) /* a constant size needs no call */
+        memcpy(hash->bytes, from, sizeof hash->bytes);
+    else
+        value_bytes(codec, hash->bytes, sizeof hash->bytes);
 }
 
 void value_sized(struct codec *codec, struct bytes *bytes, size_t number_size)
