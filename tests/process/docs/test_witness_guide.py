@@ -15,7 +15,17 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import DESCRIPTION
-from runner.installation import ADMINS, PEOPLE, Installation, certificate, install, read, reader_credential, tally, token_of
+from runner.installation import (
+    ADMINS,
+    PEOPLE,
+    Installation,
+    certificate,
+    install,
+    read,
+    reader_credential,
+    tally,
+    token_of,
+)
 from runner.pages import Shell, local_shell, steps_of
 from runner.tile_server import Log
 from support import SOURCE, check, good, run, until
@@ -151,7 +161,7 @@ def access_ends(system: Installation) -> None:
     tally(f"reader revoke witness --serial={serial} --key=alice")
     tally("reader revoke serving --key=alice")
     until(lambda: status(system, "serving") == status(system, "witness") == 401, "a revocation ends access")
-    tally(f"principal suspend --principal=carol --cause=departure {ADMINS}")  # the witness has taken its new certificate
+    tally(f"principal suspend --principal=carol --cause=departure {ADMINS}")  # the witness has its new certificate
     until(lambda: status(system, "carol") == status(system, "laptop") == 401, "a suspension ends access")
 
     rule = "readers: [{ca: ../readers/readers.ca, names: ['tally:reader:tally-server'], access: full}]\n"
