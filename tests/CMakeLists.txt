@@ -15,6 +15,7 @@ file(MAKE_DIRECTORY ${reports})
 set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
   "TALLY_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "TALLY_BUILD_DIR=${CMAKE_BINARY_DIR}"
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= TALLY_DIGESTS= # no test writes to the home folder
+  TALLY_CHECK_CACHES=1 # each use of a cache of derived results is computed again
   TALLY_ASSERTIONS=abort # a node must not hide a failed assertion from a test
   PYTHONDONTWRITEBYTECODE= # or each process would compile MLflow, LiteLLM and pytest again
   "TSAN_OPTIONS=ignore_noninstrumented_modules=1 halt_on_error=1"
@@ -199,7 +200,7 @@ tally_test(explorer/two_steps 600 THOROUGH RELEASE COMMAND explorer --depth=2 --
 tally_test(explorer/searches 3600 CAMPAIGN FIRST RELEASE COMMAND explorer --jobs=${processors})
 tally_test(explorer/itself 600 THOROUGH RELEASE COMMAND ${here}/explorer/test_explorer.py)
 
-tally_test(ageing/one_year 300 ONCE COMMAND ageing --years=1 --train-every=30 --test-every=13)
+tally_test(ageing/one_year 300 ONCE COMMAND ageing --years=1 --train-every=30 --test-every=13 --replay)
 tally_test(ageing/ten_years 1800 CAMPAIGN FIRST RELEASE COMMAND ageing --train-every=30 --test-every=13)
 tally_test(ageing/upgrade 900 THOROUGH FIRST RELEASE COMMAND ageing --years=2 --upgrade-after=1 --train-every=2 --test-every=7)
 

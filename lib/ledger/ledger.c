@@ -429,7 +429,7 @@ enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier 
     if (ledger->batch_cache == NULL || ledger->keeper == NULL) err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK)
         err = state_open_sized(store,
-                               tree == LEDGER_TREE_NONE ? STATE_CACHE_VIEW : STATE_CACHE_FULL,
+                               tree == LEDGER_TREE_NONE ? STATE_CACHE_SMALL : STATE_CACHE_FULL,
                                &ledger->state);
     if (err == TALLY_OK) err = arena_open(0, &ledger->results);
     if (err == TALLY_OK) err = arena_open(0, &ledger->block);

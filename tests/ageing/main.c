@@ -15,6 +15,7 @@
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
+#include "ledger/replay/replay.h"
 
 static const char usage[] =
     "usage: ageing [OPTION...], in the root of the source tree\n"
@@ -24,12 +25,14 @@ static const char usage[] =
     "  --train-every=N    train a model at most every N days, 1 to 30 (default: 1)\n"
     "  --test-every=N     evaluate and monitor every N nights, 1 to 13 (default: 1)\n"
     "  --upgrade-after=N  begin at feature level 6, and upgrade near the end of year N\n"
+    "  --replay           replay the log at the end, as an audit does\n"
     "  --folder=DIR       write a node's files into this empty folder; the history ends now\n"
     "  --withhold=N       with --folder, sign N further days, up to 14, into withheld.txt\n";
 
 static struct {
     unsigned years, models, people, train_every, test_every, upgrade_after, withhold;
     const char *folder;
+    bool replays;
 } options = {
     .years = 10, .models = MODEL_KINDS, .people = 20, .train_every = 1, .test_every = 1};
 
@@ -192,6 +195,10 @@ static bool take_option(const char *word)
         options.folder = word + strlen("--folder=");
         return true;
     }
+    if (strcmp(word, "--replay") == 0) {
+        options.replays = true;
+        return true;
+    }
     return take_number(word, "--years=", 1, 20, &options.years) ||
            take_number(word, "--models=", MODEL_KINDS, MODELS_MAX, &options.models) ||
            take_number(word, "--people=", TEAMS + 4, PEOPLE_MAX, &options.people) ||
@@ -234,6 +241,7 @@ int main(int argc, char **argv)
     /* A first year at level 6 has another history, because of its denials. */
     if (options.upgrade_after == 0 && options.years > 1) oracle_compare_years();
     oracle_report_answers();
+    if (options.replays) replay_close(ledger_run_replay(recorder_run()));
     if (options.withhold > 0) administration_withhold();
     while (today() < days + options.withhold) play_day();
     administration_end();

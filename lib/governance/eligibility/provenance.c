@@ -7,6 +7,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/legacy/hosted.h"
+#include "governance/eligibility/provenance_source.h"
 #include "governance/state/application.h"
 #include "governance/state/hash_index.h"
 #include "governance/state/subject.h"
@@ -328,6 +329,35 @@ static enum tally_err read_all(struct walk walk, const char *subject,
     return err == TALLY_OK ? add_all(&walk, LINK_BY_OTHERS, PROVENANCE_BY_OTHERS_MAX) : err;
 }
 
+static _Thread_local struct provenance_source current_source;
+
+void provenance_use_source(struct provenance_source source)
+{
+    current_source = source;
+}
+
+enum tally_err provenance_walk(const struct entries *entries,
+                               const struct provenance_query *query,
+                               struct provenance *ret_provenance)
+{
+    const struct walk walk = {
+        .entries = entries, .level = query->level, .reads_current = query->reads_current};
+
+    return read_all(walk, query->subject, query->registration, ret_provenance);
+}
+
+static enum tally_err read_from_source(struct walk walk, const char *subject,
+                                       const struct registration *registration,
+                                       struct provenance *ret_provenance)
+{
+    const struct provenance_query query = {walk.level, subject, registration,
+                                           walk.reads_current};
+
+    if (current_source.read == NULL || walk.found != NULL)
+        return read_all(walk, subject, registration, ret_provenance);
+    return current_source.read(current_source.context, walk.entries, &query, ret_provenance);
+}
+
 enum tally_err provenance_read(const struct entries *entries, uint32_t level,
                                const char *subject, const struct registration *registration,
                                const struct found_keys *found,
@@ -335,7 +365,7 @@ enum tally_err provenance_read(const struct entries *entries, uint32_t level,
 {
     const struct walk walk = {.entries = entries, .level = level, .found = found};
 
-    return read_all(walk, subject, registration, ret_provenance);
+    return read_from_source(walk, subject, registration, ret_provenance);
 }
 
 enum tally_err provenance_read_current(const struct entries *entries, uint32_t level,
@@ -347,7 +377,7 @@ enum tally_err provenance_read_current(const struct entries *entries, uint32_t l
     const struct walk walk = {
         .entries = entries, .level = level, .found = found, .reads_current = true};
 
-    return read_all(walk, subject, registration, ret_provenance);
+    return read_from_source(walk, subject, registration, ret_provenance);
 }
 
 const struct provenance_item *provenance_find(const struct provenance *provenance,

@@ -44,7 +44,7 @@ static struct workspace *workspace_open(struct store *store)
     if (workspace == NULL) return NULL;
     struct ledger *ledger = &workspace->ledger;
 
-    if (state_open_sized(store, STATE_CACHE_TRIAL, &ledger->state) != TALLY_OK ||
+    if (state_open_sized(store, STATE_CACHE_SMALL, &ledger->state) != TALLY_OK ||
         arena_open(0, &ledger->scratch) != TALLY_OK ||
         govern_open(&ledger->govern) != TALLY_OK) {
         workspace_close(workspace);

@@ -274,6 +274,9 @@ static enum tally_err judge(struct ledger_replay *replay, const struct batch *ba
     struct record record = {.kind = RECORD_EVENT};
     enum tally_err err = TALLY_OK;
 
+    /* A server has many private replays, whose caches would need too much memory. */
+    if (replay->walks == NULL && replay->kind != REPLAY_PRIVATE)
+        replay->walks = walk_cache_open(replay->ledger->state);
     apply_signers(batch, &record);
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
         const struct replay_item *item = replay->pending[i];
@@ -288,7 +291,9 @@ static enum tally_err judge(struct ledger_replay *replay, const struct batch *ba
         }
         replay->ledger->expected = item->leaf;
         replay->ledger->expected_hash = &item->hash;
+        walk_cache_begin(replay->walks);
         err = apply_event(&apply, batch, 0, i, &record, &replay->facts, &verdict);
+        walk_cache_end();
         if (err == TALLY_OK && !hash_equal(&replay->ledger->leaf, &item->hash))
             err = explain(&item->record, &verdict, diag);
         if (err == TALLY_OK && replay->sink.adverse != NULL && verdict.allowed &&

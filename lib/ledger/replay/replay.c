@@ -120,6 +120,7 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
 void replay_close(struct ledger_replay *replay)
 {
     if (replay == NULL) return;
+    walk_cache_close(replay->walks);
     ledger_close(replay->ledger);
     store_close(replay->store);
     arena_close(replay->arena);

@@ -4,6 +4,7 @@
 
 #include "ledger/ledger_internal.h"
 #include "ledger/replay/saved.h"
+#include "ledger/replay/walk_cache.h"
 
 /* Consecutive Void records with the same block and reason. For some reasons, at least one of
  * the records must contain the evidence. */
@@ -30,6 +31,7 @@ struct ledger_replay {
     struct ledger *ledger; /* NULL before genesis */
     struct arena *arena;   /* one batch */
     struct facts facts;
+    struct walk_cache *walks; /* may be NULL */
     char name[LIMIT_NAME_SIZE + 1];
     const struct replay_item *pending[LIMIT_BLOCK_EVENTS]; /* the batch that is not complete */
     uint32_t pending_count;

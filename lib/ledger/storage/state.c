@@ -184,6 +184,8 @@ struct ledger_state {
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
     void *observer;
+    state_observer *invalidate; /* may be NULL */
+    void *invalidated;
     struct answer_reads *answer_reads;
 };
 
@@ -280,6 +282,13 @@ void state_observe(struct ledger_state *state, state_observer *observe, void *co
 {
     state->observe = observe;
     state->observer = context;
+}
+
+void state_invalidate_with(struct ledger_state *state, state_observer *invalidate,
+                           void *context)
+{
+    state->invalidate = invalidate;
+    state->invalidated = context;
 }
 
 void state_report(const struct ledger_state *state, struct bytes key)
@@ -433,6 +442,7 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
         *slot = (struct slot){.hash = (uint32_t)hash, .put = (uint32_t)state->puts_count};
     }
     if (family != STORE_STATE) return TALLY_OK;
+    if (state->invalidate != NULL) state->invalidate(state->invalidated, key);
     state_report(state, key);
     if (!ARRAY_RESERVE(state->written, state->written_capacity, state->written_count + 1))
         return TALLY_E_NO_MEMORY;
@@ -523,11 +533,17 @@ void state_subject_changed(struct ledger_state *state, struct state_subject *sub
 
 void state_written(struct ledger_state *state, state_visit *visit, void *context)
 {
-    for (size_t i = 0; i < state->written_count; i++) {
-        const struct store_put *put = &state->puts[state->written[i]];
+    /* Each visit hashes the value. Without memory, that is only repeated. */
+    bool *is_visited = calloc(state->puts_count + 1, sizeof *is_visited);
 
-        visit(context, put->key, put->value);
+    for (size_t i = 0; i < state->written_count; i++) {
+        const uint32_t number = state->written[i];
+
+        if (is_visited != NULL && is_visited[number]) continue;
+        if (is_visited != NULL) is_visited[number] = true;
+        visit(context, state->puts[number].key, state->puts[number].value);
     }
+    free(is_visited);
     state->written_count = 0;
     for (struct entry *entry = state->subjects.told; entry != NULL; entry = entry->next_told) {
         visit_entry(entry, visit, context);

@@ -26,9 +26,8 @@ struct ledger_state;
 TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_state **ret_state);
 /* The bytes of cached values. A process can have many trials and views at once. */
 enum state_cache_size {
-    STATE_CACHE_TRIAL = 512 << 10, /* a state that is discarded after each batch */
-    STATE_CACHE_VIEW = 2 << 20,    /* a view of the past */
-    STATE_CACHE_FULL = 8 << 20,    /* that of state_open(); store/budget.c allows for it */
+    STATE_CACHE_SMALL = 2 << 20, /* a trial, or a view of the past */
+    STATE_CACHE_FULL = 8 << 20,  /* that of state_open(); store/budget.c allows for it */
 };
 TALLY_NODISCARD enum tally_err state_open_sized(struct store *store,
                                                 enum state_cache_size cache_size,
@@ -86,6 +85,9 @@ void state_pending(struct ledger_state *state, state_visit *visit, void *context
  * not use the state during the call. */
 typedef void state_observer(void *context, struct bytes key);
 void state_observe(struct ledger_state *state, state_observer *observe, void *context);
+/* The same for a cache of derived results, but without subject states. NULL ends it. */
+void state_invalidate_with(struct ledger_state *state, state_observer *invalidate,
+                           void *context);
 /* Pass a key to the observer, if there is one. Call it for a subject state that was `told`. */
 void state_report(const struct ledger_state *state, struct bytes key);
 /* Store all pending writes. Errors: as store_put; the state must then be closed. */

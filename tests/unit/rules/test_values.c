@@ -41,7 +41,7 @@ START_TEST(only_a_trial_checks_what_it_writes)
 
     memset(text, 'x', sizeof text - 1);
     ck_assert_int_eq(store_mem_open(&store), TALLY_OK);
-    ck_assert_int_eq(state_open_sized(store, STATE_CACHE_TRIAL, &state), TALLY_OK);
+    ck_assert_int_eq(state_open_sized(store, STATE_CACHE_SMALL, &state), TALLY_OK);
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
     struct entries entries = entries_pending(state, arena);
 
