@@ -4,7 +4,8 @@
  * A tile holds the hashes at the bottom of its eight levels, and the nodes above them are
  * computed. For each level of tiles the cache keeps one full and one partial tile, which is
  * what one proof reads. A failed check empties the cache, because any tile in it may be the
- * wrong one. */
+ * wrong one. The nodes at half the height of a tile are kept for as long as the tile, so a
+ * further proof hashes about 22 of its nodes instead of 247. */
 #include "formats/merkle/tile_tree.h"
 
 #include <string.h>
@@ -73,6 +74,26 @@ void tiles_bundle_put(struct bytes_writer *writer, struct bytes leaf)
 
 /* ---- the tree -------------------------------------------------------------------------- */
 
+/* Computes the node over the 2^height hashes from `first` on. */
+static void compute_node(struct tile_cached *cached, size_t first, uint32_t height,
+                         struct tally_hash *ret_hash)
+{
+    enum { HALF = TILES_HEIGHT / 2 };
+
+    if (height < HALF) {
+        merkle_root(&cached->hashes[first], (size_t)1 << height, ret_hash);
+        return;
+    }
+    const size_t begin = first >> HALF, count = (size_t)1 << (height - HALF);
+
+    for (size_t i = begin; i < begin + count; i++) {
+        if ((cached->known >> i & 1) == 0)
+            merkle_root(&cached->hashes[i << HALF], (size_t)1 << HALF, &cached->middle[i]);
+        cached->known |= UINT32_C(1) << i;
+    }
+    merkle_root(&cached->middle[begin], count, ret_hash);
+}
+
 static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)
 {
@@ -86,14 +107,14 @@ static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
     struct tile_cached *cached = &tree->cache[tile_level][width < TILES_WIDTH];
 
     if (cached->index != tile || cached->width != width) {
-        cached->width = 0;
+        cached->width = cached->known = 0;
         const enum tally_err err =
             tree->read(tree->context, tile_level, tile, width, cached->hashes, tree->diag);
         if (err != TALLY_OK) return err;
         cached->index = tile;
         cached->width = width;
     }
-    merkle_root(&cached->hashes[first % TILES_WIDTH], (size_t)1 << height, ret_hash);
+    compute_node(cached, first % TILES_WIDTH, height, ret_hash);
     return TALLY_OK;
 }
 
@@ -114,6 +135,7 @@ enum tally_err tile_tree_check(struct tile_tree *tree, const struct tally_hash *
     if (width == 0) return TALLY_E_INVALID;
     cached->index = index;
     cached->width = width;
+    cached->known = 0;
     memcpy(cached->hashes, hashes, width * sizeof *hashes);
     enum tally_err err =
         merkle_prove_inclusion(&reader, index * TILES_WIDTH, tree->size, &path);

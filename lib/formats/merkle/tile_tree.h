@@ -69,6 +69,8 @@ struct tile_tree {
     struct tile_cached {
         uint64_t index;
         uint32_t width; /* 0: empty */
+        uint32_t known; /* a bit for each of `middle` that has been computed */
+        struct tally_hash middle[TILES_WIDTH >> TILES_HEIGHT / 2]; /* nodes at half height */
         struct tally_hash hashes[TILES_WIDTH];
     } cache[TILES_LEVELS][2];
 };
