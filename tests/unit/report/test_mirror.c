@@ -18,6 +18,7 @@
 #include "formats/event/event_documents.h"
 #include "formats/record/proof_extra.h"
 #include "ledger/replay/saved.h"
+#include "log/mirror/leaf_cache.h"
 #include "log/mirror/mirror.h"
 #include "mirror_fixture.h"
 #include "store/store_changes.h"
@@ -150,9 +151,11 @@ START_TEST(readers_share_the_saved_state)
     ck_assert(count > 3 && (_i > 0 || count_marks() == 1));
     for (size_t i = 0; i < count; i++) {
         struct ledger_replay *replay = open_shared(readers[i]);
+        const uint64_t before = work_done();
 
         MUST(mirror_reader_refresh(readers[i], &diag));
         MUST(mirror_replay_to(readers[i], replay, records.count, check_each, replay, &diag));
+        ck_assert(i > 0 || work_done() - before > (uint64_t)100 * WORK_ACCESS);
         replay_close(replay);
         mirror_reader_close(readers[i]);
     }
@@ -459,11 +462,67 @@ START_TEST(damage)
 
     tiles_path(TILES_BUNDLE, 0, (uint32_t)records.count, path + 2);
     folder_flip(path, 100, 1);
-    ck_assert_int_eq(mirror_record(reader, 5, arena, &item, &diag), TALLY_E_CORRUPT);
+    ck_assert_int_eq(mirror_record(reader, 0, arena, &item, &diag), TALLY_E_CORRUPT);
     expect_whole();
     ck_assert_ptr_nonnull(strstr(notes, "repaired damaged files"));
-    MUST(mirror_record(reader, 5, arena, &item, &diag));
+    MUST(mirror_record(reader, 0, arena, &item, &diag));
     mirror_reader_close(reader);
+}
+END_TEST
+
+/* Returns how many records a new reader refuses. The others must be right. */
+static uint64_t count_refused(void)
+{
+    struct mirror_reader *reader = open_reader(records.count);
+    uint64_t refused = 0;
+
+    for (uint64_t i = 0; i < records.count; i++) {
+        struct replay_item item;
+        const enum tally_err err = mirror_record(reader, i, arena, &item, &diag);
+
+        ck_assert(err == TALLY_OK ? bytes_equal(item.leaf, items[i].leaf)
+                                  : err == TALLY_E_CORRUPT);
+        refused += err != TALLY_OK;
+    }
+    mirror_reader_close(reader);
+    return refused;
+}
+
+/* The bits of _i: a record is changed; its tile has the hash of that change; it was read before.
+ * Damage shows what is hashed. */
+START_TEST(a_read_hashes_one_record)
+{
+    char path[TILES_PATH_SIZE + 2] = "m/";
+    struct tally_hash hashes[TILES_WIDTH];
+
+    make_history(1, SHORT_BLOCKS, NEWEST);
+    reopen();
+    MUST(update(records.count));
+    if (_i & 4) ck_assert_uint_eq(count_refused(), 0);
+    const struct bytes changed = arena_copy(arena, items[0].leaf);
+
+    ((uint8_t *)changed.data)[100] ^= 1;
+    for (uint64_t i = 1; i < records.count; i++) hashes[i] = items[i].hash;
+    hash_leaf(changed.data, changed.size, &hashes[0]);
+    tiles_path(TILES_BUNDLE, 0, (uint32_t)records.count, path + 2);
+    if (_i & 1) folder_flip(path, (long)tiles_leaf_size(100), 1);
+    tiles_path(0, 0, (uint32_t)records.count, path + 2);
+    if (_i & 2) cli_run_write(path, bytes_of(hashes, records.count * sizeof *hashes), 0644);
+    ck_assert_uint_eq(count_refused(), _i == 3 ? records.count : (uint64_t)(_i & 1));
+}
+END_TEST
+
+START_TEST(cached_hashes_serve_only_their_range)
+{
+    struct leaf_cache *cache = leaf_cache_open();
+    struct tally_hash hashes[TILES_WIDTH] = {0};
+
+    leaf_cache_put(cache, (struct leaf_range){1, 5, 9}, hashes);
+    ck_assert(leaf_cache_get(cache, (struct leaf_range){1, 5, 8}, hashes));
+    ck_assert(!leaf_cache_get(cache, (struct leaf_range){1, 5, 10}, hashes));
+    ck_assert(!leaf_cache_get(cache, (struct leaf_range){2, 5, 9}, hashes));
+    ck_assert(!leaf_cache_get(cache, (struct leaf_range){1, 5 + LEAF_CACHE_SLOTS, 9}, hashes));
+    leaf_cache_close(cache);
 }
 END_TEST
 
@@ -563,6 +622,7 @@ int main(void)
 {
     Suite *suite = suite_create("mirror");
     TCase *tc = tcase_create("all"), *threads = tcase_create("threads");
+    TCase *cache = tcase_create("cache");
 
     tcase_add_checked_fixture(tc, cli_run_open, teardown);
     tcase_add_loop_test(tc, private_replays, 0, NEWEST + 1);
@@ -572,10 +632,13 @@ int main(void)
     tcase_add_test(tc, invalid_signature);
     tcase_add_test(tc, log_that_does_not_extend_the_copy);
     tcase_add_test(tc, damage);
+    tcase_add_loop_test(tc, a_read_hashes_one_record, 1, 8);
     tcase_add_loop_test(tc, crash_or_full_disk, 0, 2);
     suite_add_tcase(suite, tc);
     tcase_add_checked_fixture(threads, cli_run_open, teardown);
     tcase_add_test(threads, readers_beside_the_writer);
     suite_add_tcase(suite, threads);
+    tcase_add_test(cache, cached_hashes_serve_only_their_range);
+    suite_add_tcase(suite, cache);
     return check_main(suite);
 }

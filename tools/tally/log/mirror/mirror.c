@@ -2,7 +2,7 @@
  * the copy and publishes the checkpoint that readers see.
  *
  * The copy only grows: a source that does not extend it is refused. A reader is fixed to one
- * verified checkpoint, and checks each bundle against its root, so later damage to the
+ * verified checkpoint, and checks each record against its root, so later damage to the
  * folder is an error and never a wrong record; the next update repairs it. When the saved state
  * is replaced, `generation` grows, and older readers fail with TALLY_E_STALE. */
 #include "log/mirror/mirror.h"
@@ -26,6 +26,7 @@
 #include "crypto/hash.h"
 #include "formats/note/note.h"
 #include "ledger/replay/saved.h"
+#include "log/mirror/leaf_cache.h"
 #include "log/mirror/mirror_internal.h"
 #include "program/allocated.h"
 #include "program/region.h"
@@ -269,6 +270,8 @@ enum tally_err mirror_open(const struct mirror_options *options, struct mirror *
     mirror->output = options->output;
     mirror->temporary = options->directory == NULL;
     mirror->generation = 1;
+    mirror->leaves = leaf_cache_open();
+    mirror->checks_caches = text_same(getenv("TALLY_CHECK_CACHES"), "1");
     (void)pthread_mutex_init(&mirror->verifying, NULL);
     (void)pthread_rwlock_init(&mirror->files, NULL);
     (void)pthread_mutex_init(&mirror->lock, NULL);
@@ -311,6 +314,7 @@ void mirror_close(struct mirror *mirror)
     arena_close(mirror->source.arena);
     buffer_release(mirror->note);
     store_changes_release(mirror->changes);
+    leaf_cache_close(mirror->leaves);
     mirror_remove(mirror);
     tile_folder_close(mirror->folder);
     (void)pthread_mutex_destroy(&mirror->verifying);
@@ -529,7 +533,7 @@ enum tally_err mirror_busy(struct mirror *mirror, struct tally_diag *diag)
 
 enum { PAGES = 8 }; /* related records are usually adjacent */
 
-/* The leaves of a bundle, which have been checked against a checkpoint. */
+/* The leaves of a bundle as they were read, and the hashes that the checkpoint proves. */
 struct page {
     uint64_t first;
     uint32_t count; /* 0: the slot is empty */
@@ -537,6 +541,7 @@ struct page {
     uint8_t *data;
     struct bytes leaves[TILES_WIDTH];
     struct tally_hash hashes[TILES_WIDTH];
+    bool checked[TILES_WIDTH]; /* the leaf was found to have its hash */
 };
 
 struct mirror_reader {
@@ -673,30 +678,75 @@ struct links mirror_links(const struct mirror_reader *reader, struct arena *aren
 
 /* ---- records --------------------------------------------------------------------------- */
 
+/* Finds the page's hashes, and proves them. The leaves are hashed only if their tile fails. */
+static enum tally_err prove_hashes(struct mirror_reader *reader, const struct page *page,
+                                   struct leaf_range range, struct tally_hash *ret_hashes,
+                                   struct tally_diag *diag)
+{
+    const struct tally_hash *root = &reader->checkpoint.checkpoint.root;
+    struct tally_diag *const tree_diag = reader->tree.diag;
+    enum tally_err err = tile_folder_hashes(reader->mirror->folder, 0, range.bundle,
+                                            range.width, ret_hashes, NULL);
+
+    reader->tree.diag = diag;
+    if (err == TALLY_OK) err = tile_tree_check(&reader->tree, root, range.bundle, ret_hashes);
+    if (err != TALLY_OK) {
+        hash_leaves(page->leaves, range.width, ret_hashes);
+        err = tile_tree_check(&reader->tree, root, range.bundle, ret_hashes);
+    }
+    reader->tree.diag = tree_diag;
+    return err;
+}
+
 static enum tally_err load_page(struct mirror_reader *reader, uint64_t bundle,
                                 struct page *page, struct tally_diag *diag)
 {
-    const char *directory = tile_folder_directory(reader->mirror->folder);
-    const uint32_t width = tiles_width(TILES_BUNDLE, bundle, mirror_reader_size(reader));
-    struct tally_diag *const tree_diag = reader->tree.diag;
-    struct tally_diag why = {"they do not match the checkpoint"};
+    const struct mirror *mirror = reader->mirror;
+    const struct leaf_range range = {
+        .generation = reader->origin.alarm.value,
+        .bundle = bundle,
+        .width = tiles_width(TILES_BUNDLE, bundle, mirror_reader_size(reader))};
+    struct tally_hash again[TILES_WIDTH];
 
     free(page->data);
     page->data = NULL;
     page->count = 0;
     page->first = bundle * TILES_WIDTH;
-    enum tally_err err =
-        export_bundle_read(directory, bundle, width, &page->data, page->leaves, &why);
+    memset(page->checked, 0, sizeof page->checked);
+    enum tally_err err = export_bundle_read(tile_folder_directory(mirror->folder), bundle,
+                                            range.width, &page->data, page->leaves, diag);
 
-    reader->tree.diag = &why;
-    if (err == TALLY_OK) {
-        hash_leaves(page->leaves, width, page->hashes);
-        err = tile_tree_check(&reader->tree, &reader->checkpoint.checkpoint.root, bundle,
-                              page->hashes);
+    if (err != TALLY_OK) return err;
+    if (!leaf_cache_get(mirror->leaves, range, page->hashes)) {
+        err = prove_hashes(reader, page, range, page->hashes, diag);
+        if (err != TALLY_OK) return err;
+        leaf_cache_put(mirror->leaves, range, page->hashes);
+    } else if (mirror->checks_caches &&
+               prove_hashes(reader, page, range, again, NULL) == TALLY_OK) {
+        ASSERT(memcmp(again, page->hashes, range.width * sizeof *again) == 0);
     }
-    reader->tree.diag = tree_diag;
-    if (err == TALLY_OK) page->count = width;
-    if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
+    page->count = range.width;
+    return TALLY_OK;
+}
+
+/* Checks one leaf, and first loads its page unless `loaded`. An error empties the slot. */
+static enum tally_err check_leaf(struct mirror_reader *reader, uint64_t index, bool loaded,
+                                 struct page *page, struct tally_diag *diag)
+{
+    const char *directory = tile_folder_directory(reader->mirror->folder);
+    const size_t at = index % TILES_WIDTH;
+    struct tally_diag why = {"they do not match the checkpoint"};
+    struct tally_hash hash;
+    const enum tally_err err =
+        loaded ? TALLY_OK : load_page(reader, index / TILES_WIDTH, page, &why);
+
+    if (err == TALLY_OK) {
+        hash_leaf(page->leaves[at].data, page->leaves[at].size, &hash);
+        page->checked[at] = hash_equal(&hash, &page->hashes[at]);
+        if (page->checked[at]) return TALLY_OK;
+    }
+    page->count = 0;
+    if (err == TALLY_E_NO_MEMORY) return err;
     if (check_generation(reader, diag) != TALLY_OK) return TALLY_E_STALE;
     tile_folder_suspect(reader->mirror->folder);
     tally_diag_set(diag, "cannot read the records from %" PRIu64 " on in '%.60s': %.100s%s",
@@ -732,8 +782,9 @@ enum tally_err mirror_record(struct mirror_reader *reader, uint64_t index, struc
                     mirror_reader_size(reader));
     page->used = ++reader->readings;
     const bool loaded = index >= page->first && index - page->first < page->count;
-    const enum tally_err err =
-        loaded ? TALLY_OK : load_page(reader, index / TILES_WIDTH, page, diag);
+    const enum tally_err err = loaded && page->checked[index % TILES_WIDTH]
+                                   ? TALLY_OK
+                                   : check_leaf(reader, index, loaded, page, diag);
 
     if (err != TALLY_OK) return err;
     const struct bytes leaf = arena_copy(arena, page->leaves[index % TILES_WIDTH]);

@@ -88,7 +88,7 @@ struct merkle_reader mirror_tree(struct mirror_reader *reader, struct tally_diag
 /* Returns the proofs of the membership changes, as source_links() does, in the arena. */
 struct links mirror_links(const struct mirror_reader *reader, struct arena *arena);
 
-/* Decodes a record into the arena. Its page is checked against the checkpoint, and cached.
+/* Decodes a record into the arena. It is checked against the checkpoint.
  * Error: TALLY_E_NOT_FOUND (it is beyond the checkpoint). */
 TALLY_NODISCARD enum tally_err mirror_record(struct mirror_reader *reader, uint64_t index,
                                              struct arena *arena, struct replay_item *ret_item,

@@ -13,6 +13,8 @@
 struct mirror {
     struct output *output;
     struct tile_folder *folder;
+    struct leaf_cache *leaves;
+    bool checks_caches; /* TALLY_CHECK_CACHES */
     bool temporary;
     char state[DISK_PATH_MAX + sizeof "/state"];
 
