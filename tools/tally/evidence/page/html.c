@@ -2,6 +2,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/count.h"
 
@@ -54,9 +55,27 @@ static void put(FILE *to, const char *from, const char *end, uint32_t character)
         (void)fwrite(from, 1, (size_t)(end - from), to);
 }
 
+/* Returns true for the ASCII characters that put() would copy. */
+static bool is_plain(unsigned char c)
+{
+    return c >= ' ' && c <= '~' && c != '&' && c != '<' && c != '>' && c != '"' && c != '\'';
+}
+
 void html_text(FILE *to, const char *text)
 {
-    html_brief(to, text, SIZE_MAX);
+    for (const char *at = text; *at != '\0';) {
+        const char *from = at;
+
+        while (is_plain((unsigned char)*at)) at++;
+        if (at > from) {
+            (void)fwrite(from, 1, (size_t)(at - from), to);
+            continue;
+        }
+        const uint32_t character = next(&at);
+
+        if (character == 0) return; /* an overlong form also ends the text */
+        put(to, from, at, character);
+    }
 }
 
 void html_word(FILE *to, const char *text)
@@ -71,6 +90,10 @@ void html_brief(FILE *to, const char *text, size_t max)
     const char *at = text;
     size_t count = 0;
 
+    if (strlen(text) <= max) {
+        html_text(to, text);
+        return;
+    }
     while (next(&at) != 0) count++;
     const size_t whole = count > max ? max - 1 : count;
     at = text;
