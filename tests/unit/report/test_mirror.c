@@ -509,6 +509,12 @@ START_TEST(a_read_hashes_one_record)
     tiles_path(0, 0, (uint32_t)records.count, path + 2);
     if (_i & 2) cli_run_write(path, bytes_of(hashes, records.count * sizeof *hashes), 0644);
     ck_assert_uint_eq(count_refused(), _i == 3 ? records.count : (uint64_t)(_i & 1));
+    struct mirror_reader *reader = open_reader(records.count);
+    const struct merkle_reader tree = mirror_tree(reader, &diag);
+
+    MUST(merkle_root_at(&tree, 1, &hashes[0]));
+    ck_assert(_i == 3 || hash_equal(&hashes[0], &items[0].hash));
+    mirror_reader_close(reader);
 }
 END_TEST
 

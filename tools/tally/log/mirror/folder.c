@@ -500,11 +500,9 @@ enum tally_err tile_folder_hashes(void *folder, uint32_t level, uint64_t index, 
                             diag);
 }
 
-static bool is_intact(struct tile_folder *folder, uint64_t index)
+static bool is_intact(struct tile_folder *folder, struct tile_tree *tree, uint64_t index)
 {
     const struct checkpoint *latest = &folder->notes[TILE_LATEST].checkpoint;
-    struct tile_tree tree = {
-        .read = tile_folder_hashes, .context = folder, .size = latest->size};
     struct tally_hash hashes[TILES_WIDTH];
     struct source_page page;
     const bool matches =
@@ -513,16 +511,18 @@ static bool is_intact(struct tile_folder *folder, uint64_t index)
         source_page_hash(&page, hashes) == page.count;
 
     source_page_free(&page);
-    return matches && tile_tree_check(&tree, &latest->root, index, hashes) == TALLY_OK;
+    return matches && tile_tree_check(tree, &latest->root, index, hashes) == TALLY_OK;
 }
 
 bool tile_folder_scrub(struct tile_folder *folder)
 {
     const uint64_t bundles = (size_of(folder, TILE_LATEST) + TILES_WIDTH - 1) / TILES_WIDTH;
+    struct tile_tree tree = {
+        .read = tile_folder_hashes, .context = folder, .size = size_of(folder, TILE_LATEST)};
 
     if (bundles == 0) return false;
     do {
-        if (!is_intact(folder, folder->scrubbed++ % bundles)) folder->suspect = true;
+        if (!is_intact(folder, &tree, folder->scrubbed++ % bundles)) folder->suspect = true;
     } while (folder->scrubbed < bundles && folder->scrubbed < TILES_WIDTH);
     return folder->suspect;
 }

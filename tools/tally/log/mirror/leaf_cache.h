@@ -5,8 +5,8 @@
  * Size          At most LEAF_CACHE_SLOTS bundles of 8 KiB each. A bundle has one possible slot.
  * Invalidation  Hashes serve only the generation of the mirror in which they were checked.
  *               Within one, each checkpoint extends the earlier ones.
- * Test mode     With TALLY_CHECK_CACHES=1, mirror.c computes each hit again, and aborts on a
- *               difference. */
+ * Test mode     With TALLY_CHECK_CACHES=1, mirror.c proves the hashes of each page again, and
+ *               aborts on a difference. */
 #ifndef MIRROR_LEAF_CACHE_H
 #define MIRROR_LEAF_CACHE_H
 

@@ -581,6 +581,18 @@ static enum tally_err check_generation(const struct mirror_reader *reader,
                 "the saved state of the log was replaced meanwhile; try again");
 }
 
+/* A tile_read that prefers proven hashes, so a damaged tile spoils no proof of a read record. */
+static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
+                                struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    const struct mirror_reader *reader = context;
+    const struct leaf_range range = {reader->origin.alarm.value, index, width};
+
+    if (level == 0 && leaf_cache_get(reader->mirror->leaves, range, ret_hashes))
+        return TALLY_OK;
+    return tile_folder_hashes(reader->mirror->folder, level, index, width, ret_hashes, diag);
+}
+
 enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_diag *diag)
 {
     struct mirror *mirror = reader->mirror;
@@ -605,9 +617,8 @@ enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_
     reader->note = note;
     err = export_checkpoint_parse(buffer_bytes(note), &reader->checkpoint, diag);
     if (reader->tree.size != mirror_reader_size(reader))
-        reader->tree = (struct tile_tree){.read = tile_folder_hashes,
-                                          .context = mirror->folder,
-                                          .size = mirror_reader_size(reader)};
+        reader->tree = (struct tile_tree){
+            .read = read_tile, .context = reader, .size = mirror_reader_size(reader)};
     return err;
 }
 
