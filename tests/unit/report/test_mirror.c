@@ -488,7 +488,7 @@ static uint64_t count_refused(void)
     return refused;
 }
 
-/* The bits of _i: a record is changed; its tile has the hash of that change; it was read before.
+/* The bits of _i: a record is changed; its tile has the changed hash; it was read before.
  * Damage shows what is hashed. */
 START_TEST(a_read_hashes_one_record)
 {

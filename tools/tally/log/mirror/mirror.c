@@ -581,7 +581,7 @@ static enum tally_err check_generation(const struct mirror_reader *reader,
                 "the saved state of the log was replaced meanwhile; try again");
 }
 
-/* A tile_read that prefers proven hashes, so a damaged tile spoils no proof of a read record. */
+/* A tile_read that prefers proven hashes, so a record that was read can be proven. */
 static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
                                 struct tally_hash *ret_hashes, struct tally_diag *diag)
 {
