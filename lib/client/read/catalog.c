@@ -11,6 +11,7 @@
 #include "client/read/history.h"
 #include "client/read/search.h"
 #include "formats/event/event_values.h"
+#include "formats/record/serving_position.h"
 #include "governance/policy/policy_words.h"
 
 struct reading {
@@ -386,20 +387,23 @@ static enum tally_err ask_about_each(const struct reading *reading, size_t envir
     return TALLY_OK;
 }
 
-/* The list of models needs only the versions that were ever approved. */
+/* The list of models needs only the versions that may run. */
 static enum tally_err read_answers(const struct reading *reading, size_t environment_index)
 {
     const char *environment = reading->catalog->environments.items[environment_index];
-    char first[2 * LIMIT_SUBJECT_SIZE] = TALLY_SERVING_APPROVALS;
+    char first[2 * LIMIT_SUBJECT_SIZE] = SERVING_CURRENT_APPROVALS;
 
     if (reading->of_version) return ask_about_each(reading, environment_index);
     if (reading->subject != NULL)
         (void)snprintf(first, sizeof first, TALLY_SERVING_VERSIONS "%s/version/",
                        reading->subject);
-    const enum tally_err err =
+    enum tally_err err =
         read_items(reading, (struct tally_serving_query){environment, .after = first});
 
-    /* A node of an earlier release has neither list. */
+    /* A node of an earlier release has only the list of all approvals, or no list. */
+    if (err == TALLY_E_INVALID && reading->subject == NULL)
+        err = read_items(reading, (struct tally_serving_query){
+                                      environment, .after = TALLY_SERVING_APPROVALS});
     if (err == TALLY_E_INVALID || err == TALLY_E_LEVEL || err == TALLY_E_MALFORMED)
         return ask_about_each(reading, environment_index);
     return err;

@@ -10,6 +10,7 @@
  *   endpoint/<name> <index>               after its items up to this record
  *   model/<name> <environment> <alias>    after this alias
  *   approvals <version> <environment>     after this approval, in the list of approvals
+ *   current-approvals <the same>          likewise, without the versions that have ended
  *   versions <version>                    after this version, in the list of its model
  *
  * An item that changes between two pages gets a newer record, so it is never skipped. */
@@ -22,11 +23,15 @@
 #include "base/fail.h"
 #include "base/text/decimal.h"
 #include "base/text/text.h"
+#include "formats/event/level.h"
+#include "formats/record/serving_position.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/state/entry.h"
+#include "governance/state/governance.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
+#include "governance/state/subject.h"
 #include "ledger/answers/check.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
@@ -113,6 +118,7 @@ struct listing {
     uint32_t count, examined;
     size_t answers_size, last_size; /* of all answers, and of the last item's */
     bool full;                      /* the page ends at `position` */
+    bool omits_ended; /* the list of approvals leaves out the versions that have ended */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
 
@@ -390,20 +396,36 @@ static enum tally_err add_approval(struct listing *listing, const char *text)
     const size_t size = strcspn(text, " ");
     const char *environment = text + size + (text[size] != '\0');
     char version[LIMIT_SUBJECT_SIZE + 1];
+    struct subject_state state = {.ended = false};
     struct stage stage;
 
-    (void)snprintf(listing->position, sizeof listing->position, TALLY_SERVING_APPROVALS "%s",
+    (void)snprintf(listing->position, sizeof listing->position, "%s%s",
+                   listing->omits_ended ? SERVING_CURRENT_APPROVALS : TALLY_SERVING_APPROVALS,
                    text);
     (void)snprintf(version, sizeof version, "%.*s", (int)size, text);
     arena_reset(listing->item.arena);
-    enum tally_err err = stage_get(&listing->item, version, text_bytes(environment), &stage);
+    if (!wants_environment(listing, environment)) return TALLY_OK;
+    enum tally_err err =
+        listing->omits_ended ? subject_state_of(&listing->item, version, &state) : TALLY_OK;
 
-    if (err != TALLY_OK || stage.index == 0 || !wants_environment(listing, environment))
-        return err;
+    if (err != TALLY_OK || state.ended) return err;
+    err = stage_get(&listing->item, version, text_bytes(environment), &stage);
+    if (err != TALLY_OK || stage.index == 0) return err;
     return add_registered(listing, (struct tally_serving){.environment = environment,
                                                           .version = version,
                                                           .index = stage.index,
                                                           .time_ms = stage.time_ms});
+}
+
+/* Only the rules from feature level 4 on are relied on to refuse a version that has ended. */
+static enum tally_err add_current_approvals(struct listing *listing, const char *after)
+{
+    struct governance governance;
+    const enum tally_err err = governance_get(&listing->target, &governance);
+
+    if (err != TALLY_OK) return err;
+    listing->omits_ended = governance.level >= LEVEL_ELIGIBILITY;
+    return visit_keys(listing, 'x', "model/", text_or_null(after), add_approval);
 }
 
 /* Adds a version whether or not it was approved in the query's environment. */
@@ -442,6 +464,8 @@ static enum tally_err fill_page(struct listing *listing)
     if (after != NULL && text_begins(after, TALLY_SERVING_APPROVALS))
         return visit_keys(listing, 'x', models,
                           text_or_null(after + strlen(TALLY_SERVING_APPROVALS)), add_approval);
+    if (after != NULL && text_begins(after, SERVING_CURRENT_APPROVALS))
+        return add_current_approvals(listing, after + strlen(SERVING_CURRENT_APPROVALS));
     if (after != NULL && text_begins(after, TALLY_SERVING_VERSIONS))
         return add_versions(listing, after + strlen(TALLY_SERVING_VERSIONS));
     const enum tally_err err = in_aliases ? TALLY_OK : add_endpoints(listing, after);

@@ -1,0 +1,9 @@
+/* serving_position - A list of the request `serving` that the public API does not name. */
+#ifndef RECORD_SERVING_POSITION_H
+#define RECORD_SERVING_POSITION_H
+
+/* Like TALLY_SERVING_APPROVALS, but the node may leave out retired and revoked versions, whose
+ * answer is always a no. A node of an earlier release answers with TALLY_E_INVALID. */
+#define SERVING_CURRENT_APPROVALS "current-approvals "
+
+#endif
