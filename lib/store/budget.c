@@ -4,7 +4,7 @@
 #include "base/count.h"
 
 enum {
-    FIXED = 103 << 20, /* code, stacks and the caches of a constant size */
+    FIXED = 107 << 20, /* code, stacks and the caches of a constant size */
     RECENT_BLOCKS_MAX = 16 << 20,
     WRITE_BUFFERS_MAX = 256 << 20, /* the reserved disk space must hold them (core/space.h) */
 };

@@ -8,9 +8,9 @@
 #include "store/store_internal.h"
 
 enum {
-    SLOTS = 1 << 16,
+    SLOTS = 1 << 17,
     PROBES = 4, /* a key is in one of this many consecutive slots */
-    DATA_SIZE = 3 << 20,
+    DATA_SIZE = 6 << 20,
     ITEM_SIZE_MAX = 16 * 1024, /* of a key and its value */
     PUTS_MAX = 256,            /* a larger write empties the cache, which costs it nothing */
     ABSENT = UINT16_MAX,       /* as the size of a value */
@@ -65,7 +65,8 @@ static struct lookup lookup_of(enum store_family family, struct bytes key)
     uint8_t hash[8];
 
     hash_short(family, key.data, key.size, hash);
-    return (struct lookup){family, key, ((uint32_t)hash[0] << 8 | hash[1]) % SLOTS};
+    return (struct lookup){
+        family, key, ((uint32_t)hash[0] << 16 | (uint32_t)hash[1] << 8 | hash[2]) % SLOTS};
 }
 
 static bool has_key(const struct read_cache *cache, const struct slot *slot,

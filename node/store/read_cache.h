@@ -3,7 +3,7 @@
  * Every check reads the same governance entries and tree nodes, and a lookup in RocksDB costs
  * many times as much as one here. Invariant: the cache returns exactly what the database would
  * return at that moment. Each write therefore removes its keys first, and the cache takes no
- * value whose read may have overlapped a write. It needs 4 MiB, and starts again when it is
+ * value whose read may have overlapped a write. It needs 8 MiB, and starts again when it is
  * full. Thread-safe. */
 #ifndef STORE_READ_CACHE_H
 #define STORE_READ_CACHE_H

@@ -6,7 +6,7 @@
 #include "store/read_cache.h"
 #include "support/check_main.h"
 
-enum { KEYS = 600, VALUE_SIZE_MAX = 20000 };
+enum { KEYS = 1200, VALUE_SIZE_MAX = 20000 };
 
 static struct read_cache *cache;
 static uint32_t versions[2][KEYS]; /* by family and key; a multiple of 3 means absent */
@@ -120,7 +120,7 @@ static bool misses(uint32_t number)
 /* With this many keys, neighbours displace each other. */
 START_TEST(a_write_removes_its_key_and_keeps_others)
 {
-    enum { CROWD = 30000, STEPS = 20 * CROWD };
+    enum { CROWD = 60000, STEPS = 10 * CROWD };
     static bool written[CROWD];
 
     for (int step = 0; step < STEPS; step++) {
