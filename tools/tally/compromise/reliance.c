@@ -112,6 +112,13 @@ uint64_t authorities_since(const struct authorities *authorities)
     return authorities->since;
 }
 
+bool authorities_know_key(const struct authorities *authorities,
+                          const struct history_event *declaration)
+{
+    return key_at(authorities, &declaration->event.key_revoked.key_id, declaration->index) !=
+           NULL;
+}
+
 uint32_t authorities_level(const struct authorities *authorities, uint64_t index)
 {
     uint32_t level = 1;

@@ -41,6 +41,9 @@ TALLY_NODISCARD enum tally_err authorities_build(const struct history *history,
                                                  struct tally_diag *diag);
 /* The first record that can rest on a compromised key. */
 uint64_t authorities_since(const struct authorities *authorities);
+/* Does the history have the enrolment of the key that this record declares compromised? */
+bool authorities_know_key(const struct authorities *authorities,
+                          const struct history_event *declaration);
 /* The feature level at a record. UINT64_MAX gives the present level. */
 uint32_t authorities_level(const struct authorities *authorities, uint64_t index);
 

@@ -450,6 +450,11 @@ void survivors_add(struct survivors_scan *scan, const struct history_event *item
     }
 }
 
+bool survivors_had_any(const struct survivors_scan *scan)
+{
+    return scan->first != NULL;
+}
+
 /* One command repairs a tier and an owner. Their repairs differ only in the last option. */
 static void merge(struct survivor *to, const struct survivor *from, struct region *region)
 {

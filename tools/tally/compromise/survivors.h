@@ -40,6 +40,9 @@ struct survivors_scan *survivors_begin(const struct authorities *authorities,
 /* Add the earlier events of fates_earlier_types, and then in order the events from
  * authorities_since() on. Subjects that are of no interest may be left out. */
 void survivors_add(struct survivors_scan *scan, const struct history_event *item);
+/* Has an event survived so far, even if a later one has ended it? Whether the first one does
+ * is independent of the events that were added before it. */
+bool survivors_had_any(const struct survivors_scan *scan);
 /* End the scan, which is required. Records that have expired by `now_ms` are not listed. */
 struct survivors survivors_end(struct survivors_scan *scan, uint64_t now_ms);
 

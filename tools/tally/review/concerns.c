@@ -253,6 +253,7 @@ struct dossier_texts concerns_now(struct tally_client *client, const struct even
         .version = event->subject,
         .environment = event->environment,
         .unrequested = true,
+        .only_concerns = true,
         .with_documents = true,
         .documents = documents,
         .documents_client = remote,

@@ -188,25 +188,27 @@ static void add_classes(struct dossier_work *work)
 }
 
 /* Adds what the node's eligibility answer is based on, which the version's own records lack. */
-static enum tally_err add_known(struct dossier_work *work, const char *environment,
-                                bool with_history)
+static enum tally_err add_known(struct dossier_work *work, const struct dossier_query *asked)
 {
     const struct cluster cluster = work->records.cluster;
     const struct tally_approvals_query query = {.version = work->dossier->version,
-                                                .environment = environment};
-    enum tally_err err =
-        cluster.calls->approvals(cluster.client, &query, &work->known, work->records.diag);
+                                                .environment = asked->environment};
+    enum tally_err err = TALLY_OK;
 
+    work->known = asked->known;
+    if (asked->known == NULL)
+        err =
+            cluster.calls->approvals(cluster.client, &query, &work->known, work->records.diag);
     if (err != TALLY_OK) return err;
     work->dossier->authors =
         dossier_texts_of(work, work->known->authors, work->known->authors_count);
     add_licences(work);
     add_classes(work);
-    err = dossier_inputs_add(work);
+    err = dossier_inputs_add(work, asked->only_base);
     if (err == TALLY_OK) err = dossier_retractions_add(work);
     if (err == TALLY_OK) err = dossier_results_add(work);
-    if (err == TALLY_OK && with_history) err = dossier_history_add(work);
-    cluster.calls->free_result(work->known);
+    if (err == TALLY_OK && asked->with_history) err = dossier_history_add(work);
+    if (asked->known == NULL) cluster.calls->free_result(work->known);
     work->known = NULL;
     return err;
 }
@@ -215,15 +217,23 @@ enum tally_err dossier_read(struct records records, const char *version,
                             const char *environment, bool with_history, struct region *region,
                             struct dossier **ret_dossier)
 {
+    const struct dossier_query query = {version, environment, .with_history = with_history};
+
+    return dossier_read_query(records, &query, region, ret_dossier);
+}
+
+enum tally_err dossier_read_query(struct records records, const struct dossier_query *query,
+                                  struct region *region, struct dossier **ret_dossier)
+{
     struct dossier *dossier = region_zalloc(region, 1, sizeof *dossier);
     struct dossier_work work = {.records = records, .region = region, .dossier = dossier};
     enum tally_err err =
-        records_of_subject(records, version, &work.own.history, &work.own.registered);
+        records_of_subject(records, query->version, &work.own.history, &work.own.registered);
 
     *ret_dossier = NULL;
     if (err == TALLY_OK) err = add_registration(&work);
     if (err == TALLY_OK) err = add_source(&work);
-    if (err == TALLY_OK) err = add_known(&work, environment, with_history);
+    if (err == TALLY_OK) err = add_known(&work, query);
     if (err != TALLY_OK) return err;
     add_rejections(&work);
     *ret_dossier = dossier;

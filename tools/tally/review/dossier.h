@@ -225,6 +225,19 @@ TALLY_NODISCARD enum tally_err dossier_read(struct records records, const char *
                                             struct region *region,
                                             struct dossier **ret_dossier);
 
+struct dossier_query {
+    const char *version, *environment;
+    bool with_history;
+    bool only_base; /* leave `sources` and `data` empty, which take requests for each input */
+    /* The node's response for this version and environment, if the caller has it; or NULL. */
+    const struct tally_approvals_result *known;
+};
+/* Like dossier_read(), with more options. */
+TALLY_NODISCARD enum tally_err dossier_read_query(struct records records,
+                                                  const struct dossier_query *query,
+                                                  struct region *region,
+                                                  struct dossier **ret_dossier);
+
 /* Append a printf-style text to a list. */
 #define dossier_texts_add(texts, region, ...)                                                  \
     REGION_APPEND(region, (texts)->items, (texts)->count, region_printf(region, __VA_ARGS__))

@@ -201,7 +201,24 @@ static void keep_input(struct dossier_work *work, const struct dossier_input *in
     }
 }
 
-enum tally_err dossier_inputs_add(struct dossier_work *work)
+static enum tally_err find_base(struct walk *walk)
+{
+    add_input(walk, walk->work->own.registered->version_registered.base);
+    const enum tally_err err = walk->found.count == 0 ? TALLY_OK : visit_next(walk);
+
+    walk->found.count = walk->visited;
+    return err;
+}
+
+static enum tally_err find_all(struct walk *walk)
+{
+    enum tally_err err = add_named(walk, walk->work->own.registered);
+
+    if (err == TALLY_OK) err = visit_queue(walk);
+    return err == TALLY_OK ? add_known(walk) : err;
+}
+
+enum tally_err dossier_inputs_add(struct dossier_work *work, bool only_base)
 {
     struct walk walk = {
         .work = work,
@@ -216,9 +233,7 @@ enum tally_err dossier_inputs_add(struct dossier_work *work)
 
         *REGION_MAP_PUT(walk.scratch, &walk.reasons, input->subject) = input->reason;
     }
-    if (err == TALLY_OK) err = add_named(&walk, work->own.registered);
-    if (err == TALLY_OK) err = visit_queue(&walk);
-    if (err == TALLY_OK) err = add_known(&walk);
+    if (err == TALLY_OK) err = only_base ? find_base(&walk) : find_all(&walk);
     for (size_t i = 0; i < walk.found.count; i++) keep_input(work, &walk.found.items[i]);
     arena_close(walk.records.arena);
     region_close(walk.scratch);

@@ -31,8 +31,8 @@ struct dossier_work {
 
 /* ---- the parts of a dossier, in the order in which they are filled ---- */
 
-/* Fill `base`, `sources`, `data` and `inputs_incomplete`. */
-TALLY_NODISCARD enum tally_err dossier_inputs_add(struct dossier_work *work);
+/* Fill `base`, `sources`, `data` and `inputs_incomplete`, or only the first. */
+TALLY_NODISCARD enum tally_err dossier_inputs_add(struct dossier_work *work, bool only_base);
 /* Fill `retractions`, except for the `reason` of each. */
 TALLY_NODISCARD enum tally_err dossier_retractions_add(struct dossier_work *work);
 /* Fill `results` and `other_results`, as the node has judged them. Below feature level 5, and

@@ -506,7 +506,8 @@ enum tally_err renewal_read(struct records records, const struct renewal_query *
                                       approval->index};
     struct renewal *renewal = renewal_of(query, approval, answer, region);
 
-    err = later_records_read(records, &later, region, &renewal->since);
+    if (!query->without_records)
+        err = later_records_read(records, &later, region, &renewal->since);
     records.cluster.calls->free_result(answer);
     if (err == TALLY_OK) *ret_renewal = renewal;
     return err;

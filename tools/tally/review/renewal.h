@@ -55,6 +55,7 @@ struct renewal_query {
     const char *environment;     /* its name */
     bool has_approval;           /* the version has an approval there that was not withdrawn */
     bool is_in_use;              /* `itself` of struct dossier_usage */
+    bool without_records;        /* leave `since` empty */
 };
 
 /* *ret_renewal is NULL if the version was never approved there, and after an error.

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "compromise/remote.h"
+#include "compromise/screening.h"
 #include "diff/diff.h"
 #include "log/cluster.h"
 #include "review/review_names.h"
@@ -48,15 +48,25 @@ static enum tally_err for_each_request(const struct review_work *work, struct re
     return err;
 }
 
-static enum tally_err add_facts(struct review_work *work, struct review *review)
+static enum tally_err read_authorities(struct review_work *work)
 {
     const struct survivors_source source = {work->records.cluster, work->region,
                                             work->records.diag};
+    bool possible = true;
+    /* The cluster of a decided review is only asked for the records of a subject or a type. */
+    const enum tally_err err =
+        work->asked == NULL ? survivors_are_possible(source, &possible) : TALLY_OK;
 
+    if (err != TALLY_OK || !possible) return err;
+    return authorities_read(source, NULL, &work->authorities);
+}
+
+static enum tally_err add_facts(struct review_work *work, struct review *review)
+{
     if (review->requests_count == 0) return TALLY_OK;
-    enum tally_err err = for_each_request(work, review, review_add_facts);
+    enum tally_err err = read_authorities(work);
 
-    if (err == TALLY_OK) err = authorities_read(source, NULL, &work->authorities);
+    if (err == TALLY_OK) err = for_each_request(work, review, review_add_facts);
     return err == TALLY_OK ? for_each_request(work, review, review_add_compromises) : err;
 }
 
@@ -80,6 +90,7 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
         review->names = review_names_open(cluster_of(work.client), work.store);
         err = for_each_request(&work, review, review_add_documents);
     }
+    if (work.known != NULL) work.records.cluster.calls->free_result(work.known);
     arena_close(work.records.arena);
     if (err != TALLY_OK) {
         review_close(review);

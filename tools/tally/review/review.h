@@ -203,6 +203,9 @@ struct review_query {
     bool all; /* also requests that do not wait for `person`; implied by `version` */
     /* If `version` has no open request in `environment`, list one for promoting it there. */
     bool unrequested;
+    /* The review is not shown, and only its warnings, remarks and questions are used. It may
+     * then lack the inputs other than the base, and the records since the last approval. */
+    bool only_concerns;
     bool without_facts; /* always make a brief review */
     bool brief;         /* make one if several requests are listed, and no version is given */
     /* Add documents and names. Do not set it for a reader who may not read the document

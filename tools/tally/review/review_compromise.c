@@ -17,9 +17,10 @@ struct basis {
     struct records records;
     struct region *region;
     uint64_t since;
-    MAP_OF(bool) subjects; /* that the version rests on */
-    MAP_OF(bool) followed; /* the hashes of the references that were looked up */
-    struct history history;
+    MAP_OF(bool) subjects;      /* that the version rests on */
+    MAP_OF(bool) followed;      /* the hashes of the references that were looked up */
+    struct history history;     /* the events of the model and the openings of incidents */
+    struct history of_subjects; /* all events; sorted once, when they are complete */
 };
 
 static void add_subject(struct basis *basis, const char *subject)
@@ -61,12 +62,31 @@ static enum tally_err follow_references(struct basis *basis, const struct event 
     return TALLY_OK;
 }
 
+static enum tally_err follow_subject(struct basis *basis, const struct history *history,
+                                     const char *subject)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < history->count && err == TALLY_OK; i++)
+        if (text_same(history->events[i].event.subject, subject))
+            err = follow_references(basis, &history->events[i].event);
+    return err;
+}
+
+static void add_events(struct basis *basis, const struct history *history)
+{
+    for (uint32_t i = 0; i < history->count; i++)
+        REGION_APPEND(basis->region, basis->of_subjects.events, basis->of_subjects.count,
+                      history->events[i]);
+}
+
 /* A reference names an earlier record, so the records before a compromise lead to no forged
  * registration. */
 static enum tally_err read_subject(struct basis *basis, const char *subject)
 {
     const struct history_search results = {subject, SEARCH_RESULTS, .from = basis->since};
     struct history_search others = results;
+    struct history own = {0};
 
     if (event_subject_kind(subject, NULL) == SUBJECT_MODEL)
         return read_events(
@@ -76,13 +96,13 @@ static enum tally_err read_subject(struct basis *basis, const char *subject)
                                                EVENT_MODEL_ARCHIVED, EVENT_ANNOTATION_ADDED)},
             SEARCH_ALL);
     others.other_types = true;
-    enum tally_err err = read_events(basis, others, SEARCH_ALL);
+    enum tally_err err = records_add(basis->records, &others, SEARCH_ALL, &own, NULL);
 
     if (err == TALLY_OK && event_subject_kind(subject, NULL) == SUBJECT_VERSION)
-        err = read_events(basis, results, RESULTS_MAX);
-    for (uint32_t i = 0; i < basis->history.count && err == TALLY_OK; i++)
-        if (text_same(basis->history.events[i].event.subject, subject))
-            err = follow_references(basis, &basis->history.events[i].event);
+        err = records_add(basis->records, &results, RESULTS_MAX, &own, NULL);
+    if (err == TALLY_OK) err = follow_subject(basis, &basis->history, subject);
+    if (err == TALLY_OK) err = follow_subject(basis, &own, subject);
+    add_events(basis, &own);
     return err;
 }
 
@@ -126,6 +146,8 @@ static enum tally_err read_basis(struct basis *basis, const struct review_reques
     if (err == TALLY_OK) err = read_events(basis, policies, SEARCH_ALL);
     MAP_EACH (&basis->subjects, each)
         if (err == TALLY_OK) err = read_subject(basis, map_key(each));
+    add_events(basis, &basis->history);
+    history_sort(&basis->of_subjects);
     return err;
 }
 
@@ -174,7 +196,7 @@ enum tally_err review_add_compromises(const struct review_work *work,
     enum tally_err err = read_basis(&basis, request);
 
     if (err == TALLY_OK)
-        err = survivors_among(source, work->authorities, &basis.history, now_ms, &list);
+        err = survivors_among(source, work->authorities, &basis.of_subjects, now_ms, &list);
     if (err == TALLY_OK) add_warnings(work, request, &list);
     region_close(basis.region);
     return err;

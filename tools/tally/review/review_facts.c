@@ -43,11 +43,11 @@ static enum tally_err add_active(const struct review_work *work, struct review_r
                                  const struct dossier_usage *usage)
 {
     const char *version = version_to_compare(request, usage);
+    const struct dossier_query query = {version, .only_base = work->query->only_concerns};
     struct dossier *facts = NULL;
 
     if (version == NULL) return TALLY_OK;
-    enum tally_err err =
-        dossier_read(work->records, version, NULL, false, work->region, &facts);
+    enum tally_err err = dossier_read_query(work->records, &query, work->region, &facts);
 
     if (err == TALLY_OK) err = set_diff(work, request, facts);
     if (err != TALLY_OK) return err;
@@ -74,6 +74,7 @@ static enum tally_err add_comparison(const struct review_work *work,
         .environment = heading->environment,
         .has_approval = request->is_renewal,
         .is_in_use = usage.itself,
+        .without_records = work->query->only_concerns,
     };
 
     err = renewal_read(work->records, &renewal, work->region, &request->last_approval);
@@ -221,8 +222,16 @@ static void warn_of_misses(const struct review_work *work, struct review_request
 enum tally_err review_add_facts(const struct review_work *work, struct review_request *request)
 {
     const struct review_heading *heading = &request->heading;
-    enum tally_err err = dossier_read(work->records, heading->version, heading->environment,
-                                      true, work->region, &request->facts);
+    const struct dossier_query query = {
+        .version = heading->version,
+        .environment = heading->environment,
+        .with_history = true,
+        /* The node warns of findings against inputs, but not of compromised records. */
+        .only_base = work->query->only_concerns && work->authorities == NULL,
+        .known = work->known,
+    };
+    enum tally_err err =
+        dossier_read_query(work->records, &query, work->region, &request->facts);
 
     if (err == TALLY_OK) err = add_comparison(work, request);
     if (err == TALLY_OK) err = warn_of_source(work, request);

@@ -394,6 +394,18 @@ enum tally_err review_list(struct review_work *work, struct review *review)
 
     /* An environment makes the node add the version's status there. */
     if (work->query->unrequested) query.environment = work->query->environment;
+    if (text_or_null(query.version) != NULL && text_or_null(query.environment) != NULL &&
+        work->me[0] == '\0') {
+        const struct tally_approvals_result *page = NULL; /* one version has only one */
+
+        query.after = "";
+        const enum tally_err err =
+            pages.cluster.calls->approvals(pages.cluster.client, &query, &page, pages.diag);
+
+        if (err != TALLY_OK) return err;
+        work->known = page;
+        return add_page(work, review, page);
+    }
     while (pages_approvals(&pages, query)) pages.err = add_page(work, review, pages.approvals);
     return pages.err;
 }

@@ -18,7 +18,9 @@ struct review_work {
     const char *me;                  /* principal/<id> of the person who asks; "" for anyone */
     uint32_t level;                  /* the ledger's feature level; 0: not asked yet */
     const struct dossier_act *asked; /* the request of a decided review; otherwise NULL */
-    const struct authorities *authorities; /* NULL if no key is compromised */
+    const struct authorities *authorities; /* NULL if nothing has survived a compromise */
+    /* The response from which the list was made, if the dossier needs the same; or NULL. */
+    const struct tally_approvals_result *known;
 };
 
 /* Like review_read(), but through `past` (past_cluster.h), and for the request `asked` even if
