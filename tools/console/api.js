@@ -13,7 +13,8 @@ function complaint(text, status) {
 // The path is relative, because a proxy may serve the console below a prefix.
 async function get(path, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-  const response = await fetch(`${path}?${new URLSearchParams(given)}`).catch(() => null);
+  const query = String(new URLSearchParams(given)).replaceAll('%2C', ','); // a list must fit into the URL
+  const response = await fetch(`${path}?${query}`).catch(() => null);
   if (response === null)
     throw new Error(
       "the console is not responding; reload the page, or ask its operator to check that 'tally console' is running",
@@ -138,6 +139,12 @@ export async function forwards({ from = 0, ...filter }) {
     full = lines.length === 500;
   }
   return markUndone(rows);
+}
+
+// The allowed records that the inputs of one or two versions rest on. Some may be missing.
+export async function inputRecords(from, to) {
+  const lines = (await ask('inputs', { from, to })).split('\n').filter(Boolean);
+  return lines.map((line) => rowOf(parse(line))).filter((row) => row.allowed);
 }
 
 // The newest allowed record that `keep` accepts, or null.

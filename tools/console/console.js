@@ -1,6 +1,6 @@
 // The console's entry point: the router, and the header above every page.
 import { askJson, forgetSize, ledgerSize } from './api.js';
-import { readStatus } from './pages/attention.js';
+import { countRefused } from './pages/attention.js';
 import { cosignPage } from './pages/cosign.js';
 import { h } from './ui/dom.js';
 import { comparePage } from './pages/compare.js';
@@ -73,11 +73,10 @@ function showMe() {
 
 // A failed query must not look like a ledger in which everything may run.
 async function showNumbers(number) {
-  const status = await readStatus().catch(() => null);
+  const bad = await countRefused().catch(() => null);
   if (number !== shown) return;
-  const bad = status?.serving.filter((row) => !row.may_run).length;
   const count = bad ? [bad, h.span({ class: 'wide-only' }, ' must not run')] : [];
-  at('bad').replaceChildren(...(status === null ? ['unknown'] : count));
+  at('bad').replaceChildren(...(bad === null ? ['unknown'] : count));
 }
 
 // ---- pages ----

@@ -1,13 +1,14 @@
 // Checks what the pages show: fetches the receipt of a record, checks it by the reader's trust file, and compares what
 // it proves with what a node said. Each mark says how that went, in words and by its shape.
 import { askText, forwards } from './api.js';
+import { BATCH_MAX, receiptText } from './receipt-batches.js';
 import { checkSeen } from './seen.js';
 import { Refused, encode, equal, fromBase64, hex, toBase64, unhex } from './verify/bytes.js';
-import { UNWITNESSED, checkCurrent } from './verify/chain.js';
+import { UNWITNESSED, checkCurrent, isVoter } from './verify/chain.js';
 import { h } from './ui/dom.js';
 import { readTrust } from './verify/note.js';
 import { artifactRoot, typeOf } from './ui/proof.js';
-import { chainIn, checkReceipt, followChain } from './verify/receipt.js';
+import { checkParsed, checkReceipt, followChain, parseReceipt } from './verify/receipt.js';
 import { readSchema } from './verify/schema.js';
 import { chainOf, checkStory } from './verify/story.js';
 import { counted, decimal, metricsOf, word } from './ui/words.js';
@@ -75,9 +76,8 @@ async function follow(links) {
 
 // As checkReceipt(), but the browser keeps the changes that the receipt proves. The caller must show `unwitnessed`.
 async function check(text) {
-  const bytes = encode(text);
-  const links = await chainIn(types, bytes);
-  return checkReceipt(types, await inTurn(() => follow(links)), bytes, true);
+  const parsed = await parseReceipt(types, encode(text));
+  return checkParsed(types, await inTurn(() => follow(parsed.readable?.chain)), parsed, true);
 }
 
 // Verifies a receipt that a node has just made, which the current members must have signed.
@@ -111,13 +111,17 @@ async function withWitnesses(found) {
   return { text, ...better };
 }
 
+// How many receipts to ask for at a time. With outside witnesses, each may need a request of its own. Those then get
+// four of a browser's six connections, so that a long history does not delay a decision.
+export const receiptsAtOnce = () => (trust?.witnesses.every((member) => isVoter(trust, member)) ? BATCH_MAX : 4);
+
 export const lacksCosignatures = (error) => error.kind === 'QUORUM' || (error.kind === 'STALE' && !hasExpired());
 
 // A checkpoint may lack cosignatures that a strict trust file asks for, or those of new members: then more of them are
 // waited for.
 async function fetchReceipt(key) {
   for (let wanted = 0; ; wanted++) {
-    const text = await askText('receipt', { ...key, cosignatures: wanted || '' });
+    const text = await receiptText(key, wanted);
     try {
       const found = await checkFresh(text);
       checkAsked(key, found);

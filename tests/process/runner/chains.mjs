@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 const [, , modules, proto] = process.argv;
 const { readSchema } = await import(`${modules}/verify/schema.js`);
 const { readTrust } = await import(`${modules}/verify/note.js`);
-const { chainIn, checkReceipt, followChain } = await import(`${modules}/verify/receipt.js`);
+const { checkReceipt, followChain, parseReceipt } = await import(`${modules}/verify/receipt.js`);
 
 const types = readSchema(readFileSync(`${proto}/event.proto`, 'utf8'), readFileSync(`${proto}/ledger.proto`, 'utf8'));
 
@@ -17,6 +17,6 @@ for await (const line of createInterface({ input: process.stdin })) {
     () => 'OK',
     (error) => error.kind ?? `${error.stack}`.replaceAll('\n', ' '),
   );
-  const { config, recoveries, root } = await followChain(types, trust, await chainIn(types, receipt));
+  const { config, recoveries, root } = await followChain(types, trust, (await parseReceipt(types, receipt).catch(() => null))?.readable?.chain);
   console.log(`${kind} ${config} ${recoveries.at(-1)?.time ?? 0} ${root.ids[0]}`);
 }

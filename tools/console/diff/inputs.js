@@ -27,10 +27,14 @@ const REGISTRATIONS = { base: 'base_model.registered', dataset: 'dataset.registe
 export async function findInputs(registered, { byHash, bySubject }) {
   /** @type {Found} */
   const found = { inputs: new Map(), rows: [], complete: true };
+  /** The first registration of each subject among those rows. @type {Map<string, Row>} */
+  const registrations = new Map();
   /** @param {Row} row */
   function use(row) {
     if (row) found.rows.push(row);
     else found.complete = false;
+    if (row && row.type === REGISTRATIONS[row.subject.split('/')[0]] && !registrations.has(row.subject))
+      registrations.set(row.subject, row);
     return row;
   }
   /** @param {Row} row @returns {Promise<string[]>} */
@@ -60,8 +64,7 @@ export async function findInputs(registered, { byHash, bySubject }) {
   await addNamed(registered, undefined);
   for (const input of found.inputs.values()) {
     const [kind] = input.subject.split('/');
-    input.row = found.rows.find((row) => row.subject === input.subject && row.type === REGISTRATIONS[kind]);
-    input.row ??= use(await bySubject(input.subject, REGISTRATIONS[kind]));
+    input.row = registrations.get(input.subject) ?? use(await bySubject(input.subject, REGISTRATIONS[kind]));
     if (input.row && kind !== 'base')
       await addNamed(input.row, { how: kind === 'model' ? 'source' : 'derived', from: input.subject });
   }

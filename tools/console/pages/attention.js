@@ -16,14 +16,23 @@ import { schemaNow } from '../receipts.js';
  */
 /** @typedef {any} Json An unverified response of the console's API. */
 
-/** @type {Promise<Json> | null} */
+/** The query that a page has begun since the header asked for its number. @type {Promise<Json> | null} */
 let status = null;
 
-/** Returns the output of `tally status`. The header and the page ask in the same task, and share one query. */
-export function readStatus() {
-  status ??= askJson('status');
-  queueMicrotask(() => (status = null));
+/**
+ * Returns what pages show of `tally status` (tools/tally/server/console/serving.h).
+ * @param {string} [model] Return only the rows of this model, and no notices.
+ */
+export function readStatus(model) {
+  status = model ? askJson('serving', { model }) : askJson('overview');
   return status;
+}
+
+/** Counts the rows that may not run. A page that calls readStatus() before its first `await` saves this query. */
+export async function countRefused() {
+  status = null;
+  await Promise.resolve();
+  return (await (status ?? askJson('serving'))).refused;
 }
 
 /** @param {{version: string, environment: string}} request */

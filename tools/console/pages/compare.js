@@ -114,7 +114,7 @@ export async function comparePage(name, first = '', second = '') {
   const model = `model/${name}`;
   /** @param {string} number */
   const read = (number) => (/^[a-z0-9._-]+$/.test(number) ? readVersion(`${model}/version/${number}`) : null);
-  const serving = readServing();
+  const serving = readServing(model);
   const [a, b, newest, environments] = await Promise.all([
     read(first),
     read(second),

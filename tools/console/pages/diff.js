@@ -1,5 +1,5 @@
 // The card that shows how a version differs from another, on the review page and in a comparison.
-import { askJson } from '../api.js';
+import { askJson, inputRecords } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { checkDiff, isPrompts, rootOf, sourceOf } from '../diff/check.js';
 import { readContents } from '../diff/contents.js';
@@ -31,12 +31,25 @@ const FAULTS_MAX = 5;
 /** @type {Record<string, string>} */
 const REASONS = { withheld: 'restricted', failed: 'unreadable', large: 'unreadable' };
 
-/** @type {import('../diff/inputs.js').Records} */
-const RECORDS = {
-  byHash: async (hash) => (await recordsOf([hash]))[0],
-  bySubject: async (subject, type) =>
-    (await allowedRecords(subject, type)).find((row) => row.subject === subject && row.type === type),
-};
+/**
+ * Finds the inputs of both versions. The server's batch only saves requests: the browser follows the references
+ * itself, and asks for each record that the batch lacks.
+ * @param {Row | undefined} from @param {Row} to
+ */
+async function inputsOf(from, to) {
+  /** @type {Row[]} */
+  const rows = await inputRecords(from?.subject, to.subject).catch(() => []);
+  const hashes = new Map(rows.map((row) => [row.hash, row]));
+  const subjects = new Map(rows.map((row) => [`${row.type} ${row.subject}`, row]));
+  /** @type {import('../diff/inputs.js').Records} */
+  const records = {
+    byHash: async (hash) => hashes.get(hash) ?? (await recordsOf([hash]))[0],
+    bySubject: async (subject, type) =>
+      subjects.get(`${type} ${subject}`) ??
+      (await allowedRecords(subject, type)).find((row) => row.subject === subject && row.type === type),
+  };
+  return Promise.all([from && findInputs(from, records), findInputs(to, records)]);
+}
 
 /** @param {Row} registered @param {Set<string>} faults */
 function contentsOf(registered, faults) {
@@ -53,12 +66,11 @@ function contentsOf(registered, faults) {
 async function read(from, to, known) {
   const altered = new Set();
   const isKnown = known?.to?.version === to.subject && known.from?.version === from?.subject;
-  const [told, before, after, oldInputs, newInputs] = await Promise.all([
+  const [told, before, after, [oldInputs, newInputs]] = await Promise.all([
     isKnown ? known : askJson('diff', { from: from?.subject, to: to.subject }).catch(() => undefined),
     from && contentsOf(from, altered),
     contentsOf(to, altered),
-    from && findInputs(from, RECORDS),
-    findInputs(to, RECORDS),
+    inputsOf(from, to),
   ]);
   const runsOn = [from && (await sourceOf(from, oldInputs?.rows ?? [])), await sourceOf(to, newInputs.rows)];
   const [old, now] = runsOn;

@@ -109,7 +109,7 @@ function summary({ subject, newest, serving, setbacks }, { created, owner, tier,
 export async function modelPage(name, tab = '', ...rest) {
   const subject = `model/${name}`;
   if (tab === 'version') return versionPage(`${subject}/version/${rest[0]}`);
-  const serving = registry.readServing();
+  const serving = registry.readServing(subject);
   const [model, newest, environments, setbacks] = await Promise.all([
     registry.readModel(subject),
     registry.newestVersions(subject, PAGE),

@@ -142,12 +142,12 @@ export async function readSetbacks(subject) {
 }
 
 /**
- * The rows of `tally status`. A page calls it before its first `await`, and so shares the header's query. The parts of
- * the page that await the result report a failure.
- * @returns {Promise<any[]>}
+ * A model's rows of `tally status`. A page calls it before its first `await`, and so shares the header's query. The
+ * parts of the page that await the result report a failure.
+ * @param {string} model @returns {Promise<any[]>}
  */
-export function readServing() {
-  const serving = readStatus().then((status) => status.serving);
+export function readServing(model) {
+  const serving = readStatus(model).then((status) => status.serving);
   serving.catch(() => {});
   return serving;
 }

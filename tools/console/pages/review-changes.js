@@ -19,13 +19,17 @@ import { counted, hash, moment, word } from '../ui/words.js';
 /** @type {Record<string, string>} */
 const KINDS = { base: 'Base model', dataset: 'Training data', model: 'Source version' };
 
-/** @param {Input} input @param {number} end @returns {Promise<Licensed>} */
-async function withLicence(input, end) {
-  const corrections = input.subject.startsWith('model/')
-    ? []
-    : (await allowedRecords(input.subject, 'correction.recorded')).filter(({ index }) => index < end);
-  const [stated] = [input.row, ...corrections].filter((row) => row?.payload.licence).sort((a, b) => b.index - a.index);
-  return { ...input, stated };
+/** @param {Input[]} inputs @param {number} end @returns {Promise<Licensed[]>} */
+async function withLicences(inputs, end) {
+  const kinds = ['base', 'dataset'].filter((kind) => inputs.some(({ subject }) => subject.startsWith(`${kind}/`)));
+  const corrections = (await Promise.all(kinds.map((kind) => allowedRecords(kind, 'correction.recorded'))))
+    .flat()
+    .filter(({ index, payload }) => index < end && payload.licence);
+  return inputs.map((input) => {
+    const rows = [input.row, ...corrections.filter(({ subject }) => subject === input.subject)];
+    const [stated] = rows.filter((row) => row?.payload.licence).sort((a, b) => b.index - a.index);
+    return { ...input, stated };
+  });
 }
 
 /** @param {Licensed} input @param {any} facts */
@@ -148,7 +152,7 @@ export function inputsCard({ from: earlier, to, checked }, facts, end = Infinity
   const { manifest_root: root, file_count: files } = artifactOf(to);
   /** @param {import('./diff.js').Checked} diff */
   const content = async ({ inputs, told, runsOn }) => [
-    inputTable(await Promise.all(inputs.map((input) => withLicence(input, end))), Boolean(from), facts),
+    inputTable(await withLicences(inputs, end), Boolean(from), facts),
     told?.inputs?.reason && h.p({ class: 'note' }, `There may be more inputs: ${inert(String(told.inputs.reason))}.`),
     !told?.inputs &&
       h.p({ class: 'note' }, 'There may be more inputs: the server did not list those of the same weights.'),

@@ -9,7 +9,7 @@ import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { checkLong, readAbridged } from './long-history.js';
 import { me } from '../sign/identity.js';
 import { findPurpose } from './purpose.js';
-import { checkComplete, checkRow } from '../receipts.js';
+import { checkComplete, checkRow, receiptsAtOnce } from '../receipts.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {{row: Row, withdrawn?: Row, lost?: string}} Vote */
@@ -48,7 +48,6 @@ import { checkComplete, checkRow } from '../receipts.js';
  * @property {{version: string, rows: Row[], live: boolean}} [other] The version to compare with.
  */
 
-const PARALLEL_RECEIPTS = 4; // of a browser's six connections, so that a long history does not delay a decision
 const SEGMENT = /^(?!\.\.?$)[a-z0-9._-]{1,64}$/;
 
 /** The records about a subject and those below it, newest first. @param {string} subject @param {string} [type] */
@@ -343,17 +342,16 @@ async function checkAbridged(subject, history) {
 /** @param {any[]} errors */
 const worst = (errors) => errors.find((error) => error instanceof Refused && error.kind !== 'STALE') ?? errors[0];
 
-/** Verifies records, a few at a time. Rejects like verifyReview(). @param {Row[]} rows */
+/** Verifies records, a batch at a time. Rejects like verifyReview(). @param {Row[]} rows */
 export async function checkRows(rows) {
   const page = location.hash;
   /** @type {any[]} */
   const errors = [];
-  const queue = [...rows];
-  async function work() {
-    while (queue.length > 0 && location.hash === page)
-      await checkRow(queue.shift()).catch((error) => errors.push(error));
+  const queue = [...new Set(rows)];
+  while (queue.length > 0 && location.hash === page) {
+    const batch = queue.splice(0, receiptsAtOnce());
+    await Promise.all(batch.map((row) => checkRow(row).catch((error) => errors.push(error))));
   }
-  await Promise.all(Array.from({ length: PARALLEL_RECEIPTS }, work));
   if (queue.length > 0) errors.push(new Error('the page was left before it was verified'));
   if (errors.length > 0) throw worst(errors);
 }

@@ -133,7 +133,7 @@ export async function versionPage(subject) {
   const [version, environments, serving, setbacks, newest] = await Promise.all([
     readVersion(subject),
     registry.environmentNames(),
-    registry.readServing(),
+    registry.readServing(model),
     registry.readSetbacks(subject),
     registry.newestVersions(model, SUGGESTED),
   ]);

@@ -12,13 +12,18 @@ export function refuse(kind, text) {
   throw new Refused(kind, text);
 }
 
-export const encode = (text) => new TextEncoder().encode(text);
+const encoder = new TextEncoder();
+const newDecoder = () => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+let decoder = newDecoder();
+
+export const encode = (text) => encoder.encode(text);
 
 // Valid UTF-8 as a string, or null.
 export function decode(bytes) {
   try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+    return decoder.decode(bytes);
   } catch {
+    decoder = newDecoder(); // so that no state of a failed call remains
     return null;
   }
 }
@@ -33,9 +38,19 @@ export function join(...parts) {
   return all;
 }
 
-export const equal = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+export function equal(a, b) {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
 
-export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+const DIGITS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+export function hex(bytes) {
+  let text = '';
+  for (const byte of bytes) text += DIGITS[byte];
+  return text;
+}
 
 // 64 digits and the like as bytes, or null.
 export function unhex(text, size) {
@@ -47,9 +62,16 @@ export const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromC
 
 // Base64 with its padding and with spare bits of zero as bytes, or null.
 export function fromBase64(text) {
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return null;
-  const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
-  return toBase64(bytes) === text ? bytes : null;
+  let binary;
+  try {
+    binary = atob(text);
+  } catch {
+    return null;
+  }
+  if (btoa(binary) !== text) return null; // atob() also accepts spaces, missing padding and spare bits
+  const bytes = new Uint8Array(binary.length);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
+  return bytes;
 }
 
 // A number below 2^63 without leading zeros as a BigInt, or null.
@@ -72,7 +94,7 @@ export function tidy(bytes, close) {
   const text = decode(bytes);
   if (text === null) refuse('MALFORMED', 'the file is not valid UTF-8 text');
   const lines = text.replace(/^\ufeff/, '').split('\n');
-  const trimmed = lines.map((line) => line.replace(/[ \t\r]+$/, ''));
+  const trimmed = lines.map((line) => (/[ \t\r]/.test(line.slice(-1)) ? line.replace(/[ \t\r]+$/, '') : line));
   let end = trimmed.length;
   while (end > 0 && trimmed[end - 1] === '') end--;
   const kept = trimmed.slice(0, end).join('\n');

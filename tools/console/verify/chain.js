@@ -30,7 +30,8 @@ const OUTDATED =
  * @param {Policy} policy
  * @param {Member} member
  */
-const isVoter = (policy, member) => 'witness' in member && member.witness.name.startsWith(`${policy.origin}/`);
+export const isVoter = (policy, member) =>
+  'witness' in member && member.witness.name.startsWith(`${policy.origin}/`);
 
 /**
  * @param {Policy} policy

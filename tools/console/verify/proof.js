@@ -1,5 +1,5 @@
 // Reads proof files, and computes the hashes that they rely on (docs/reference/formats.md, "Proof files").
-import { decimal, decode, encode, fromBase64, join, number, refuse, sha256, tidy } from './bytes.js';
+import { decimal, decode, encode, equal, fromBase64, join, number, refuse, sha256, tidy } from './bytes.js';
 import { keyType } from './pubkey.js';
 import { readMessage } from './schema.js';
 
@@ -20,6 +20,22 @@ export const leafHash = (bytes) => sha256(Uint8Array.of(0), bytes);
 export const nodeHash = (left, right) => sha256(Uint8Array.of(1), left, right);
 
 /**
+ * For each step of a path, the last children and their hash. Neighbouring records share most of their steps.
+ * @type {{left: Uint8Array, right: Uint8Array, hash: Promise<Uint8Array>}[]}
+ */
+const lastSteps = [];
+const STEPS_KEPT = 64;
+
+/** As nodeHash(). @param {number} step @param {Uint8Array} left @param {Uint8Array} right */
+function stepHash(step, left, right) {
+  const last = lastSteps[step];
+  if (last && equal(last.left, left) && equal(last.right, right)) return last.hash;
+  const hash = nodeHash(left, right);
+  if (step < STEPS_KEPT) lastSteps[step] = { left: new Uint8Array(left), right: new Uint8Array(right), hash };
+  return hash;
+}
+
+/**
  * Returns the root to which a path leads from a leaf, or null if its length is wrong (RFC 9162, 2.1.3.2).
  * @param {Uint8Array} leaf
  * @param {number | bigint} index
@@ -31,16 +47,16 @@ export async function pathRoot(leaf, index, size, path) {
   let node = BigInt(index);
   let last = BigInt(size) - 1n;
   if (node > last) return null;
-  for (const sibling of path) {
+  for (const [step, sibling] of path.entries()) {
     if (last === 0n) return null;
     if (node % 2n === 1n || node === last) {
-      hash = await nodeHash(sibling, hash);
+      hash = await stepHash(step, sibling, hash);
       while (node % 2n === 0n && node !== 0n) {
         node >>= 1n;
         last >>= 1n;
       }
     } else {
-      hash = await nodeHash(hash, sibling);
+      hash = await stepHash(step, hash, sibling);
     }
     node >>= 1n;
     last >>= 1n;

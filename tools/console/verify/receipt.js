@@ -1,5 +1,5 @@
 // Checks a receipt: a record is in the ledger, somebody signed it, and so it was decided (docs/reference/formats.md, "Receipts").
-import { Refused, equal, hex, refuse, sha256 } from './bytes.js';
+import { Refused, equal, refuse } from './bytes.js';
 import { checkCheckpoint, checkCovers, followConfig, followRecovery } from './chain.js';
 import { readSigned } from './note.js';
 import { leafHash, pathRoot, readExtra, readLink, readProof, signedMessage } from './proof.js';
@@ -53,13 +53,14 @@ const followed = new WeakMap();
 // applied; the others are ignored.
 export async function followChain(types, trust, links = []) {
   if (links.length === 0) return trust;
-  const id = hex(await sha256(...(await Promise.all(links.map(leafHash)))));
   const follow = async () => {
     let now = trust;
     for (const link of links) now = await unlessRefused(() => followLink(types, now, link), now);
     return now;
   };
-  if (followed.get(trust)?.id !== id) followed.set(trust, { id, result: follow() });
+  const last = followed.get(trust)?.links;
+  if (last?.length !== links.length || !links.every((link, i) => equal(link, last[i])))
+    followed.set(trust, { links: links.map((link) => new Uint8Array(link)), result: follow() });
   return followed.get(trust).result;
 }
 
@@ -74,8 +75,17 @@ export async function countRefusedLinks(types, trust, links = []) {
   return refused;
 }
 
-// The links that a receipt carries. A damaged receipt has none.
-export const chainIn = (types, bytes) => unlessRefused(() => readExtra(types, readProof(bytes).extra).chain, []);
+// For each trust file, the last checkpoint and its verdict, which depends on nothing else. The receipts of one batch
+// have the same checkpoint. A trust file is never changed: a link or the reader's choice makes a new object.
+const checkpoints = new WeakMap();
+
+function checkCheckpointOnce(trust, text, membersSuffice) {
+  const last = checkpoints.get(trust);
+  if (last?.text === text && last.membersSuffice === membersSuffice) return last.result;
+  const result = checkCheckpoint(trust, text, membersSuffice);
+  checkpoints.set(trust, { text, membersSuffice, result });
+  return result;
+}
 
 async function checkSigners(record, event, eventHash, extra) {
   const signers = record.event.signers ?? [];
@@ -100,11 +110,20 @@ async function checkSigners(record, event, eventHash, extra) {
 // `allowed` is also false for a void record. `trust` is the trust file after the receipt's chain.
 // Throws a Refused that says what is wrong. With `membersSuffice`, the caller must show `checkpoint.unwitnessed`.
 export async function checkReceipt(types, trust, bytes, membersSuffice = false) {
+  return checkParsed(types, trust, await parseReceipt(types, bytes), membersSuffice);
+}
+
+// The first half of checkReceipt(), which verifies nothing. `readable` is the extra data, or null if that is damaged.
+export async function parseReceipt(types, bytes) {
   const proof = readProof(bytes);
   // The extra data is needed first, for its chain, but its faults are reported second.
-  const readable = await unlessRefused(() => readExtra(types, proof.extra), null);
+  return { proof, readable: await unlessRefused(() => readExtra(types, proof.extra), null) };
+}
+
+// The second half.
+export async function checkParsed(types, trust, { proof, readable }, membersSuffice) {
   const followed = await followChain(types, trust, readable?.chain);
-  const checkpoint = await checkCheckpoint(followed, proof.checkpoint, membersSuffice);
+  const checkpoint = await checkCheckpointOnce(followed, proof.checkpoint, membersSuffice);
   const extra = readable ?? readExtra(types, proof.extra);
   const { record, leaf } = await includedRecord(types, proof, extra, checkpoint);
   checkCovers(checkpoint, record);

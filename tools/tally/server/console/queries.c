@@ -23,10 +23,12 @@
 #include "server/api/api_mirror.h"
 #include "server/api/guard.h"
 #include "server/api/reads.h"
+#include "server/console/batches.h"
 #include "server/console/downloads.h"
 #include "server/console/models.h"
 #include "server/console/operation.h"
 #include "server/console/policy_page.h"
+#include "server/console/serving.h"
 #include "server/console/verifier_copy.h"
 #include "status/answer.h"
 #include "status/deadlines.h"
@@ -34,7 +36,6 @@
 enum {
     LOG_RECORDS_MAX = 500,
     NODES_WAIT_MS = 2000,
-    PROVE_WAIT_MS = 4000,
 };
 
 static const char type_text[] = "text/plain", type_json[] = "application/json";
@@ -221,8 +222,8 @@ static enum tally_err answer_receipt(struct call *call)
     }
 
     if (err == TALLY_OK)
-        err = cluster_calls->prove(call->client, index, cosignatures, PROVE_WAIT_MS, &result,
-                                   &call->diag);
+        err = cluster_calls->prove(call->client, index, cosignatures, CONSOLE_PROVE_WAIT_MS,
+                                   &result, &call->diag);
     if (err != TALLY_OK) return err;
     err = call_bytes(call, type_text, bytes_of(result->proof.data, result->proof.size));
     cluster_calls->free_result(result);
@@ -247,7 +248,7 @@ static enum tally_err answer_story(struct call *call)
 static enum tally_err answer_growth(struct call *call)
 {
     const struct tally_prove_query query = {
-        .count = 1, .since = call_number(call, "since", 0), .wait_ms = PROVE_WAIT_MS};
+        .count = 1, .since = call_number(call, "since", 0), .wait_ms = CONSOLE_PROVE_WAIT_MS};
     const struct tally_prove_result *result = NULL;
     const enum tally_err err =
         tally_client_prove_many(call->client, &query, &result, &call->diag);
@@ -283,6 +284,7 @@ static enum tally_err answer_trust(struct call *call)
 #define MAY(parameter, kind)   {parameter, .type = (kind), .optional = true}
 #define MAY_TEXT(parameter)    MAY(parameter, API_TEXT)
 #define RECORD                 MAY("index", API_NUMBER), MAY("event", API_HASH)
+#define COSIGNATURES           {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS}
 #define FILTERS                MAY_TEXT("subject"), MAY_TEXT("type")
 
 const struct route console_queries[] = {
@@ -296,6 +298,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/growth", answer_growth, WITH(MAY("since", API_NUMBER))),
     OF_NODES("/api/inbox", answer_inbox, WITH(MAY_TEXT("principal"))),
     OF_NODES("/api/inherited", models_inherited, WITH(NEEDS("subject", API_TEXT))),
+    OF_NODES("/api/inputs", batches_inputs, WITH(MAY_TEXT("from"), NEEDS("to", API_TEXT))),
     OF_NODES("/api/ledger", answer_ledger),
     OF_NODES("/api/lineage", reads_lineage, WITH(NEEDS("subject", API_TEXT))),
     OF_NODES(
@@ -306,14 +309,14 @@ const struct route console_queries[] = {
         WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
     OF_NODES("/api/names", answer_names),
     QUERY("/api/nodes", answer_nodes),
+    OF_NODES("/api/overview", console_overview),
     QUERY("/api/pack/file", downloads_file, WITH(NEEDS("id", API_TEXT))),
     QUERY("/api/pack/start", downloads_start, WITH(NEEDS("subject", API_TEXT))),
     QUERY("/api/pack/state", downloads_state, WITH(NEEDS("id", API_TEXT))),
     OF_NODES("/api/pending", answer_pending, WITH(MAY_TEXT("principal"))),
     OF_NODES("/api/policy", policy_page_describe),
-    OF_NODES(
-        "/api/receipt", answer_receipt,
-        WITH(RECORD, {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS})),
+    OF_NODES("/api/receipt", answer_receipt, WITH(RECORD, COSIGNATURES)),
+    OF_NODES("/api/receipts", batches_receipts, WITH(NEEDS("indexes", API_TEXT), COSIGNATURES)),
     OF_NODES("/api/record", answer_record, WITH(RECORD)),
     OF_NODES("/api/records", models_records,
              WITH(FILTERS, MAY_TEXT("related"), MAY_TEXT("name"), MAY_TEXT("kind"),
@@ -323,6 +326,7 @@ const struct route console_queries[] = {
     OF_NODES("/api/review", reads_pending,
              WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
     OF_NODES("/api/service-change", operation_change, WITH(NEEDS("index", API_NUMBER))),
+    OF_NODES("/api/serving", console_serving, WITH(MAY_TEXT("model"))),
     OF_NODES("/api/states", models_states,
              WITH(NEEDS("version", API_TEXT), MAY_TEXT("environments"))),
     OF_NODES("/api/status", reads_status, WITH(MAY_TEXT("environment"))),
