@@ -26,6 +26,7 @@ GET = {
     /api/states?version={version}&environments=production /api/status /api/story?subject={version} /api/strict-status
     /api/subject?subject={version} /api/trust /api/version?version={version} /api/adverse /api/policy
     /api/live-then?endpoint=endpoint/e&to={index}&time_ms=1 /api/undone-releases /api/verifier
+    /api/inputs?to={version} /api/overview /api/receipts?indexes={index} /api/serving
     /api/pack/state?id={pack} /api/pack/file?id={pack} /api/pack/start?subject=fine/1""",
     "tiles": """/checkpoint /latest /metrics /tile/0/000.p/{size} /tile/entries/000.p/{size} /chain/1.tlog-proof
     /status?environment=production&root={root}""",

@@ -270,7 +270,7 @@ def all_clear(reader: Reader) -> None:
     """The overview is all clear only if each of its queries has succeeded."""
     browser = reader.browser
     reader.open("", "All clear")
-    for query in "status", "deadlines", "inbox", "log?subject=incident":
+    for query in "overview", "deadlines", "inbox", "log?subject=incident":
         browser.call("Network.setBlockedURLs", urls=["*/api/%s*" % query])
         reader.open("", "This overview is incomplete")
         check(not reader.texts("main .success"), "all clear without " + query)

@@ -284,8 +284,10 @@ static enum tally_err answer_trust(struct call *call)
 #define MAY(parameter, kind)   {parameter, .type = (kind), .optional = true}
 #define MAY_TEXT(parameter)    MAY(parameter, API_TEXT)
 #define RECORD                 MAY("index", API_NUMBER), MAY("event", API_HASH)
-#define COSIGNATURES           {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS}
 #define FILTERS                MAY_TEXT("subject"), MAY_TEXT("type")
+
+/* The minimum number for a receipt. */
+#define COSIGNATURES {"cosignatures", API_NUMBER, .optional = true, .max = LIMIT_MEMBERS}
 
 const struct route console_queries[] = {
     OF_NODES("/api/adverse", operation_adverse, WITH(MAY("from", API_NUMBER))),
