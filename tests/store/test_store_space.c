@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "store/budget.h"
 #include "store/store.h"
 #include "support/check_main.h"
 #include "support/folder.h"
@@ -18,7 +19,6 @@ enum {
     BEFORE_A_MERGE = 15,         /* level0_file_num_compaction_trigger, less one */
     TABLES = 2 * BEFORE_A_MERGE, /* the number of a put is in another family */
     VALUE_SIZE = 1 << 20,
-    BUFFER_VALUES = 34, /* more than a write buffer holds */
     PATIENCE_MS = 30 * 1000,
 };
 
@@ -85,7 +85,9 @@ START_TEST(no_merge_while_space_is_spared)
     }
     ck_assert_int_eq(tables(), TABLES);
     store_spare_space(store, true);
-    for (unsigned i = 0; i < 2 * BUFFER_VALUES; i++) put(1 + i, VALUE_SIZE);
+    /* Two and a half write buffers, each of which gets a quarter of the budget. */
+    for (unsigned i = 0; i < budget_get().write_buffers * 5 / 8 / VALUE_SIZE; i++)
+        put(1 + i, VALUE_SIZE);
     ck_assert(soon(two_more));
     store_spare_space(store, false);
     ck_assert(soon(merged));
