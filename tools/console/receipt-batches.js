@@ -21,7 +21,8 @@ async function send(queue, least) {
       for (const text of texts) queue.shift()?.resolve(text);
     } catch (/** @type {any} */ error) {
       // If the server or the nodes are down, asking for each of the others would only take as long again.
-      for (const { reject } of queue.splice(0, error.status === 404 ? 1 : queue.length)) reject(error);
+      const isOfOne = error.status === 404 || error.status === 500;
+      for (const { reject } of queue.splice(0, isOfOne ? 1 : queue.length)) reject(error);
     }
   }
 }
