@@ -49,6 +49,7 @@ static void code_findings(struct codec *codec, void *value)
 struct encoding {
     struct arena *arena;
     struct bytes value;
+    enum tally_err err; /* of the first value that could not be encoded */
 };
 
 static enum tally_err copy_value(void *context, const struct entry_key *key, struct bytes value)
@@ -60,15 +61,13 @@ static enum tally_err copy_value(void *context, const struct entry_key *key, str
     return to->value.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static struct bytes encode_findings(struct arena *arena, const struct content *content)
+static struct bytes encode_findings(struct encoding *to, const struct content *content)
 {
     static const struct entry_key unused;
-    struct encoding to = {.arena = arena};
-    const struct entries entries = {.put = copy_value, .context = &to, .arena = arena};
-    const enum tally_err err = value_put(&entries, &unused, code_findings, content);
+    const struct entries entries = {.put = copy_value, .context = to, .arena = to->arena};
 
-    ASSERT(err == TALLY_OK);
-    return to.value;
+    if (to->err == TALLY_OK) to->err = value_put(&entries, &unused, code_findings, content);
+    return to->err == TALLY_OK ? to->value : (struct bytes){0};
 }
 
 static bool same_older(const struct older_findings *a, const struct older_findings *b)
@@ -83,34 +82,34 @@ static bool same_claim(const struct input_claim *a, const struct input_claim *b)
     return SAME_TEXT(input) && SAME_TEXT(model) && SAME(index) && SAME(by_maker);
 }
 
-static bool same_content(struct arena *arena, const struct content *a, const struct content *b)
+static bool same_content(struct encoding *to, const struct content *a, const struct content *b)
 {
     if (!SAME(claims_count)) return false;
     for (uint32_t i = 0; i < a->claims_count; i++)
         if (!same_claim(&a->claims[i], &b->claims[i])) return false;
     return SAME_TEXT(first) && SAME_NAMES(versions) && SAME_NAMES(makers) &&
            SAME_LIST(references) && SAME_NAMES(successors) && same_older(a->older, b->older) &&
-           bytes_equal(encode_findings(arena, a), encode_findings(arena, b));
+           bytes_equal(encode_findings(to, a), encode_findings(to, b));
 }
 
-static bool same_item(struct arena *arena, const struct provenance_item *a,
+static bool same_item(struct encoding *to, const struct provenance_item *a,
                       const struct provenance_item *b)
 {
     if (!walk_same_registration(&a->registration, &b->registration)) return false;
     for (uint32_t i = 0; i < a->registration.keys.count; i++)
-        if (!SAME(key_numbers[i]) || !same_content(arena, &a->contents[i], &b->contents[i]))
+        if (!SAME(key_numbers[i]) || !same_content(to, &a->contents[i], &b->contents[i]))
             return false;
     return SAME_TEXT(subject) && SAME(link) && SAME(what) && SAME(listed_count) &&
            SAME(contained_count) && SAME(is_source_only) && SAME(is_behind_data) &&
            SAME(carries_subject);
 }
 
-static bool same_provenance(struct arena *arena, const struct provenance *a,
+static bool same_provenance(struct encoding *to, const struct provenance *a,
                             const struct provenance *b)
 {
     if (!SAME(count)) return false;
     for (uint32_t i = 0; i < a->count; i++)
-        if (!same_item(arena, &a->items[i], &b->items[i])) return false;
+        if (!same_item(to, &a->items[i], &b->items[i])) return false;
     return SAME(declared_count) && SAME(established_count) && SAME(keys_count);
 }
 
@@ -123,8 +122,10 @@ enum tally_err walk_check(const struct entries *entries, const struct provenance
 
     if (err != TALLY_OK) return err;
     ASSERT(work_done() - before == work);
-    const bool is_same_walk = same_provenance(entries->arena, kept, &fresh);
+    struct encoding encoding = {.arena = entries->arena};
+    const bool is_same_walk = same_provenance(&encoding, kept, &fresh);
 
+    if (encoding.err != TALLY_OK) return encoding.err;
     ASSERT(is_same_walk);
     return TALLY_OK;
 }
