@@ -238,14 +238,14 @@ def departure(world, carol, others):
 
 
 def compromise(world, carol, dave):
-    """Dave's stolen key reinstates Carol. Erin's key is rotated, and only its successor is declared."""
+    """Dave's compromised key reinstates Carol. Only the successor of Erin's rotated key is declared."""
     since = tally("principal reinstate --key=dave --with=bob --principal=carol --json").json()["index"]
     admitted(carol)
     tally("keygen --name=erin --out=erin2")
     tally("key rotate --key=erin --principal=erin --public-key=erin2.pub")
     tally(f"key revoke {ADMINS} --principal=dave --public-key=dave.pub --compromised-since={since}")
     refused(carol)
-    refused(part(dave, "link by", "key") | {"a new link": link("dave", "thief")})
+    refused(part(dave, "link by", "key") | {"a new link": link("dave", "attacker")})
     admitted(part(dave, "link by", "key", inverted=True) | {"a rotated key's link": link("erin", "visitor")})
     check("compromised" in Path(f"{MAIN}.log").read_text(), "the refusal is logged")
     tally(f"key revoke {ADMINS} --principal=erin --public-key=erin2.pub --compromised-since={since + 2}")
@@ -314,7 +314,7 @@ def main(stack):
     world.start_servers()
     suspension = departure(world, carol, others)
     compromise(world, carol, dave)
-    restore(world, carol | {"a stolen key's link": dave["link by"]}, others)
+    restore(world, carol | {"a compromised key's link": dave["link by"]}, others)
     refused(expired)
     no_route_answers(expired)
     tally(f"principal reinstate {ADMINS} --principal=carol --suspension={suspension}")
