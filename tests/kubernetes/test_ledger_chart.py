@@ -149,6 +149,17 @@ def values_are_checked_and_applied():
     check(objects["PersistentVolumeClaim", "snapshot"]["spec"]["storageClassName"] == "remote", "the class is ignored")
 
 
+def the_passphrase_reaches_both_containers():
+    pod = parse(render("--set=nodes.passphraseSecret=keys").out)["StatefulSet", "node"]["spec"]["template"]["spec"]
+    (volume,) = [each for each in pod["volumes"] if each.get("secret", {}).get("secretName") == "keys"]
+    (item,) = volume["secret"]["items"]
+    check(volume["secret"]["defaultMode"] & 0o007 == 0, "a node refuses a passphrase that anyone can read")
+    for container in *pod["initContainers"], *pod["containers"]:
+        (folder,) = [each["mountPath"] for each in container["volumeMounts"] if each["name"] == volume["name"]]
+        check({"name": "TALLY_PASSPHRASE_FILE", "value": f"{folder}/{item['path']}"} in container["env"], container)
+    check('--out="$NODE.key" --passphrase' in pod["initContainers"][0]["args"][0], "a new key is not encrypted")
+
+
 def one_machine_gets_one_node_of_the_manifest(image):
     provide_volumes("tally", [f"data-node-{n}" for n in range(3)])
     text = MANIFEST.read_text(encoding="utf-8").replace("image tally\n", f"image {image}\n")
@@ -333,6 +344,7 @@ def main():
     provide_addresses()
     step(the_chart_matches_the_manifest)
     step(values_are_checked_and_applied)
+    step(the_passphrase_reaches_both_containers)
     step(one_machine_gets_one_node_of_the_manifest, image)
     token = step(three_nodes_form_a_ledger, image)
     step(the_server_answers, token)
