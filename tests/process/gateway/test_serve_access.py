@@ -31,7 +31,7 @@ from runner.installation import certificate, install, reader_credential, tally
 from support import check, good, run, until
 
 HOST = f"127.{20 + secrets.randbelow(200)}.{secrets.randbelow(250)}.1"
-SITE, MAIN, PROXIED, PRESET = "https://tally.example/", 7700, 7701, 7702
+SITE, MAIN, PROXIED, PRESET, NO_API = "https://tally.example/", 7700, 7701, 7702, 7703
 ADMINS, PEOPLE = "--key=alice --with=bob", ("alice", "bob", "carol", "dave", "erin")
 OK, REFUSED, UNDECIDED = 200, {401, 403}, 503
 DOCUMENT = b"A report."
@@ -219,6 +219,18 @@ def only_stops_pass(world, callers):
             check(caller.ask("/v1/batches", batch).status in REFUSED, kind)
 
 
+def stops_pass_without_the_api(world, ended):
+    """An anonymous caller's lower level must not hide the ended link's right to submit a stop."""
+    config = json.loads(Path(f"{MAIN}.yaml").read_text())
+    config |= {"listen": f"{HOST}:{NO_API}", "state": f"state{NO_API}", "api": {"enabled": False}}
+    install(f"{NO_API}.yaml", json.dumps(config | {"access": {"links_by": ["alice.pub"], "anonymous": "gate"}}))
+    world.start(NO_API, f"tally serve --config={NO_API}.yaml")
+    caller = Caller(ended.headers, NO_API, ["/api/ledger", "/v1/ledger", "/v1/records"])
+    refused({"a link without the API": caller})
+    only_stops_pass(world, {"a link without the API": caller})
+    world.stop(NO_API)
+
+
 def departure(world, carol, others):
     end = world.robot.ask("/v1/ledger").json()["records"]
     with ThreadPoolExecutor() as pool:
@@ -228,6 +240,7 @@ def departure(world, carol, others):
         only_stops_pass(world, carol)
         check(poll.result().status in REFUSED, f"an open long poll ends too: {poll.result()}")
     no_route_answers(carol)
+    stops_pass_without_the_api(world, carol["link for"])
     admitted(others)
     entered = Caller({}).ask("/?link=" + carol["link for"].headers["Cookie"].split("=")[1])
     check(b"suspended" in entered.body and "Set-Cookie" not in entered.headers, entered)

@@ -128,11 +128,12 @@ static bool screen_api(const struct server *server, const struct http_request *r
          (!settings->console || settings->upload_quota > 0 || settings->key_access)))
         return false;
     const struct caller caller = callers_presume(server, request);
+    const bool may_be_stop = caller.may_stop && strcmp(request->path, route_batch.path) == 0;
 
     if (!settings->console)
         *ret_response = problem_response(404, TALLY_E_NOT_FOUND,
                                          "the API of this server is switched off", NULL);
-    else if (caller.access < ACCESS_FULL &&
+    else if (caller.access < ACCESS_FULL && !may_be_stop &&
              !(caller.access == ACCESS_NONE && caller.refusal != NULL))
         *ret_response =
             sign_in_has_console(server->sign_in)
