@@ -16,7 +16,6 @@
 #include "crypto/hash.h"
 #include "store/index_buffer.h"
 #include "store/store_internal.h"
-#include "store/store_mark.h"
 
 enum { CHECK_SIZE = 8 };
 enum frame_version { FRAME_SHA256 = 1, FRAME_SIPHASH = 2 };
@@ -375,12 +374,10 @@ enum tally_err store_put(struct store *store, const struct store_put *puts, size
     enum tally_err err;
 
     (void)pthread_rwlock_wrlock(&store->puts_lock);
-    store->changes++;
     if (store->index_buffer != NULL && atomic_load(&store->new_forms))
         err = index_buffer_put(store->index_buffer, store, puts, puts_count, diag);
     else
         err = store->ops->put(store, puts, puts_count, diag);
-    store->changes++;
     (void)pthread_rwlock_unlock(&store->puts_lock);
     return end_operation(trap, err);
 }
@@ -397,22 +394,8 @@ void store_resume_puts(struct store *store)
 
 enum tally_err store_clear(struct store *store, struct tally_diag *diag)
 {
-    store->changes++;
     if (store->index_buffer != NULL) index_buffer_clear(store->index_buffer);
-    const enum tally_err err = store->ops->clear(store, diag);
-
-    store->changes++;
-    return err;
-}
-
-uint64_t store_mark(const struct store *store)
-{
-    return store->changes;
-}
-
-bool store_is_unchanged(const struct store *store, uint64_t mark)
-{
-    return mark % 2 == 0 && store->changes == mark;
+    return store->ops->clear(store, diag);
 }
 
 enum tally_err store_get(struct store *store, enum store_family family, struct bytes key,

@@ -43,7 +43,6 @@ enum { STORE_HELD = 32 }; /* blocks of store_keep() and store_hold() */
 struct store {
     const struct store_ops *ops;
     _Atomic uint64_t last, truncations;
-    _Atomic uint64_t changes; /* counts each put or clear twice, and is odd during one */
     struct store_hard_state hard_state;
     atomic_bool new_forms; /* store_new_forms() was called */
     const char *lacks;     /* why store_whole() fails, as found when it was opened; or NULL */

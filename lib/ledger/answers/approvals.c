@@ -13,7 +13,7 @@
 #include "governance/eligibility/concerns.h"
 #include "ledger/answers/approval_check.h"
 #include "ledger/read/read.h"
-#include "ledger/storage/read_once.h"
+#include "ledger/storage/entries.h"
 #include "ledger/views/deadlines.h"
 #include "ledger/views/judged_results.h"
 #include "ledger/views/recipes.h"
@@ -439,8 +439,7 @@ enum tally_err ledger_approvals_replayed(
     const struct tally_approvals_query *query, uint64_t now_ms,
     struct tally_approvals_result *ret_result, struct tally_diag *diag)
 {
-    struct read_once once;
-    const struct entries entries = read_once_entries(store, arena, diag, &once);
+    const struct entries entries = entries_stored(store, arena, diag);
     struct asking *asking = arena_zalloc(arena, 1, sizeof *asking);
     struct tally_approvals_result result = {.next = ""};
     struct applied applied = {0};

@@ -16,7 +16,7 @@
 #include "governance/state/entry.h"
 #include "ledger/read/read.h"
 #include "ledger/remarks/remarks.h"
-#include "ledger/storage/read_once.h"
+#include "ledger/storage/entries.h"
 
 enum { TRIES = 8 };
 
@@ -190,8 +190,6 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
                           struct ledger_event_result *ret_result,
                           bool *ret_precondition_failure, struct tally_diag *diag)
 {
-    struct read_once once;
-    const struct entries entries = read_once_entries(store, arena, diag, &once);
     struct batch batch;
     enum tally_err err = ask_decode(store, event, arena, &batch, diag);
 
@@ -203,7 +201,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
         err = facts == NULL ? TALLY_E_NO_MEMORY : ledger_read_applied(store, &before, diag);
         if (err == TALLY_OK) err = govern_open(&govern);
         if (err != TALLY_OK) return err;
-        govern.entries = entries;
+        govern.entries = entries_stored(store, arena, diag);
         govern.ledger_id = batch.events->ledger_id;
         govern.index = before.size;
         govern.time_ms = max_u64(time_ms, before.time_ms);

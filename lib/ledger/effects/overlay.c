@@ -11,8 +11,7 @@
 #include "ledger/answers/check.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/answer_reads.h"
-#include "ledger/storage/read_once.h"
-#include "store/store_mark.h"
+#include "ledger/storage/entries.h"
 
 const struct overlay_write *overlay_find(const struct overlay *overlay,
                                          const struct entry_key *key)
@@ -80,7 +79,6 @@ struct building {
     struct overlay *overlay;
     struct store *store;
     struct entries stored;
-    uint64_t mark; /* of the store, from before `applied` was read */
     struct applied applied;
     bool outlasts_flushes; /* the event reads too much to fit between two of them */
 };
@@ -94,8 +92,7 @@ static enum tally_err get_unflushed(const struct building *building,
     struct applied now = {0};
     enum tally_err err = stored->get(stored->context, key, arena, ret_value, stored->diag);
 
-    if (building->outlasts_flushes || store_is_unchanged(building->store, building->mark))
-        return err;
+    if (building->outlasts_flushes) return err;
     if (err == TALLY_OK) err = ledger_read_applied(building->store, &now, stored->diag);
     return err == TALLY_OK && now.block != building->applied.block ? TALLY_E_BUSY : err;
 }
@@ -200,11 +197,9 @@ enum tally_err overlay_build(struct store *store, const struct batch *batch, uin
                              struct arena *arena, struct overlay *ret_overlay,
                              struct tally_diag *diag)
 {
-    struct read_once once;
     struct building building = {.overlay = ret_overlay,
                                 .store = store,
-                                .stored = read_once_entries(store, arena, diag, &once),
-                                .mark = store_mark(store),
+                                .stored = entries_stored(store, arena, diag),
                                 .outlasts_flushes = event_retracts_registration(batch->events)};
     struct ledger_event_result earlier;
     struct govern govern;

@@ -1,17 +1,13 @@
-/* Goal: the work of a list and of a vote does not grow with retired versions and inputs, and a
- * query does not read the same entries repeatedly.
- * Method: commands against a ledger in memory, which counts its reads and what it returns. */
+/* Goal: the work of a list and of a vote does not grow with retired versions and inputs.
+ * Method: commands against a ledger in memory, which counts what its responses contain. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/text/text.h"
 #include "formats/event/level.h"
 #include "formats/record/serving_position.h"
-#include "ledger/storage/read_once.h"
 #include "log/cluster.h"
-#include "store/store_internal.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -150,132 +146,6 @@ START_TEST(a_vote_warns_of_an_input_under_a_forged_role)
 }
 END_TEST
 
-/* The versions have no file lists in the store `empty`. */
-static uint64_t records_for_review(void)
-{
-    ledger_cluster.records_read = 0;
-    ck_assert_int_eq(cli_run("pending m/1 --cluster=u --documents=empty"), 0);
-    return ledger_cluster.records_read;
-}
-
-START_TEST(a_review_reads_no_stopped_version_that_it_cannot_compare)
-{
-    ck_assert_int_eq(mkdir("empty", 0700), 0);
-    add_version("m/1", 1, "");
-    add_version("copy/1", 2, "");
-    add_version("copy/2", 3, "");
-    add_version("copy/3", 4, "");
-    team_do("ann", "request m/1 --environment=production");
-    team_do("ria", "quarantine copy/1 --cause=safety");
-    const uint64_t with_one = records_for_review();
-
-    team_do("ria", "quarantine copy/2 --cause=safety");
-    team_do("ria", "quarantine copy/3 --cause=safety");
-    ck_assert_uint_eq(records_for_review(), with_one + 2); /* the two quarantines */
-    cli_must_print("those of 3 revoked");
-}
-END_TEST
-
-/* ---- reads of the store ---- */
-
-static const struct store_ops *real_store;
-static struct store_ops counting_store;
-static struct arena *keys_arena;
-static MAP_OF(bool) keys_read;
-static size_t state_reads, meta_reads;
-
-static enum tally_err count_get(struct store *store, enum store_family family, struct bytes key,
-                                struct store_value *ret_value, struct tally_diag *diag)
-{
-    char text[2 * STORE_KEY_SIZE_MAX + 1];
-
-    meta_reads += family == STORE_META;
-    if (family == STORE_STATE) {
-        state_reads++;
-        bytes_hex(key.data, key.size, text);
-        ck_assert_ptr_nonnull(MAP_PUT(keys_arena, &keys_read, text));
-    }
-    return real_store->get(store, family, key, ret_value, diag);
-}
-
-static void begin_counting(void)
-{
-    ck_assert_int_eq(ledger_flush(ledger_cluster.run.ledger, NULL), TALLY_OK);
-    ck_assert_int_eq(arena_open(0, &keys_arena), TALLY_OK);
-    keys_read.map = (struct map){0};
-    state_reads = meta_reads = 0;
-    real_store = ledger_cluster.run.store->ops;
-    counting_store = *real_store;
-    counting_store.get = count_get;
-    ledger_cluster.run.store->ops = &counting_store;
-}
-
-static void end_counting(void)
-{
-    ledger_cluster.run.store->ops = real_store;
-    arena_close(keys_arena);
-}
-
-static void request_renewal(void)
-{
-    add_editions("ria", 8);
-    add_version("m/1", 1, "--trained-on=rows8");
-    team_approve("m/1");
-    team_do("ann", "request m/1 --environment=production");
-}
-
-START_TEST(the_list_of_requests_reads_each_entry_once)
-{
-    const struct tally_approvals_query query = {.version = "model/m/version/1",
-                                                .environment = "production"};
-    struct tally_approvals_result result;
-
-    request_renewal();
-    begin_counting();
-    ck_assert_int_eq(
-        ledger_approvals(ledger_cluster.run.store, keys_arena, &query, 0, &result, NULL),
-        TALLY_OK);
-    end_counting();
-    ck_assert_uint_eq(result.approvals_count, 2);
-    ck_assert_uint_eq(state_reads, keys_read.map.count);
-}
-END_TEST
-
-/* Two queries for the requests, the decision, two overlays and the answers each read once. */
-START_TEST(the_dry_run_of_a_promotion_reads_each_entry_a_few_times)
-{
-    request_renewal();
-    team_do("val", "approve m/1 --environment=production");
-    begin_counting();
-    team_do("ops", "promote m/1 --environment=production --dry-run");
-    end_counting();
-    ck_assert_uint_le(state_reads, 6 * keys_read.map.count);
-    ck_assert_uint_lt(meta_reads, keys_read.map.count);
-}
-END_TEST
-
-START_TEST(entries_that_are_read_once_show_later_writes)
-{
-    struct read_once once;
-    struct subject_state state;
-
-    begin_counting();
-    const struct entries entries =
-        read_once_entries(ledger_cluster.run.store, keys_arena, NULL, &once);
-
-    for (int i = 0; i < 2; i++) {
-        ck_assert_int_eq(subject_state_of(&entries, "model/m/version/1", &state), TALLY_OK);
-        ck_assert(!state.registered);
-    }
-    ck_assert_uint_eq(state_reads, 1);
-    add_version("m/1", 1, "");
-    ck_assert_int_eq(ledger_flush(ledger_cluster.run.ledger, NULL), TALLY_OK);
-    ck_assert_int_eq(subject_state_of(&entries, "model/m/version/1", &state), TALLY_OK);
-    ck_assert(state.registered);
-    end_counting();
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("cli costs");
@@ -286,10 +156,6 @@ int main(void)
     tcase_add_loop_test(all, a_vote_reads_no_inherited_input, 0, 2);
     tcase_add_loop_test(all, a_vote_warns_of_a_forged_input, 0, 2);
     tcase_add_test(all, a_vote_warns_of_an_input_under_a_forged_role);
-    tcase_add_test(all, a_review_reads_no_stopped_version_that_it_cannot_compare);
-    tcase_add_test(all, the_list_of_requests_reads_each_entry_once);
-    tcase_add_test(all, the_dry_run_of_a_promotion_reads_each_entry_a_few_times);
-    tcase_add_test(all, entries_that_are_read_once_show_later_writes);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

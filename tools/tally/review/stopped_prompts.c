@@ -329,13 +329,6 @@ static enum tally_err open_common_files(struct search *search)
     return err;
 }
 
-/* Without a file list, a version with weights cannot be compared with any other. */
-static bool is_incomparable(const struct files *own)
-{
-    return own->registered != NULL && !own->has_list && own->count == 0 &&
-           hash_is_zero(&own->registered->files_root);
-}
-
 static enum tally_err take_stop(void *context, const struct history_event *item)
 {
     struct search *search = context;
@@ -353,13 +346,7 @@ static enum tally_err take_stop(void *context, const struct history_event *item)
 
     /* No file is read before the first stop, because many ledgers have none. */
     if (search->seen.map.count == 1) err = open_common_files(search);
-    if (err != TALLY_OK) return err;
-    /* If a release was undone, only the version's history tells whether it is stopped. */
-    if (released == NULL && is_incomparable(&search->own)) {
-        search->unknown++;
-        return TALLY_OK;
-    }
-    err = open_files(search, version, &stopped);
+    if (err == TALLY_OK) err = open_files(search, version, &stopped);
     if (err == TALLY_OK) compare(search, &stopped);
     region_close(stopped.region);
     return err;
