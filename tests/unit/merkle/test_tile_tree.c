@@ -79,6 +79,26 @@ START_TEST(check_covers_each_hash)
 }
 END_TEST
 
+/* Damage to the cached tile shows which of its hashes the second proof uses. */
+START_TEST(a_further_proof_hashes_only_neighbouring_leaves)
+{
+    enum { NEIGHBOURS = 16 };
+    uint64_t size = TILES_WIDTH;
+    struct tile_tree tree = {.read = read_rows, .context = &size, .size = size};
+    const struct merkle_reader reader = tile_tree_reader(&tree);
+    struct merkle_proof proof;
+    struct tally_hash root;
+
+    merkle_root(rows[0], size, &root);
+    ck_assert_int_eq(merkle_prove_inclusion(&reader, 0, size, &proof), TALLY_OK);
+    for (size_t i = NEIGHBOURS; i < TILES_WIDTH; i++) tree.cache[0][0].hashes[i].bytes[0] ^= 1;
+    ck_assert_int_eq(merkle_prove_inclusion(&reader, 9, size, &proof), TALLY_OK);
+    ck_assert_int_eq(
+        tally_verify_inclusion(&rows[0][9], 9, size, proof.hashes, proof.count, &root),
+        TALLY_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("tile_tree");
@@ -88,6 +108,7 @@ int main(void)
     tcase_add_unchecked_fixture(tc, make_rows, NULL);
     tcase_add_loop_test(tc, proofs_verify, 0, count);
     tcase_add_loop_test(tc, check_covers_each_hash, 0, count);
+    tcase_add_test(tc, a_further_proof_hashes_only_neighbouring_leaves);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
