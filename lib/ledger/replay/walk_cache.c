@@ -30,6 +30,7 @@ struct walk_cache {
     bool checks;
     struct kept_walk *walks;
     size_t count, size;
+    uint64_t hits;
     bool is_read[UINT8_MAX + 1]; /* by the tag of a key; other writes are ignored */
     uint64_t writes;
     uint64_t written_at[BUCKETS];
@@ -222,7 +223,8 @@ static enum tally_err read_walk(void *context, const struct entries *entries,
     if (entries->context != cache->state)
         return provenance_walk(entries, query, ret_provenance);
     struct kept_walk *walk = find(cache, query);
-    enum tally_err err = walk == NULL ? add(cache, entries, query, &walk) : TALLY_OK;
+    const bool was_kept = walk != NULL;
+    enum tally_err err = was_kept ? TALLY_OK : add(cache, entries, query, &walk);
 
     work_meter.done = before;
     *ret_provenance = (struct provenance){.count = 0};
@@ -232,6 +234,7 @@ static enum tally_err read_walk(void *context, const struct entries *entries,
     const uint64_t work =
         walk->work + (query->registration == NULL ? walk->registration_work : 0);
 
+    if (was_kept) cache->hits++;
     *ret_provenance = walk->provenance;
     if (query->reads_current) err = unshare_contents(entries->arena, ret_provenance);
     if (err == TALLY_OK && cache->checks)
@@ -260,6 +263,11 @@ void walk_cache_close(struct walk_cache *cache)
     state_invalidate_with(cache->state, NULL, NULL);
     trim(cache, 0, 0);
     free(cache);
+}
+
+uint64_t walk_cache_hits(const struct walk_cache *cache)
+{
+    return cache->hits;
 }
 
 void walk_cache_begin(struct walk_cache *cache)

@@ -19,6 +19,8 @@ struct walk_cache;
 /* The state must outlive the cache, and never be discarded. Returns NULL without memory. */
 struct walk_cache *walk_cache_open(struct ledger_state *state);
 void walk_cache_close(struct walk_cache *cache); /* NULL is accepted */
+/* The number of walks that the cache has saved. It is for tests. */
+uint64_t walk_cache_hits(const struct walk_cache *cache);
 
 /* Between these calls, the thread's walks use the cache, unless it is NULL. Their results are
  * valid until the next walk_cache_begin(). Callers may change only what

@@ -1,4 +1,5 @@
-/* Goal: the work of a list and of a vote does not grow with retired versions and inputs.
+/* Goal: the work of a list and of a vote does not grow with retired versions and inputs, and an
+ * audit does not walk an unchanged lineage again.
  * Method: commands against a ledger in memory, which counts what its responses contain. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,6 +8,7 @@
 #include "base/text/text.h"
 #include "formats/event/level.h"
 #include "formats/record/serving_position.h"
+#include "ledger/replay/replay_internal.h"
 #include "log/cluster.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -146,6 +148,28 @@ START_TEST(a_vote_warns_of_an_input_under_a_forged_role)
 }
 END_TEST
 
+static uint64_t walks_saved_by_audit(void)
+{
+    struct ledger_replay *replay = ledger_run_replay(&ledger_cluster.run);
+    const uint64_t hits = walk_cache_hits(replay->walks);
+
+    replay_close(replay);
+    return hits;
+}
+
+/* The meter charges a kept walk like a new one, so only the cache can count the gain. */
+START_TEST(an_audit_keeps_a_walk_between_events)
+{
+    add_editions("ria", 2);
+    add_version("m/1", 1, "--trained-on=rows2");
+    team_do("ann", "request m/1 --environment=production");
+    const uint64_t before = walks_saved_by_audit();
+
+    team_do("val", "approve m/1 --environment=production");
+    ck_assert_uint_gt(walks_saved_by_audit(), before);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli costs");
@@ -156,6 +180,7 @@ int main(void)
     tcase_add_loop_test(all, a_vote_reads_no_inherited_input, 0, 2);
     tcase_add_loop_test(all, a_vote_warns_of_a_forged_input, 0, 2);
     tcase_add_test(all, a_vote_warns_of_an_input_under_a_forged_role);
+    tcase_add_test(all, an_audit_keeps_a_walk_between_events);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

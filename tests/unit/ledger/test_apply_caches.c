@@ -1,5 +1,9 @@
 /* The caches of apply save reads, stay within their limits, and never give a stale value. */
+#include <signal.h>
 #include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/work.h"
 #include "formats/event/level.h"
@@ -215,6 +219,45 @@ START_TEST(the_least_recently_used_walks_are_dropped)
 }
 END_TEST
 
+static void begin_test_mode(void)
+{
+    walk_cache_close(walks);
+    ck_assert_int_eq(setenv("TALLY_CHECK_CACHES", "1", 1), 0);
+    walks = walk_cache_open(state);
+    put_set("dataset/a", "dataset/b");
+    put_set("dataset/b", "dataset/c");
+    (void)walk("dataset/a", NULL);
+}
+
+START_TEST(the_test_mode_walks_each_hit_again)
+{
+    begin_test_mode();
+    (void)walk("dataset/a", NULL);
+    ck_assert_uint_eq(walk_cache_hits(walks), 1);
+    ck_assert_uint_gt(reads, 0);
+}
+END_TEST
+
+/* The cache misses a write that changes neither the number of inputs nor the work. */
+START_TEST(the_test_mode_aborts_on_a_stale_walk)
+{
+    begin_test_mode();
+    state_invalidate_with(state, NULL, NULL);
+    put_set("dataset/b", "dataset/d");
+    const pid_t child = fork();
+    int status = 0;
+
+    if (child == 0) {
+        (void)signal(SIGABRT, SIG_DFL); /* in place of a sanitizer's handler */
+        (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+        (void)walk("dataset/a", NULL);
+        _exit(0);
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("apply caches");
@@ -228,6 +271,8 @@ int main(void)
     tcase_add_test(cases, a_walk_is_kept_only_for_the_stored_registration);
     tcase_add_test(cases, a_caller_does_not_change_a_kept_walk);
     tcase_add_test(cases, the_least_recently_used_walks_are_dropped);
+    tcase_add_test(cases, the_test_mode_walks_each_hit_again);
+    tcase_add_test(cases, the_test_mode_aborts_on_a_stale_walk);
     suite_add_tcase(suite, cases);
     return check_main(suite);
 }
