@@ -223,6 +223,17 @@ def test_a_plan_is_read_as_spreadsheets_save_it(site, encoding, delimiter):
     assert cells(site.plan) == expected
 
 
+def test_a_plan_for_excel_keeps_its_form(site):
+    site.add("Größe/1.10")
+    site.run(site.source)
+    expected = cells(site.plan)
+    for options in (["--excel"], []):
+        assert main([site.source, *options, str(site.plan)]) == 0
+        assert site.plan.read_bytes().decode("utf-16-le").startswith('\ufeff"')
+        assert '"\t"' in site.plan.read_text("utf-16")
+        assert cells(site.plan) == expected
+
+
 @pytest.mark.skipif(not shutil.which("soffice"), reason="LibreOffice is not installed")
 def test_a_plan_survives_libreoffice(site, tmp_path):
     for name in ("=1+1", "007", "1e5", "2024-03-01", "May", "TRUE", "a;=1+1", "Größe", "-1", "'a"):

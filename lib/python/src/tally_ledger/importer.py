@@ -66,6 +66,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--from", dest="source", type=os.path.expanduser)
     add("--apply", action="store_true")
     add("--risk-tier", choices=TIERS)
+    add("--excel", action="store_true")
     add("--live", type=_pairs, default={}, metavar="NAME=ENVIRONMENT[,...]")
     for name in ("owner", "withhold", "cluster"):
         add("--" + name)
@@ -242,7 +243,7 @@ def _find(options: argparse.Namespace, plan: Plan) -> tuple[list[Found], list[Sk
 
 
 def _import(options: argparse.Namespace, progress: _Progress) -> int:
-    plan = Plan(options.plan)
+    plan = Plan(options.plan, for_excel=options.excel)
     if not plan.rows and not options.source:
         raise NotFoundError(f"{plan.path} is missing or has no rows", "create it with --from")
     key = (options.key or setting("TALLY_KEY")) if options.apply else ()

@@ -113,7 +113,7 @@ class Found:
 class Plan:
     """The rows of a file, which need not exist yet."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, *, for_excel: bool = False) -> None:
         if path.is_dir():
             how = f"run tally import --from={shlex.quote(str(path))} plan.csv"
             raise InvalidError(f"{path} is a folder, but the plan is a CSV file", how)
@@ -132,6 +132,7 @@ class Plan:
         self.rows: list[Row] = []
         self._data = self._read()
         self._table = parse(str(path), self._data, ["source"]) if self._data else Table([*COLUMNS])
+        self._table.for_excel |= for_excel
         present = [column(heading) for heading in self._table.headings]
         if "version" not in present or "status" not in present:
             raise InvalidError(

@@ -57,13 +57,16 @@ class Table:
     headings: list[str]
     rows: list[tuple[int, list[str]]] = field(default_factory=list)
     delimiter: str = ","
+    for_excel: bool = False  # UTF-16 with tabs, which Excel splits in every locale
 
     def encode(self) -> bytes:
-        """Return the file. Excel needs the byte order mark to recognise UTF-8."""
+        """Return the file. Excel needs the byte order mark to recognise the encoding."""
         out = io.StringIO()
-        writer = csv.writer(out, delimiter=self.delimiter, quoting=csv.QUOTE_ALL)
+        delimiter = "\t" if self.for_excel else self.delimiter
+        writer = csv.writer(out, delimiter=delimiter, quoting=csv.QUOTE_ALL)
         writer.writerows([self.headings, *(cells for _, cells in self.rows)])
-        return out.getvalue().encode("utf-8-sig", "backslashreplace")
+        encoding = "utf-16-le" if self.for_excel else "utf-8"
+        return f"\ufeff{out.getvalue()}".encode(encoding, "backslashreplace")
 
 
 def _decode(name: str, data: bytes) -> str:
@@ -91,7 +94,9 @@ def parse(name: str, data: bytes, keys: Collection[str]) -> Table:
             rows = _rows(text, delimiter)
             for _, headings in rows:
                 if any(column(heading) in keys for heading in headings):
-                    return _table(name, headings, list(rows), delimiter)
+                    table = _table(name, headings, list(rows), delimiter)
+                    table.for_excel = delimiter == "\t" and data.startswith(codecs.BOM_UTF16_LE)
+                    return table
     except csv.Error as error:
         raise InvalidError(f"{name} is not a CSV file: {error}") from None
     raise InvalidError(f"{name} has no header row with the column {' or '.join(keys)}")
