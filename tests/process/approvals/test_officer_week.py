@@ -141,7 +141,8 @@ def export_the_inventory(person):
     person.visit("inventory", "#download")
     person.browser.ask("[...document.querySelectorAll('button')].find((b) => b.textContent === 'Download CSV').click()")
     person.browser.shows("has started", within="#download")
-    check("scorer" in person.browser.ask("seen.saved.at(-1).text()"), "the inventory lacks the model")
+    text = person.browser.ask("seen.saved.at(-1).arrayBuffer().then((file) => new TextDecoder('utf-16le').decode(file))")
+    check(text.startswith("as_of_utc\tmodel\t") and "scorer" in text, "the inventory for Excel lacks the model")
 
 
 def main():

@@ -147,6 +147,8 @@ def the_inventory_agrees_with_the_report(full):
     report = tally(f"report inventory --csv --documents={STORE} --serving=yes --at={created}").out
     download = full.ask(f"/v1/inventory.csv?serving=yes&at={created}").body.decode()
     check(download.splitlines() == report.splitlines() and "endpoint/chat" in download, download)
+    for_excel = full.ask(f"/v1/inventory.csv?serving=yes&at={created}&excel=true").body.decode("utf-16")
+    check(for_excel.startswith("as_of_utc\tmodel\t") and "endpoint/chat" in for_excel, for_excel)
     full.ask("/v1/inventory?environment=none", status=404)
     for query in ("at=yesterday", "at=2026-01-01&on=2026-01-01", "tier=1", "serving=true", "cursor=1"):
         full.ask(f"/v1/inventory?{query}", status=400)

@@ -86,6 +86,8 @@ COMMANDS = [
     Read("report exports", "", "principal/auditor"),
     Read("report times", "--threshold=1ms", "model/zoo"),
     Read("report bundle", "--version=zoo/prompts", f"{subject('whole')} base/large dataset/manuals"),
+    Read("report mlbom", "--version=zoo/prompts", f"{subject('whole')} base/large dataset/manuals"),
+    Read("report mlbom", "--version=zoo/chat", f"{CHAT} {{root}}"),
     Read("report pack", "--version=zoo/chat --out={form}.version", subject("chat")),
     Read("report pack", f"{PRODUCTION} --out={{form}}.environment", subject("revoked")),
     Read("verify", "{form}.version", subject("chat"), answers=1),

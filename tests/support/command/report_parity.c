@@ -122,6 +122,7 @@ static void ask_about(const char *subject, const char *middle)
     if (impact_accepts(subject)) ask("derived --%s=%s", option, subject);
     if (kind == SUBJECT_DATASET) ask("derived --dataset=%s --at=%s", subject, middle);
     if (kind == SUBJECT_VERSION) ask("bundle --version=%s", subject);
+    if (kind == SUBJECT_VERSION) ask("mlbom --version=%s", subject);
     if (kind == SUBJECT_VERSION || kind == SUBJECT_ENVIRONMENT) {
         ask("pack --%s=%s", option, subject);
         ask("pack --%s=%s --from=%s", option, subject, middle);

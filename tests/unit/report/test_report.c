@@ -434,7 +434,7 @@ START_TEST(csv_fields)
         char field[32];
 
         (void)snprintf(field, sizeof field, "%s", fields[i][0]);
-        csv_put_field(out, 0, field);
+        csv_put_field(&(struct csv){.out = out}, CSV_TEXT, field);
         ck_assert_int_eq(fclose(out), 0);
         ck_assert_str_eq(text, fields[i][1]);
         free(text);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <tally/gate.h>
 
+#include "report/csv.h"
 #include "report/rows/row.h"
 #include "report/rows/row_spool.h"
 #include "support/check_main.h"
@@ -115,8 +116,8 @@ START_TEST(formats)
     json_t *json = row_json(&row);
 
     row_print(out, &row);
-    row_print_csv_header(out, &layout, true);
-    row_print_csv(out, &row, true);
+    row_print_csv_header(&(struct csv){.out = out}, &layout, true);
+    row_print_csv(&(struct csv){.out = out}, &row, true);
     ck_assert_int_eq(json_dumpf(json, out, JSON_COMPACT), 0);
     ck_assert_int_eq(fclose(out), 0);
     for (char *quote; (quote = strchr(printed, '"')) != NULL;) *quote = '`';

@@ -80,7 +80,7 @@ async function download(filter, format, status) {
   status.replaceChildren(h.p({ class: 'quiet loading' }, `Preparing ${name} \u2026`));
   try {
     const all = format === 'json' && (await patiently(() => readAll(filter), status));
-    const csv = () => askRouteFile('inventory.csv', parametersOf(filter));
+    const csv = () => askRouteFile('inventory.csv', { ...parametersOf(filter), excel: 'true' });
     save(name, all ? `${JSON.stringify(all, null, 2)}\n` : await patiently(csv, status));
     const cut = all && (all.unregistered_omitted > 0 || all.items.some((/** @type {Json} */ one) => one.uses_omitted));
     status.replaceChildren(

@@ -42,7 +42,8 @@ static const struct cli_section sections[] = {
      "audit, export, export record, prove, trust update, console link, tiles, witness init, "
      "witness run, witness status, witness accept"},
     {"reports", "Write reports",
-     "report inventory, report pack, report bundle, report live, report changes, "
+     "report inventory, report pack, report bundle, report mlbom, report live, "
+     "report changes, "
      "report denied, report derived, report overdue, report access, report breakglass, "
      "report compromised, report compute, report exports, report times"},
     {"people", "Manage people, keys and roles",

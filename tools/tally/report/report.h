@@ -25,6 +25,7 @@
 #include "log/recoveries.h"
 #include "output/output.h"
 #include "program/region.h"
+#include "report/csv.h"
 #include "report/inventory/filter.h"
 #include "report/rows/event_row.h"
 #include "report/spool.h"
@@ -105,10 +106,11 @@ struct report {
     struct report_scope scopes[REPORT_SCOPES];
     struct model_filter_options filter_options; /* of the inventory */
     bool csv;                                   /* print CSV in place of text */
-    const char *trust_file;                     /* that the source is opened with, or NULL */
-    const char *mirror;                         /* the folder of --state, or NULL */
-    const char *pack_folder;                    /* to create for an evidence pack */
-    const struct documents *pack_store;         /* replaces the store of `documents`; or NULL */
+    enum csv_form csv_form;
+    const char *trust_file;             /* that the source is opened with, or NULL */
+    const char *mirror;                 /* the folder of --state, or NULL */
+    const char *pack_folder;            /* to create for an evidence pack */
+    const struct documents *pack_store; /* replaces the store of `documents`; or NULL */
     uint32_t pack_out_of_scope; /* receives the number of documents omitted for that reason */
     const char *pack_without;   /* the documents to omit: "personal", "documents" or NULL */
 
@@ -129,6 +131,7 @@ struct report {
     const struct read_credentials *credentials; /* of `report access`; or NULL */
     const char *reading, *unseen; /* its sentences: who may read, and what it cannot list */
     struct pack_work *work;       /* of `report pack` */
+    struct mlbom *mlbom;          /* of `report mlbom` */
 };
 
 struct report_kind {
@@ -165,15 +168,18 @@ struct report_kind {
     enum tally_err (*before)(struct report *report, const struct replay_item *item);
     /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
-    void (*print_csv_header)(FILE *out);  /* of a kind without a layout */
-    void (*close)(struct report *report); /* NULL: nothing is left to free */
+    /* Of a kind that prints one document and no rows: returns it as a new object. `unproven`
+     * says why the report may be incomplete, or is NULL. */
+    struct json_t *(*document)(struct report *report, const char *unproven);
+    void (*print_csv_header)(struct csv *csv); /* of a kind without a layout */
+    void (*close)(struct report *report);      /* NULL: nothing is left to free */
 };
 
 extern const struct report_kind report_changes, report_denied, report_exports, report_times;
 extern const struct report_kind report_bundle, report_derived;
 extern const struct report_kind report_access, report_compromised, report_compute;
 extern const struct report_kind report_live, report_overdue, report_breakglass, report_pack;
-extern const struct report_kind report_inventory, report_periods;
+extern const struct report_kind report_inventory, report_periods, report_mlbom;
 
 /* ---- for the kinds ---- */
 

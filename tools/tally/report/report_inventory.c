@@ -35,7 +35,8 @@ static enum tally_err add_printed(struct report *report, const struct model_item
 
     if (memory.out == NULL) return TALLY_E_NO_MEMORY;
     if (report->csv)
-        model_item_csv(memory.out, item, report_moment(report));
+        model_item_csv(&(struct csv){.out = memory.out, .form = report->csv_form}, item,
+                       report_moment(report));
     else
         model_item_print(&memory, item);
     enum tally_err err = ferror(memory.out) ? TALLY_E_NO_MEMORY : TALLY_OK;

@@ -169,7 +169,8 @@ static void print_covers(const struct report *report, const struct source *sourc
     char reason[REASON_SIZE];
     const char *why = incomplete(report, source, reason);
 
-    (void)fprintf(to, "rows       %llu\n", (unsigned long long)report->printed);
+    if (report->kind->document == NULL)
+        (void)fprintf(to, "rows       %llu\n", (unsigned long long)report->printed);
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
@@ -248,12 +249,12 @@ static bool csv_has_store(const struct report *report)
 
 static void print_csv_header(const struct report *report)
 {
-    FILE *out = report->output->out;
+    struct csv csv = {.out = report->output->out, .form = report->csv_form};
 
     if (report->kind->layout == NULL)
-        report->kind->print_csv_header(out);
+        report->kind->print_csv_header(&csv);
     else
-        row_print_csv_header(out, report->kind->layout, csv_has_store(report));
+        row_print_csv_header(&csv, report->kind->layout, csv_has_store(report));
 }
 
 static void begin_row(struct report *report)
@@ -292,7 +293,8 @@ static enum tally_err print_structure(struct report *report, struct bytes entry)
     begin_row(report);
     if (report->output->json) return put_json(out, row_json(&row), ROW_INDENTATION);
     if (report->csv)
-        row_print_csv(out, &row, csv_has_store(report));
+        row_print_csv(&(struct csv){.out = out, .form = report->csv_form}, &row,
+                      csv_has_store(report));
     else
         row_print(out, &row);
     return TALLY_OK;
@@ -330,6 +332,21 @@ static enum tally_err print_json(struct report *report, const struct source *sou
     return err;
 }
 
+/* The document has a format of its own, so its coverage goes to standard error. */
+static enum tally_err print_document(struct report *report, const struct source *source,
+                                     const struct audit_result *result)
+{
+    char reason[REASON_SIZE];
+    struct output *output = report->output;
+    json_t *document = report->kind->document(report, incomplete(report, source, reason));
+    const enum tally_err err = put_json(output->out, document, "");
+
+    if (err != TALLY_OK) return err;
+    (void)fputc('\n', output->out);
+    if (!output->json) print_covers(report, source, result, output->err);
+    return TALLY_OK;
+}
+
 enum tally_err report_print(struct report *report, const struct source *source,
                             const struct audit_result *result)
 {
@@ -337,7 +354,9 @@ enum tally_err report_print(struct report *report, const struct source *source,
     const bool csv = report->csv;
     enum tally_err err;
 
-    if (output->json) {
+    if (report->kind->document != NULL) {
+        err = print_document(report, source, result);
+    } else if (output->json) {
         err = print_json(report, source, result);
     } else {
         if (csv) print_csv_header(report);

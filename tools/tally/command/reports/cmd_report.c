@@ -131,6 +131,21 @@ static enum tally_err read_filters(struct cli *cli, struct report *report)
     return TALLY_OK;
 }
 
+static enum tally_err read_form(struct cli *cli, struct report *report)
+{
+    const bool for_excel = cli_any(cli, "excel");
+
+    report->csv = cli_any(cli, "csv", "excel");
+    report->csv_form = for_excel ? CSV_EXCEL : CSV_RFC_4180;
+    if (cli_flag(cli, "json") && report->csv)
+        return cli_invalid(cli, "pass either --json or --%s, not both",
+                           for_excel ? "excel" : "csv");
+    if (for_excel && isatty(fileno(cli->output->out)))
+        return cli_invalid(cli, "--excel prints UTF-16, which a terminal cannot show; redirect "
+                                "the output, as in '> report.csv'");
+    return TALLY_OK;
+}
+
 /* Reads the options of the command. Errors, reported through cli_fail: TALLY_E_INVALID. */
 static enum tally_err read_options(struct cli *cli, struct report *report)
 {
@@ -150,20 +165,18 @@ static enum tally_err read_options(struct cli *cli, struct report *report)
     if (err == TALLY_OK && report->kind == &report_access)
         err = read_credentials_load(cli, &report->credentials);
     if (err != TALLY_OK) return err;
-    report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
+    /* A pack reads the store itself, and an ML-BOM has no documents. */
+    report->documents.wanted = report->kind != &report_pack && report->kind != &report_mlbom;
     report->documents.folder = cli_text(cli, "documents");
     report->documents.client = cli->context.documents;
     report->has_max_age = cli_text_if_any(cli, "max-age") != NULL;
-    report->csv = cli_flag(cli, "csv");
     report->mirror = cli_text(cli, "state");
     report->trust_file = cli_text(cli, "trust");
     report->pack_folder = cli_text_if_any(cli, "out");
     report->pack_without = cli_text_if_any(cli, "without");
     if (cli_has(cli, "threshold"))
         report->threshold_ms = cli_duration_ms(cli, "threshold", THRESHOLD_S);
-    if (cli_flag(cli, "json") && report->csv)
-        return cli_invalid(cli, "pass either --json or --csv, not both");
-    return TALLY_OK;
+    return read_form(cli, report);
 }
 
 /* ---- the pass ---- */
@@ -243,10 +256,10 @@ static enum tally_err run_pass(struct cli *cli, struct report *report, struct so
 static const struct report_kind *kind_of(const struct cli *cli)
 {
     static const struct report_kind *const kinds[] = {
-        &report_changes, &report_denied,   &report_exports, &report_times,
-        &report_bundle,  &report_derived,  &report_access,  &report_compromised,
-        &report_compute, &report_live,     &report_overdue, &report_breakglass,
-        &report_pack,    &report_inventory};
+        &report_changes, &report_denied,    &report_exports, &report_times,
+        &report_bundle,  &report_derived,   &report_access,  &report_compromised,
+        &report_compute, &report_live,      &report_overdue, &report_breakglass,
+        &report_pack,    &report_inventory, &report_mlbom};
 
     if (cli_has(cli, "periods") && cli_any(cli, "periods", "from", "to"))
         return &report_periods;
@@ -319,12 +332,16 @@ static enum tally_err run(struct cli *cli)
 
 /* ---- the commands ---- */
 
-#define COMMON_OPTIONS                                                                         \
+#define LOG_OPTIONS                                                                            \
     SOURCE_FROM_LOG, SOURCE_TRUST, CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS, CLI_CLIENT,              \
         OPTION_TEXT("state", "DIR",                                                            \
-                    "keep a verified copy of the log here, and verify only new records"),      \
+                    "keep a verified copy of the log here, and verify only new records")
+#define COMMON_OPTIONS                                                                         \
+    LOG_OPTIONS,                                                                               \
         OPTION_FLAG("csv",                                                                     \
-                    "print CSV (RFC 4180); the coverage summary goes to standard error")
+                    "print CSV (RFC 4180); the coverage summary goes to standard error"),      \
+        OPTION_FLAG("excel",                                                                   \
+                    "like --csv, but in the form that Excel opens correctly in any locale")
 #define INTERVAL_OPTIONS                                                                       \
     OPTION_TEXT(                                                                               \
         "from", "TIME",                                                                        \
@@ -406,6 +423,10 @@ static const struct cli_option bundle_options[] = {
     OPTION_TEXT("version", "MODEL/VERSION", "version whose records to list", .alias = "subject",
                 .required = true),
     INTERVAL_OPTIONS, COMMON_OPTIONS};
+static const struct cli_option mlbom_options[] = {
+    OPTION_TEXT("version", "MODEL/VERSION", "version to describe", .alias = "subject",
+                .required = true),
+    LOG_OPTIONS};
 static const struct cli_option derived_options[] = {
     OPTION_TEXT("base", "BASE",
                 "list the versions derived from this base model, as NAME or base/NAME"),
@@ -501,6 +522,14 @@ REPORT(command_report_bundle, "bundle", bundle_options,
        "the incidents that concern it, and other events that refer to it. For merged versions, "
        "only the registrations are listed." INTERVAL,
        " credit-scorer/7");
+REPORT(command_report_mlbom, "mlbom", mlbom_options,
+       "print a version's bill of materials as a CycloneDX ML-BOM",
+       "Prints a CycloneDX 1.6 document in JSON with the version's bases, source versions, "
+       "training and test data, their licences and manifest roots, and its results. It also "
+       "has every failed evaluation, and the stops of the version and its inputs. It describes "
+       "the log's newest record, and is no permission to run the version. The coverage summary "
+       "goes to standard error.",
+       " credit-scorer/7 > scorer.cdx.json");
 REPORT(command_report_pack, "pack", pack_options,
        "write an evidence pack: a readable page and a receipt for each record",
        "Writes a directory with one printable, offline page that describes the decisions about "

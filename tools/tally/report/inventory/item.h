@@ -214,8 +214,10 @@ void model_item_print(struct output *output, const struct model_item *item);
 
 /* ---- item_csv.c ---- */
 
+struct csv;
+
 /* Write the beginning of the file, and the rows of an item. Errors stay in the stream. */
-void model_item_csv_header(FILE *out);
-void model_item_csv(FILE *out, const struct model_item *item, uint64_t moment_ms);
+void model_item_csv_header(struct csv *csv);
+void model_item_csv(struct csv *csv, const struct model_item *item, uint64_t moment_ms);
 
 #endif

@@ -305,9 +305,15 @@ static const char *problem_of(const struct model_item *item, const struct model_
     return NULL;
 }
 
+static enum csv_type type_of(enum column column)
+{
+    if (column == COLUMN_VERSIONS || column == COLUMN_OLDER_APPROVALS) return CSV_NUMBER;
+    return strstr(headings[column], "_utc") != NULL ? CSV_TIME : CSV_TEXT;
+}
+
 /* `use` is NULL for a model that has none. */
-static void write_row(FILE *out, const struct model_item *item, const struct model_use *use,
-                      uint64_t moment_ms)
+static void write_row(struct csv *csv, const struct model_item *item,
+                      const struct model_use *use, uint64_t moment_ms)
 {
     struct row row = {.region = region_open()};
 
@@ -317,23 +323,21 @@ static void write_row(FILE *out, const struct model_item *item, const struct mod
     if (use != NULL) fill_use(&row, item, use);
 
     for (size_t i = 0; i < COLUMNS_COUNT; i++)
-        csv_put_field(out, i, join(row.region, &row.cells[i], "; ", ""));
-    (void)fputs("\r\n", out);
+        csv_put_field(csv, type_of((enum column)i), join(row.region, &row.cells[i], "; ", ""));
+    csv_end_line(csv);
     region_close(row.region);
 }
 
-void model_item_csv_header(FILE *out)
+void model_item_csv_header(struct csv *csv)
 {
-    /* Excel reads a file as UTF-8 only if it begins with a byte order mark. */
-    (void)fputs("\xef\xbb\xbf", out);
-    for (size_t i = 0; i < COLUMNS_COUNT; i++)
-        (void)fprintf(out, "%s%s", i == 0 ? "" : ",", headings[i]);
-    (void)fputs("\r\n", out);
+    csv_put_mark(csv); /* in both forms */
+    for (size_t i = 0; i < COLUMNS_COUNT; i++) csv_put_heading(csv, headings[i]);
+    csv_end_line(csv);
 }
 
-void model_item_csv(FILE *out, const struct model_item *item, uint64_t moment_ms)
+void model_item_csv(struct csv *csv, const struct model_item *item, uint64_t moment_ms)
 {
-    if (item->uses_count == 0) write_row(out, item, NULL, moment_ms);
+    if (item->uses_count == 0) write_row(csv, item, NULL, moment_ms);
     for (uint32_t i = 0; i < item->uses_count; i++)
-        write_row(out, item, &item->uses[i], moment_ms);
+        write_row(csv, item, &item->uses[i], moment_ms);
 }

@@ -12,6 +12,7 @@
 #include "review/document_view.h"
 #include "review/people.h"
 
+struct csv;
 struct json_t;
 
 struct row {
@@ -36,9 +37,9 @@ void row_read_store(struct row *row, struct naming_index *naming,
 
 /* Print a row for a terminal. */
 void row_print(FILE *out, const struct row *row);
-/* Print a line of CSV (RFC 4180). `with_store` adds the fields `names` and `documents`. */
-void row_print_csv_header(FILE *out, const struct row_layout *layout, bool with_store);
-void row_print_csv(FILE *out, const struct row *row, bool with_store);
+/* Print a line of CSV. `with_store` adds the fields `names` and `documents`. */
+void row_print_csv_header(struct csv *csv, const struct row_layout *layout, bool with_store);
+void row_print_csv(struct csv *csv, const struct row *row, bool with_store);
 /* Return a row as a new JSON object; NULL without memory. */
 struct json_t *row_json(const struct row *row);
 

@@ -7,7 +7,7 @@
 #include "report/csv.h"
 #include "report/rows/row.h"
 
-enum { LABEL_WIDTH = 13, DOCUMENT_LINES_MAX = 10 };
+enum { LABEL_WIDTH = 13, DOCUMENT_LINES_MAX = 10, HEADING_SIZE = 64 };
 
 /* ---- text ---- */
 
@@ -69,37 +69,38 @@ void row_print(FILE *out, const struct row *row)
 
 /* ---- CSV ---- */
 
-/* A line that is being written. */
-struct csv_line {
-    FILE *out;
-    size_t fields_count;
-};
-
-static void put_heading(struct csv_line *line, const char *name)
+static enum csv_type csv_type_of(const struct row_column *column)
 {
-    if (line->fields_count++ > 0) (void)fputc(',', line->out);
-    (void)fputs(name, line->out);
+    if (column->type == COLUMN_NUMBER || column->type == COLUMN_OPTIONAL_NUMBER ||
+        column->type == COLUMN_ESTIMATE)
+        return CSV_NUMBER;
+    return column->type == COLUMN_TIME ? CSV_TIME : CSV_TEXT;
 }
 
-static void put_headings(struct csv_line *line, const struct row_layout *layout,
-                         enum csv_group group)
+/* A time in Excel has no zone, so its heading states it. */
+static void put_headings(struct csv *csv, const struct row_layout *layout, enum csv_group group)
 {
-    for (size_t i = 0; i < layout->count; i++)
-        if (layout->columns[i].csv_group == group) put_heading(line, layout->columns[i].name);
-}
+    for (size_t i = 0; i < layout->count; i++) {
+        const struct row_column *column = &layout->columns[i];
+        const bool lacks_zone = csv->form == CSV_EXCEL && column->type == COLUMN_TIME;
+        char heading[HEADING_SIZE];
 
-void row_print_csv_header(FILE *out, const struct row_layout *layout, bool with_store)
-{
-    struct csv_line line = {.out = out};
-
-    put_headings(&line, layout, CSV_FIRST);
-    put_headings(&line, layout, CSV_BEFORE_NAMES);
-    if (with_store) {
-        put_heading(&line, "names");
-        put_heading(&line, "documents");
+        (void)snprintf(heading, sizeof heading, "%s%s", column->name, lacks_zone ? "_utc" : "");
+        if (column->csv_group == group) csv_put_heading(csv, heading);
     }
-    put_headings(&line, layout, CSV_AFTER_DOCUMENTS);
-    (void)fputs("\r\n", out);
+}
+
+void row_print_csv_header(struct csv *csv, const struct row_layout *layout, bool with_store)
+{
+    if (csv->form == CSV_EXCEL) csv_put_mark(csv);
+    put_headings(csv, layout, CSV_FIRST);
+    put_headings(csv, layout, CSV_BEFORE_NAMES);
+    if (with_store) {
+        csv_put_heading(csv, "names");
+        csv_put_heading(csv, "documents");
+    }
+    put_headings(csv, layout, CSV_AFTER_DOCUMENTS);
+    csv_end_line(csv);
 }
 
 /* Returns "principal/p7f3=Ada Example" for each person with a name. */
@@ -144,30 +145,25 @@ static const char *documents_text(const struct row *row)
     return row_texts_join(&pairs, region);
 }
 
-static void put_field(struct csv_line *line, const struct row *row, const char *text)
-{
-    csv_put_field(line->out, line->fields_count++, region_strdup(row->region, text));
-}
-
-static void put_fields(struct csv_line *line, const struct row *row, enum csv_group group)
+static void put_fields(struct csv *csv, const struct row *row, enum csv_group group)
 {
     for (size_t i = 0; i < row->layout->count; i++) {
         const struct row_column *column = &row->layout->columns[i];
 
-        if (column->csv_group == group) put_field(line, row, row_text(row, column));
+        if (column->csv_group != group) continue;
+        csv_put_field(csv, csv_type_of(column),
+                      region_strdup(row->region, row_text(row, column)));
     }
 }
 
-void row_print_csv(FILE *out, const struct row *row, bool with_store)
+void row_print_csv(struct csv *csv, const struct row *row, bool with_store)
 {
-    struct csv_line line = {.out = out};
-
-    put_fields(&line, row, CSV_FIRST);
-    put_fields(&line, row, CSV_BEFORE_NAMES);
+    put_fields(csv, row, CSV_FIRST);
+    put_fields(csv, row, CSV_BEFORE_NAMES);
     if (with_store) {
-        put_field(&line, row, names_text(row));
-        put_field(&line, row, documents_text(row));
+        csv_put_field(csv, CSV_TEXT, region_strdup(row->region, names_text(row)));
+        csv_put_field(csv, CSV_TEXT, region_strdup(row->region, documents_text(row)));
     }
-    put_fields(&line, row, CSV_AFTER_DOCUMENTS);
-    (void)fputs("\r\n", out);
+    put_fields(csv, row, CSV_AFTER_DOCUMENTS);
+    csv_end_line(csv);
 }

@@ -213,7 +213,7 @@ struct request {
     json_t *unregistered;          /* the uses of no model */
     uint32_t unregistered_omitted; /* those beyond USES_MAX */
     /* Of /v1/inventory.csv: */
-    FILE *csv;
+    struct csv csv;
 };
 
 static bool is_abandoned(void *context)
@@ -381,9 +381,9 @@ READ_ROUTE(
 
 static enum tally_err take_rows(struct report *report, const struct model_item *item)
 {
-    const struct request *request = report->context;
+    struct request *request = report->context;
 
-    model_item_csv(request->csv, item, report_moment(report));
+    model_item_csv(&request->csv, item, report_moment(report));
     return TALLY_OK;
 }
 
@@ -394,14 +394,17 @@ static enum tally_err respond_csv(struct request *request)
     struct call *call = request->call;
     /* The end of a day is named after that day. */
     const bool ends_day = call_text(call, "on") != NULL;
+    const bool for_excel = call_flag(call, "excel");
     char disposition[64];
 
-    request->csv = call_stream(call, "text/csv; charset=utf-8");
+    request->csv.form = for_excel ? CSV_EXCEL : CSV_RFC_4180;
+    request->csv.out =
+        call_stream(call, for_excel ? "text/csv; charset=utf-16" : "text/csv; charset=utf-8");
     (void)snprintf(disposition, sizeof disposition,
                    "attachment; filename=\"inventory-%.10s.csv\"",
                    OUT_TIME_MS(request->cursor.time_ms - ends_day));
     http_response_header(&call->response, "Content-Disposition", disposition);
-    model_item_csv_header(request->csv);
+    model_item_csv_header(&request->csv);
     return read_models(request, &page);
 }
 
@@ -410,7 +413,10 @@ static enum tally_err get_inventory_csv(struct call *call)
     return serve(call, respond_csv);
 }
 
-static const struct api_field csv_parameters[] = {FILTERS};
+static const struct api_field csv_parameters[] = {
+    FILTERS,
+    FLAG("excel", "The form that Excel opens correctly in any locale, as with --excel.",
+         MAYBE)};
 READ_ROUTE(route_inventory_csv, get_inventory_csv, "/v1/inventory.csv", "getInventoryCsv",
            "Download the model inventory",
            "Returns all matching rows, as `tally report inventory --csv` prints them.",
