@@ -1,12 +1,16 @@
 /* Goal: the service periods say what the rules made live, from when, and why it ended.
  * Method: a real ledger decides each event, and the view gets the allowed ones from its log. In
  * seeded random histories, the view is compared with the endpoint's state after every event. */
+#include <stdio.h>
+
 #include "base/count.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/serving.h"
 #include "ledger/storage/entries.h"
 #include "ledger/views/records.h"
 #include "ledger/views/service_periods.h"
+#include "ledger/views/undeployed_periods.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 #include "support/ledger/stage_run.h"
@@ -21,6 +25,7 @@ static const char *const versions[VERSIONS] = {"model/m/version/1", "model/m/ver
 static struct stage_run stage;
 static struct tally_hash roots[VERSIONS], transitions[VERSIONS];
 static struct service_periods periods;
+static struct undeployed_periods undeployed;
 static struct arena *scratch;
 
 /* Approves every version. With fewer artifacts than versions, some share one. */
@@ -30,6 +35,7 @@ static void open_ledger(uint32_t artifacts_count)
     periods = (struct service_periods){.arena = NULL};
     ck_assert_int_eq(arena_open(0, &periods.arena), TALLY_OK);
     ck_assert_int_eq(arena_open(0, &scratch), TALLY_OK);
+    undeployed = (struct undeployed_periods){.arena = periods.arena};
     for (uint32_t i = 0; i < VERSIONS; i++) {
         roots[i] = fixture_hash(1 + i % artifacts_count);
         const struct fixture_spec registration = {.type = EVENT_VERSION_REGISTERED,
@@ -69,6 +75,7 @@ static struct service_record append(enum event_type type, const char *payload)
     const struct service_record record = {records.index, records.time_ms};
 
     ck_assert_int_eq(service_periods_add(&periods, record, &records.event), TALLY_OK);
+    ck_assert_int_eq(undeployed_periods_add(&undeployed, record, &records.event), TALLY_OK);
     return record;
 }
 
@@ -249,6 +256,90 @@ START_TEST(no_live_period_is_lost_if_ambiguous_ones_are_kept)
 }
 END_TEST
 
+/* ---- observations ---- */
+
+static void observe_randomly(uint64_t *seed)
+{
+    static const char *const replicas[] = {"", "", "r1", "r2"};
+    static const char *const ways[] = {"", ", \"mode\": \"SERVING_MODE_ADD\"",
+                                       ", \"stopped\": true"};
+    const char *replica = replicas[policy_random_draw(seed, COUNT(replicas))];
+    const char *way = ways[policy_random_draw(seed, COUNT(ways))];
+    const struct tally_hash *root = &roots[policy_random_draw(seed, VERSIONS)];
+
+    ck_assert_uint_gt(
+        append(EVENT_DEPLOYMENT_OBSERVED,
+               fixture_payload(&stage.run.fixture,
+                               "{\"deployment_observed\": {\"manifest_root\": \"%H\", "
+                               "\"observed_ms\": 1, \"replica\": \"%s\", "
+                               "\"method\": \"OBSERVATION_METHOD_FILES\"%s}}",
+                               root, replica, way))
+            .index,
+        0);
+}
+
+static uint32_t count_open_periods(const struct tally_hash *root)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < undeployed.count; i++)
+        count += undeployed.items[i]->end == UNDEPLOYED_NOT_ENDED &&
+                 hash_equal(&undeployed.items[i]->manifest_root, root);
+    return count;
+}
+
+START_TEST(an_artifact_has_one_open_period_while_it_is_observed_and_not_live)
+{
+    uint64_t seed = 1 + (uint64_t)_i;
+
+    open_ledger(VERSIONS);
+    for (int step = 0; step < 3 * STEPS; step++) {
+        if (policy_random_draw(&seed, 2) == 0)
+            random_step(&seed);
+        else
+            observe_randomly(&seed);
+        const struct endpoint stored = stored_endpoint();
+
+        for (uint32_t i = 0; i < VERSIONS; i++)
+            ck_assert_uint_eq(count_open_periods(&roots[i]),
+                              endpoint_find(&stored, SERVED_OBSERVED, &roots[i]) != NULL &&
+                                  endpoint_find(&stored, SERVED_LIVE, &roots[i]) == NULL);
+    }
+    ck_assert_uint_gt(undeployed.count, STEPS / 8);
+}
+END_TEST
+
+static void add_observation(uint32_t artifact, const char *replica, bool stopped)
+{
+    const struct event event = {.type = EVENT_DEPLOYMENT_OBSERVED,
+                                .subject = endpoint,
+                                .deployment = {.manifest_root = roots[artifact],
+                                               .replica = replica,
+                                               .stopped = stopped}};
+
+    ck_assert_int_eq(undeployed_periods_add(&undeployed, (struct service_record){1, 1}, &event),
+                     TALLY_OK);
+}
+
+START_TEST(a_displaced_observation_continues_its_period)
+{
+    char replica[16];
+
+    open_ledger(VERSIONS);
+    add_observation(0, "first", false);
+    for (int i = 0; i < ENDPOINT_SERVED_MAX; i++) {
+        (void)snprintf(replica, sizeof replica, "r%d", i);
+        add_observation(1, replica, false);
+    }
+    ck_assert_uint_eq(undeployed.count, 2);
+    ck_assert_uint_eq(undeployed.items[1]->replicas, ENDPOINT_SERVED_MAX);
+    add_observation(0, "first", true);
+    ck_assert_int_eq(undeployed.items[0]->end, UNDEPLOYED_NOT_ENDED);
+    add_observation(0, REPLICA_DISPLACED, true);
+    ck_assert_int_eq(undeployed.items[0]->end, UNDEPLOYED_STOPPED);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("service_periods");
@@ -260,6 +351,9 @@ int main(void)
     tcase_add_test(tcase, a_rollback_target_without_a_rollout_has_no_version);
     tcase_add_loop_test(tcase, the_live_periods_are_those_of_the_state, 0, SEEDS);
     tcase_add_loop_test(tcase, no_live_period_is_lost_if_ambiguous_ones_are_kept, 0, SEEDS);
+    tcase_add_loop_test(
+        tcase, an_artifact_has_one_open_period_while_it_is_observed_and_not_live, 0, SEEDS);
+    tcase_add_test(tcase, a_displaced_observation_continues_its_period);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
 }
