@@ -82,12 +82,11 @@ def impact(trial: Trial) -> bool | None:
     # These versions also depend on the base of the newest approval of their identifier, which is not a use.
     approved = (each.step for each in history if each.step.command == "promote")
     located = {each.subject for each in approved if is_movable(trial.subjects[each.subject].hosted)}
-    # A retracted version never gets a yes, and is listed only while it serves.
-    hidden = {each.step.subject for each in history if each.step.command == "retract"} - serving
     significant = False
     for registration in inputs:
         subject, items = registration.subject, [json.loads(each) for each in lists[registration.subject]]
-        listed = {each["version"] for each in items}
+        listed = {each["version"] for each in items if each["relation"] in (None, "retracted")}
+        by_input = {each["version"] for each in items if each["relation"] is None}
         trial.notes.clear()
         check_items(trial, subject, items, first, serving)
         trial.open(history)
@@ -96,10 +95,10 @@ def impact(trial: Trial) -> bool | None:
                 continue
             after = ask(trial, questions)
             changed = {each.version for each in questions if differs(step, first[each], after[each])} - {subject}
-            if missed := changed - listed - located - hidden:
+            if missed := changed - listed - located:
                 raise trial.violation(f"the list omits a version that {step.command} changes", f"{subject}: {missed}")
             spared = {each.version for each in questions if after[each].startswith("not_approved ")}
-            if (step.command in STOPS or step.word == "revoked") and (needless := spared & listed):
+            if (step.command in STOPS or step.word == "revoked") and (needless := spared & by_input):
                 raise trial.violation(f"the list has a version that {step.command} spares", f"{subject}: {needless}")
             significant |= bool(changed and versions - listed - {subject})
             trial.count(step.command)

@@ -133,6 +133,25 @@ def compare_counts(trial: Trial, steps: list[Step]) -> None:
             raise trial.violation(f"the {kind} report invents a row", str(rows[0]))
 
 
+def compare_derived(trial: Trial, steps: list[Step]) -> None:
+    """Every version that named a data set, or was tested on it, has a row, even if it was retracted."""
+    retracted = {each.subject for each in steps if each.command == "retract"}
+    for data in (each.subject for each in steps if each.command == "dataset register"):
+        trained = {each.subject for each in steps if each.command == "register" and data in each.names}
+        tested = {each.subject for each in steps if each.command == "evaluate" and data in each.tested_on}
+        if not tested and not trained & retracted:
+            continue
+        rows = mirrored(trial, f"derived --dataset={data}")
+        relations = {row["subject"]: row["relation"] for row in rows}
+        if len(relations) != len(rows) or (trained | tested) - relations.keys():
+            raise trial.violation("the derived report omits or repeats a version", f"{data}: {relations}")
+        for version, relation in relations.items():
+            is_weaker = relation in ("tested", "retracted_weights")
+            if (is_weaker and version in trained) or (relation == "retracted" and version not in retracted):
+                raise trial.violation("the derived report has a wrong relation", f"{data}: {version}, {relation}")
+            trial.count("relation " + (relation or "input"))
+
+
 def reports(trial: Trial) -> bool | None:
     """Compare the reports with the decisions and the answers after one step."""
     history = trial.session.trace[: len(trial.session.trace) - len(trial.after)]
@@ -149,6 +168,7 @@ def reports(trial: Trial) -> bool | None:
     compare_access(trial)
     compare_emergencies(trial, [row for _, row in allowed.values()])
     compare_counts(trial, list(steps.values()))
+    compare_derived(trial, list(steps.values()))
     return any(each.reason or each.warnings for each in trial.at.answers.values())
 
 
@@ -165,9 +185,30 @@ def contains(interval: Json, time: int) -> bool:
     return milliseconds(interval["from"]) <= time and (not interval["until"] or time < milliseconds(interval["until"]))
 
 
+def compare_undeployed(trial: Trial, time: int, periods: list[Json], rows: list[Json]) -> None:
+    """Each alias, and each artifact that is observed where it is not live, has exactly one period at this time."""
+    live = {(row["endpoint"], row["checked_root"]) for row in rows if row["serving"] == "live"}
+    expected = {
+        (row["endpoint"], row["alias"], row["environment"], row["checked_root"], row["reason"])
+        for row in rows
+        if row["alias"] or (row["observed_root"] and (row["endpoint"], row["checked_root"]) not in live)
+    }
+    found = []
+    for period in periods:
+        reason = next((each["reason"] for each in period["not_allowed"] if contains(each, time)), "")
+        found.append((period["endpoint"], period["alias"], period["environment"], period["manifest_root"], reason))
+        trial.count(period["undeployed"] + " periods")
+    if sorted(found) != sorted(expected):
+        text = f"{time_text(time)}: {found}\n  {expected}"
+        raise trial.violation("the periods of aliases and observations differ from the live report", text)
+
+
 def compare_periods(trial: Trial) -> None:
     """Just after and just before each step of the clock, the service periods agree with the live report."""
     periods = mirrored(trial, "live --periods")
+    undeployed = report(trial, "live --periods", "undeployed_periods")
+    if undeployed != report(trial, "live --periods --state=mirror", "undeployed_periods"):
+        raise trial.violation("a mirror has other periods of aliases and observations", str(undeployed))
     times = sorted({each.time for each in trial.session.trace})
     between = {time for start, end in pairwise(times) for time in (start + 1, end - 1) if start < time < end}
     for time in sorted(between):
@@ -180,6 +221,7 @@ def compare_periods(trial: Trial) -> None:
             trial.count("refused periods" if reason else "allowed periods")
         if found != live:
             raise trial.violation("the periods differ from the live report", f"{time_text(time)}: {found}\n  {live}")
+        compare_undeployed(trial, time, [each for each in undeployed if contains(each, time)], rows)
 
 
 def past(trial: Trial) -> bool | None:

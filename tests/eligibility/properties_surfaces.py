@@ -166,8 +166,8 @@ def compare_checks(trial: Trial, question: Question) -> None:
     require_equal(trial, "API", question, found["answer"])
 
 
-def report(trial: Trial, arguments: str) -> list[Json]:
-    rows: list[Json] = run(trial, f"tally report {arguments} --from-log=log --trust=trust", 0)["rows"]
+def report(trial: Trial, arguments: str, key: str = "rows") -> list[Json]:
+    rows: list[Json] = run(trial, f"tally report {arguments} --from-log=log --trust=trust", 0)[key]
     return rows
 
 

@@ -6,20 +6,27 @@
 
 enum { MODE_ADD = 1 }; /* a ServingMode of event.proto */
 
-/* Adds an event that has this item as its only effect. */
+/* Returns an event that has this item of an endpoint as its only effect. */
+static struct event event_of(const char *endpoint, const struct served *item)
+{
+    static const enum event_type types[] = {[SERVED_LIVE] = EVENT_DEPLOYMENT_ACTIVATED,
+                                            [SERVED_ROLLOUT] = EVENT_DEPLOYMENT_STARTED,
+                                            [SERVED_OBSERVED] = EVENT_DEPLOYMENT_OBSERVED};
+
+    return (struct event){.type = types[item->how],
+                          .subject = endpoint,
+                          .deployment = {.deployment = item->name,
+                                         .replica = item->name,
+                                         .version = item->version,
+                                         .manifest_root = item->manifest_root,
+                                         .mode = MODE_ADD}};
+}
+
 static enum tally_err resume_item(struct service_periods *periods, const char *endpoint,
                                   const struct served *item)
 {
     const struct service_record record = {item->index, item->time_ms};
-    const struct event event = {
-        .type =
-            item->how == SERVED_LIVE ? EVENT_DEPLOYMENT_ACTIVATED : EVENT_DEPLOYMENT_STARTED,
-        .subject = endpoint,
-        .deployment = {.deployment = item->name,
-                       .version = item->version,
-                       .manifest_root = item->manifest_root,
-                       .mode = MODE_ADD},
-    };
+    const struct event event = event_of(endpoint, item);
 
     return service_periods_add_as(periods, record, &event, item->version);
 }
@@ -35,6 +42,44 @@ enum tally_err service_resume(struct service_periods *periods, const struct entr
     for (uint32_t i = 0; err == TALLY_OK && i < stored.count; i++)
         if (stored.items[i].how != SERVED_OBSERVED)
             err = resume_item(periods, endpoint, &stored.items[i]);
+    return err;
+}
+
+static enum tally_err resume_undeployed(struct undeployed_periods *periods,
+                                        const struct place *place, const struct served *item)
+{
+    const struct service_record record = {item->index, item->time_ms};
+    struct event event = {.type = EVENT_ALIAS_SET,
+                          .subject = place->subject,
+                          .environment = place->environment,
+                          .alias = {.alias = place->alias,
+                                    .version = item->version,
+                                    .new_root = item->manifest_root}};
+
+    if (item->how != SERVED_ALIAS) event = event_of(place->subject, item);
+    if (item->how == SERVED_LIVE) { /* only the start of its rollout names the version */
+        struct event start = event;
+
+        start.type = EVENT_DEPLOYMENT_STARTED;
+        const enum tally_err err = undeployed_periods_add(periods, record, &start);
+
+        if (err != TALLY_OK) return err;
+    }
+    return undeployed_periods_add(periods, record, &event);
+}
+
+/* The live versions come first, so that their observations begin no period. */
+enum tally_err undeployed_resume(struct undeployed_periods *periods, const struct place *place)
+{
+    const struct endpoint *served = &place->served;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++)
+        if (served->items[i].how == SERVED_LIVE)
+            err = resume_undeployed(periods, place, &served->items[i]);
+    for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++)
+        if (served->items[i].how != SERVED_LIVE)
+            err = resume_undeployed(periods, place, &served->items[i]);
     return err;
 }
 

@@ -7,13 +7,18 @@
 #define VIEWS_SERVICE_REPLAY_H
 
 #include "ledger/replay/replay.h"
-#include "ledger/views/service_periods.h"
+#include "ledger/views/place.h"
+#include "ledger/views/undeployed_periods.h"
 
 /* Adds the live versions and the rollout that the state has at an endpoint, unless the view
  * knows the endpoint. The state does not say how a period began, so its `start` is void. */
 TALLY_NODISCARD enum tally_err service_resume(struct service_periods *periods,
                                               const struct entries *entries,
                                               const char *endpoint);
+/* Adds what serves at a place to a view that does not know the place. The state has only the
+ * newest observations and alias events, so a period's `from` can be too late. */
+TALLY_NODISCARD enum tally_err undeployed_resume(struct undeployed_periods *periods,
+                                                 const struct place *place);
 /* Finds the version that has been live at an endpoint since this record. *ret_version is in the
  * entries' arena, or NULL if that period has ended. */
 TALLY_NODISCARD enum tally_err service_live_since(const struct entries *entries,

@@ -88,6 +88,47 @@ const char *service_end_text(const struct service_period *period, char to[SERVIC
     return to;
 }
 
+/* ---- aliases and observations ---- */
+
+const char *const undeployed_kind_words[] = {
+    [UNDEPLOYED_ALIAS] = "alias", [UNDEPLOYED_OBSERVED] = "observed", NULL};
+const char *const undeployed_end_words[] = {
+    [UNDEPLOYED_NOT_ENDED] = "",        [UNDEPLOYED_MOVED] = "moved",
+    [UNDEPLOYED_REMOVED] = "removed",   [UNDEPLOYED_STOPPED] = "stopped",
+    [UNDEPLOYED_REPLACED] = "replaced", [UNDEPLOYED_DISCARDED] = "discarded",
+    [UNDEPLOYED_DEPLOYED] = "deployed", NULL,
+};
+
+const char *undeployed_place_text(const struct undeployed_period *period,
+                                  char to[SERVICE_TEXT_SIZE])
+{
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    text_put(&text, "%s", period->subject);
+    if (period->alias != NULL) text_put(&text, "@%s", period->alias);
+    return to;
+}
+
+const char *undeployed_end_text(const struct undeployed_period *period,
+                                char to[SERVICE_TEXT_SIZE])
+{
+    static const char *const texts[] = {
+        [UNDEPLOYED_MOVED] = "the alias was moved to ",
+        [UNDEPLOYED_REMOVED] = "the alias was removed",
+        [UNDEPLOYED_STOPPED] = "its stop was reported",
+        [UNDEPLOYED_REPLACED] = "another artifact was observed in its place",
+        [UNDEPLOYED_DISCARDED] = "a deployer's record ended the observation",
+        [UNDEPLOYED_DEPLOYED] = "continued by a deployment",
+    };
+    struct text text = text_begin(to, SERVICE_TEXT_SIZE);
+
+    if (period->end == UNDEPLOYED_NOT_ENDED) return NULL;
+    text_put(&text, "%s", texts[period->end]);
+    if (period->successor != NULL)
+        put_version(&text, period->successor, &period->manifest_root);
+    return to;
+}
+
 /* ---- events ---- */
 
 /* Returns a period that the event ended in this way, or NULL. */

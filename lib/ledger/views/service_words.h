@@ -5,7 +5,7 @@
 #ifndef VIEWS_SERVICE_WORDS_H
 #define VIEWS_SERVICE_WORDS_H
 
-#include "ledger/views/service_periods.h"
+#include "ledger/views/undeployed_periods.h"
 
 enum { SERVICE_TEXT_SIZE = 1536 };
 
@@ -21,6 +21,16 @@ const char *service_name_text(const struct service_period *period, char to[SERVI
 const char *service_end_text(const struct service_period *period, char to[SERVICE_TEXT_SIZE]);
 /* Says what an event did to each version, without a final full stop. */
 const char *service_change_text(const struct service_change *change,
+                                char to[SERVICE_TEXT_SIZE]);
+
+/* By enum undeployed_kind and enum undeployed_end, like the lists above. */
+extern const char *const undeployed_kind_words[];
+extern const char *const undeployed_end_words[];
+/* Names the place as endpoint/NAME or model/NAME@ALIAS. */
+const char *undeployed_place_text(const struct undeployed_period *period,
+                                  char to[SERVICE_TEXT_SIZE]);
+/* Says why the period ended. Returns NULL if it has not ended. */
+const char *undeployed_end_text(const struct undeployed_period *period,
                                 char to[SERVICE_TEXT_SIZE]);
 
 #endif

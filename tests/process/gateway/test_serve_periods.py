@@ -2,9 +2,14 @@
 """Goal: the API lists the same service periods as the report, with every filter and page size.
 
 Method: a real server and one history, in which two versions have the same artifact and a rollback restores it.
+Aliases, observations and a quarantine follow, and each report is then also read at a terminal.
 """
 
+import contextlib
 import json
+import os
+import pty
+import subprocess
 import sys
 import tempfile
 import urllib.error
@@ -13,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from support import SOURCE, check
+from support import BIN, SOURCE, check
 
 sys.path.insert(0, SOURCE + "/cluster")
 from demo_ledger import Ledger
@@ -133,6 +138,95 @@ def the_log_names_the_versions(ledger: Ledger, periods: list[Period]) -> None:
     check("m/2 was taken out of service with the cause health, and the artifact of m/1 was restored" in text, text)
 
 
+def serve_without_deployments(ledger: Ledger) -> None:
+    for version in "m/1", "m/2":
+        ledger.record("deployer", "alias set", model="m", alias="best", version=version, environment="production")
+    for replica in "one", "two":
+        ledger.record("deployer", "observe", endpoint="north", root="second", method="files", replica=replica)
+    ledger.record("officer", "quarantine", version="m/2", cause="safety")
+    ledger.publish()
+
+
+def get(url: str) -> Any:
+    with urllib.request.urlopen(url, timeout=60) as response:
+        return json.load(response)
+
+
+def undeployed(url: str, query: str) -> list[Period]:
+    """Returns the periods of aliases and observations, oldest first. Each is read in a page of its own."""
+    items: list[Period] = []
+    before = ""
+    while True:
+        page = get(f"{url}v1/service-periods?{query}&limit=1{before}")
+        items += page["undeployed_periods"]
+        if page["undeployed_next"] is None:
+            return items[::-1]
+        before = f"&undeployed_before={page['undeployed_next']}"
+
+
+def undeployed_periods_are_a_list_of_their_own(url: str, ledger: Ledger, deployed: list[Period]) -> None:
+    check(listed(url, "limit=1") == deployed, "the released list has changed")
+    periods = undeployed(url, "environment=production")
+    found = [(each["undeployed"], each["version"][-1], each["ended"], each["replicas"]) for each in periods]
+    check(found == [("alias", "1", "moved", None), ("alias", "2", None, None), ("observed", "2", None, 2)], found)
+    for query, positions in {
+        "environment=staging": [],
+        "model=m": [0, 1, 2],
+        "model=twin": [],
+        "version=m/2": [1, 2],
+        "endpoint=north": [2],
+        f"to={periods[1]['from']}": [0],
+        f"from={periods[1]['from']}": [1, 2],
+    }.items():
+        check(undeployed(url, query) == [periods[position] for position in positions], query)
+    report = json.loads(ledger.tally("report live", "--periods", "--json", from_log=ledger.env["TALLY_CLUSTER"]))
+    for row, period in zip(report["undeployed_periods"], periods, strict=True):
+        check({key: row[key] for key in period} == {key: value or "" for key, value in period.items()}, (row, period))
+
+
+def the_impact_counts_stops(url: str) -> None:
+    """All versions have the same weights, so the quarantine also stops twin/1. m/1 does not serve."""
+    page = get(url + "v1/impact?subject=base/small&limit=1")
+    check(page["stops"] == [{"reason": "quarantined", "versions": 2, "models": 2}], page["stops"])
+    check(page["relations"]["input"] == page["total"] == len(FOLDERS), page["relations"])
+    page = get(url + "v1/impact?subject=base/small&only=refused")
+    check([item["model"] for item in page["items"]] == ["model/twin", "model/m"] and page["total"] == 2, page)
+
+
+def at_terminal(ledger: Ledger, words: list[str]) -> str:
+    ours, theirs = pty.openpty()
+    shown = b""
+    with subprocess.Popen([BIN + "/tally", *words], stdout=theirs, cwd=ledger.folder, env=ledger.env):
+        os.close(theirs)
+        with contextlib.suppress(OSError):  # the command has ended
+            while more := os.read(ours, 4096):
+                shown += more
+    os.close(ours)
+    return shown.decode().replace("\r", "")
+
+
+def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
+    """The answer counts the rows that a pipe gets, and those rows follow it unchanged."""
+    texts = {
+        "live --periods": ["throughout: 3 of 7", "quarantined: 3 rows, about 2 models", "2 alias, 1 observed"],
+        "live": ["may not run: 3 of 3", "quarantined: 3 rows"],
+        "derived --base=small": ["serve but may not run: 2 of 3", "quarantined: 2 rows, about 2 models"],
+        "changes --model=twin": ["1 version.registered"],
+        "overdue --max-age=1s": [],
+        "bundle m/2": ["1 version.quarantined"],
+        "access": [],
+        "denied": ["denied events: 0"],
+    }
+    for kind, expected in texts.items():
+        words = ["report", *kind.split(), "--from-log=" + ledger.env["TALLY_CLUSTER"]]
+        shown, piped = at_terminal(ledger, words), ledger.tally(" ".join(words))
+        check(shown.startswith("answer ") and "answer  " not in piped, shown)
+        check(all(text in shown for text in expected), shown)
+        if not kind.startswith("overdue"):  # its rows depend on the clock
+            rows, _, footer = ("\n" + piped).rpartition("\nrows ")
+            check(rows in shown and shown.split("\n")[0].split()[-1] == footer.split()[0], f"{shown}\n{piped}")
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="tally-periods.") as folder:
         ledger = Ledger(Path(folder))
@@ -147,6 +241,11 @@ def main() -> None:
             the_report_agrees(ledger, periods)
             a_node_alone_admits_an_inference(ledger)
             the_log_names_the_versions(ledger, periods)
+            serve_without_deployments(ledger)
+            with ledger.console() as url:
+                undeployed_periods_are_a_list_of_their_own(url, ledger, periods)
+                the_impact_counts_stops(url)
+            a_terminal_gets_the_answer_first(ledger)
         finally:
             ledger.stop()
 

@@ -140,7 +140,7 @@ START_TEST(the_wrong_folder_is_hidden_and_shown)
                      TALLY_E_DENIED);
     cli_fleet_export();
     read_only("report derived --dataset=d " LOG);
-    must_lack(cli_run_out, "model/m/");
+    cli_must_print("retracted_weights");
     read_only("report bundle --version=m/1 --json " LOG);
     cli_must_print("\"retracted\"");
     const char *page = strstr(page_of("m/1"), "<dt>Retracted</dt>");

@@ -113,6 +113,61 @@ START_TEST(data_that_are_named_later_count)
 }
 END_TEST
 
+/* An audit and a mirror find the weaker relations in different ways. */
+static size_t ask_either(int mode, const char *words)
+{
+    char line[128];
+
+    (void)snprintf(line, sizeof line, "%s%s", words, mode == 0 ? "" : " --state=s");
+    return ask(line);
+}
+
+START_TEST(a_retracted_claim_and_its_weights_are_listed)
+{
+    cli_fleet_register("a/1", 1, "--trained-on=d");
+    cli_fleet_register("a/3", 3, "");
+    AS("everyone", 0,
+       "retract --subject=model/a/version/1 --file=a1/README.md --with=approver");
+    cli_fleet_register("a/2", 1, "");
+    cli_fleet_register("c/1", 2, "--merges=a/2");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask_either(_i, "derived --dataset=d"), 3);
+    expect(0, "relation", "retracted");
+    expect(1, "relation", "retracted_weights");
+    expect(1, "use",
+           "it has weights of model/a/version/1, which has a retracted claim to use dataset/d");
+    expect(2, "subject", "model/c/version/1");
+    expect(2, "relation", "retracted_weights");
+}
+END_TEST
+
+START_TEST(versions_that_were_only_tested_are_listed)
+{
+    static const char evaluate[] = "evaluate --category=quality --suite=s --result=passed";
+
+    cli_serving_write("part", 8);
+    cli_serving_write("other", 9);
+    AS("everyone", 0, "dataset register --dataset=part --derived-from=d part");
+    cli_fleet_register("a/1", 1, "--trained-on=d");
+    cli_fleet_register("a/2", 2, "");
+    cli_fleet_register("a/3", 3, "");
+    cli_fleet_register("a/4", 4, "");
+    AS("everyone", 0, "%s --version=a/1 --tests=other --tested-on=d", evaluate);
+    AS("everyone", 0, "%s --version=a/2 --tests=other --tested-on=d", evaluate);
+    AS("everyone", 0, "%s --version=a/4 --tests=other", evaluate);
+    cli_fleet_wait(1);
+    AS("everyone", 0, "%s --version=a/3 --tests=part", evaluate);
+    cli_fleet_export();
+    ck_assert_uint_eq(ask_either(_i, "derived --dataset=d"), 3);
+    expect(0, "relation", "");
+    expect(1, "relation", "tested");
+    expect(1, "use", "it was tested on dataset/d");
+    expect(2, "use", "it was tested on dataset/part, which is derived from dataset/d");
+    ck_assert_uint_eq(ask_either(_i, "derived --dataset=d --on=2023-11-14"), 2);
+    ck_assert_uint_eq(ask_either(_i, "derived --dataset=part"), 1);
+}
+END_TEST
+
 static void open_older(void)
 {
     cli_people_open_level(LEVEL_EVIDENCE - 1);
@@ -149,6 +204,8 @@ int main(void)
     tcase_add_test(all, derived_follows_merges);
     tcase_add_test(all, derived_follows_weights_and_shows_what_serves);
     tcase_add_test(all, data_that_are_named_later_count);
+    tcase_add_loop_test(all, a_retracted_claim_and_its_weights_are_listed, 0, 2);
+    tcase_add_loop_test(all, versions_that_were_only_tested_are_listed, 0, 2);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(older, open_older, teardown);
     tcase_add_loop_test(older, code_has_users_at_an_older_level, 0, 2);

@@ -49,13 +49,23 @@ static json_t *printed(int status, const char *key)
     return json_object_get(output, key);
 }
 
-static json_t *rows_of(const char *words)
+static json_t *list_of(const char *words, const char *key)
 {
-    json_t *audited = printed(cli_run(REPORT, words), "rows");
-    json_t *mirrored = printed(cli_run(REPORT " --state=mirror", words), "rows");
+    json_t *audited = printed(cli_run(REPORT, words), key);
+    json_t *mirrored = printed(cli_run(REPORT " --state=mirror", words), key);
 
     ck_assert_msg(json_equal(audited, mirrored), "%s differs from a mirror", words);
     return audited;
+}
+
+static json_t *rows_of(const char *words)
+{
+    return list_of(words, "rows");
+}
+
+static json_t *undeployed_of(const char *words)
+{
+    return list_of(words, "undeployed_periods");
 }
 
 static void expect(const json_t *list, size_t at, const char *key, const char *beginning)
@@ -143,6 +153,77 @@ START_TEST(an_endpoint_warns_of_a_live_version_that_may_not_run)
 
     ck_assert_uint_eq(json_array_size(refused), 1);
     expect(refused, 0, "reason", "revoked");
+}
+END_TEST
+
+START_TEST(aliases_and_observations_have_periods_of_their_own)
+{
+    DO("alias set --model=a --alias=best --version=a/1 --environment=production");
+    DO("alias set --model=a --alias=draft --version=a/2");
+    DO("observe --endpoint=e --root=c1 --method=files --replica=r1");
+    cli_fleet_wait(1);
+    DO("observe --endpoint=e --root=c1 --method=files --replica=r2");
+    DO("observe --endpoint=e --root=c1 --method=files --replica=r1");
+    cli_fleet_wait(1);
+    DO("quarantine --version=a/1 --cause=safety");
+    DO("quarantine --version=c/1 --cause=safety");
+    cli_fleet_wait(2);
+    DO("alias set --model=a --alias=best --version=a/2 --environment=production");
+    cli_fleet_export();
+
+    ck_assert_uint_eq(json_array_size(rows_of("live --periods")), 0);
+    const json_t *rows = undeployed_of("live --periods --on=2023-11-17");
+
+    ck_assert_uint_eq(json_array_size(rows), 2);
+    expect(rows, 0, "alias", "model/a@best");
+    expect(rows, 0, "why", "the alias was moved to a/2");
+    expect(parts_of(rows, 0), 0, "reason", "quarantined");
+    expect(rows, 1, "undeployed", "observed");
+    expect(rows, 1, "version", "model/c/version/1");
+    expect(rows, 1, "from", "2023-11-14");
+    expect(rows, 1, "may_run", "no");
+    ck_assert_int_eq(json_integer_value(json_object_get(json_array_get(rows, 1), "replicas")),
+                     2);
+    ck_assert_uint_eq(json_array_size(undeployed_of("live --periods --model=c")), 1);
+    ck_assert_uint_eq(json_array_size(undeployed_of("live --periods --model=a")), 2);
+    ck_assert_uint_eq(json_array_size(undeployed_of("live --periods --environment=staging")),
+                      0);
+
+    ck_assert_int_eq(cli_run("report live --periods --csv --from-log=log --trust=trust"), 0);
+    cli_must_print(",until_index,undeployed,alias,replicas");
+    cli_must_print("\"observed\",\"\",\"2\"");
+    ck_assert_int_eq(cli_run("show endpoint/e --cluster=u"), 0);
+    cli_must_print("c/1 is still observed but may not run in production");
+    rows = printed(cli_run("show endpoint/e --json --cluster=u"), "observed_must_stop");
+    ck_assert_uint_eq(json_array_size(rows), 1);
+    rows = printed(cli_run("show a/1 --json --cluster=u"), "undeployed_periods");
+    ck_assert_uint_eq(json_array_size(rows), 1);
+    expect(rows, 0, "ended", "moved");
+    expect(printed(cli_run("show c/1 --json --cluster=u"), "undeployed_periods"), 0, "endpoint",
+           "endpoint/e");
+}
+END_TEST
+
+START_TEST(a_replica_that_outlives_its_deployment_has_a_period)
+{
+    cli_fleet_deploy("a/1", "");
+    DO("observe --endpoint=e --root=a1 --method=files --replica=r1");
+    cli_fleet_wait(2);
+    DO("revoke --version=a/1 --cause=safety --with=approver");
+    cli_fleet_wait(2);
+    cli_fleet_deploy("a/2", "");
+    cli_fleet_wait(2);
+    DO("observe --endpoint=e --root=a2 --method=files --replica=r1");
+    cli_fleet_export();
+
+    const json_t *rows = undeployed_of("live --periods --on=2023-11-19");
+
+    ck_assert_uint_eq(json_array_size(rows), 1);
+    expect(rows, 0, "from", "2023-11-18");
+    expect(rows, 0, "until", "2023-11-20");
+    expect(rows, 0, "ended", "replaced");
+    expect(parts_of(rows, 0), 0, "reason", "revoked");
+    ck_assert_uint_eq(json_array_size(undeployed_of("live --periods --on=2023-11-17")), 0);
 }
 END_TEST
 
@@ -299,6 +380,8 @@ int main(void)
     tcase_add_test(all, findings_and_time_alone_refuse_parts_of_a_period);
     tcase_add_test(all, the_future_ends_no_refusal_and_allows_nothing);
     tcase_add_test(all, an_endpoint_warns_of_a_live_version_that_may_not_run);
+    tcase_add_test(all, aliases_and_observations_have_periods_of_their_own);
+    tcase_add_test(all, a_replica_that_outlives_its_deployment_has_a_period);
     tcase_add_test(all, a_review_names_what_a_rollback_took_down);
     tcase_add_test(all, sentences_name_the_versions);
     tcase_add_loop_test(all, the_periods_agree_with_each_moment, 0, SEEDS);

@@ -6,8 +6,8 @@ import { cursorList, grouped, mirrored, sourceNote } from '../ui/mirrored.js';
 import { prose, subjectAddress, subjectLink } from '../ui/names.js';
 import { deferred, once } from '../ui/paging.js';
 import { readRollbacks } from './serving.js';
-import { stateBadge } from '../ui/state.js';
-import { capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
+import { reasonLabel, stateBadge } from '../ui/state.js';
+import { badge, callout, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
 
 /** @typedef {any} Json A part of a response of GET /v1/impact. */
 /** @typedef {import('../ui/graph.js').Graph} Graph */
@@ -21,6 +21,13 @@ const WAYS = new Map([
   ['rollout', 'Rolling out to'],
   ['observed', 'Observed at'],
   ['alias', 'Target of the alias'],
+]);
+
+/** The weaker relations of a version to the subject, as a label and as the end of a sentence about several. */
+const RELATIONS = new Map([
+  ['retracted', ['Retracted claim', 'named it in a registration that was retracted']],
+  ['retracted_weights', ['Weights of a retracted version', 'had or built on the weights of such a version']],
+  ['tested', ['Only tested', 'had it only as test data']],
 ]);
 
 /** @param {string} subject */
@@ -76,10 +83,14 @@ function answersView(item) {
   return h.ul({ class: 'places' }, item.answers.map(view));
 }
 
+/** @param {number} count */
+const versionCount = (count) => (count === 1 ? '1 version' : `${grouped(count)} versions`);
+
 /** @param {Json} item */
 const cells = (item) => [
   [subjectLink(item.version), h.div({ class: 'note' }, item.serving.length > 0 ? 'Serving' : 'Not serving')],
   [
+    item.relation && h.div(badge('warning', RELATIONS.get(item.relation)?.[0] ?? item.relation)),
     prose(`${capitalised(item.use)}.`),
     item.link === 'by_others' && h.div({ class: 'note' }, 'Only somebody other than its makers states this.'),
   ],
@@ -90,26 +101,69 @@ const cells = (item) => [
 const isRefused = (item) =>
   item.answers.some((/** @type {Json} */ one) => !one.may_run && placesOf(item, one).length > 0);
 
-/** @param {Json} first @param {(cursor: string) => Promise<Json>} load */
-function usersView(first, load) {
-  const { total, serving_total: serving } = first;
-  if (total === 0) return [h.p('No registered version uses this.'), sourceNote(first)];
-  const users = total === 1 ? '1 version uses this' : `${grouped(total)} versions use this`;
+/** @typedef {(cursor?: string, only?: string) => Promise<Json>} Load */
+
+/** @param {Json} first */
+function totalsView({ total, serving_total: serving, relations }) {
+  const weaker = [...RELATIONS].filter(([name]) => relations[name] > 0);
+  const uses = total === 1 ? 'uses' : 'use';
   const inUse = serving > 1 ? `${grouped(serving)} are` : `${serving || 'none'} is`;
+  const parts = weaker.map(([name, [, text]]) => `${grouped(relations[name])} ${text}`);
+  return h.p(
+    { class: 'total' },
+    `${versionCount(total)} ${weaker.length > 0 ? 'had a link to' : uses} this, and ${inUse} serving.`,
+    weaker.length > 0 && ` Of these, ${new Intl.ListFormat('en-GB').format(parts)}.`,
+  );
+}
+
+/** @param {Json[]} stops */
+function stopsView(stops) {
+  /** @param {Json} stop */
+  const line = (stop) =>
+    h.li(
+      h.b(reasonLabel(stop)),
+      `: ${versionCount(stop.versions)} of ${stop.models === 1 ? '1 model' : `${grouped(stop.models)} models`}`,
+    );
+  return stops.length > 0 && callout('danger', 'Serving, but not allowed to run', h.ul(stops.map(line)));
+}
+
+/** @param {Json} first @param {Load} load @param {string} [only] */
+function userList(first, load, only) {
   const list = dataTable(HEADINGS, []);
   const view = (/** @type {Json} */ item) => dataRow(HEADINGS, cells(item), isRefused(item) && 'danger');
-  return [
-    h.p({ class: 'total' }, `${users}, and ${inUse} serving.`),
-    cursorList(first, load, { list, body: list.tBodies[0], view, more: 'Show more versions' }),
-    sourceNote(first),
-  ];
+  const parts = { list, body: list.tBodies[0], view, more: 'Show more versions' };
+  return cursorList(first, (cursor) => load(cursor, only), parts);
+}
+
+/** A control that fills `results`, unless there is nothing to choose. @param {Json} first @param {Load} load @param {HTMLElement} results */
+function selection(first, load, results) {
+  const choices = [...RELATIONS].filter(([name]) => first.relations[name] > 0).map(([name, [text]]) => [name, text]);
+  if (choices.length > 0 && first.relations.input > 0) choices.unshift(['input', 'Has it as an input']);
+  if (first.stops.length > 0) choices.unshift(['refused', 'Serving, but not allowed to run']);
+  if (choices.length === 0 || !first.next) return null;
+  const options = [['', 'All versions'], ...choices].map(([value, text]) => h.option({ value }, text));
+  const select = h.select({ name: 'only' }, options);
+  select.addEventListener('change', () => {
+    const only = select.value;
+    const view = (/** @type {Json} */ page) => userList(page, load, only);
+    results.replaceChildren(mirrored('This selection', () => load('', only), view));
+  });
+  return h.label({ class: 'row note' }, 'Show', select);
+}
+
+/** @param {Json} first @param {Load} load */
+function usersView(first, load) {
+  if (first.total === 0) return [h.p('No registered version uses this.'), sourceNote(first)];
+  const results = h.div(userList(first, load));
+  return [stopsView(first.stops), totalsView(first), selection(first, load, results), results, sourceNote(first)];
 }
 
 /** @param {string} subject A registered base, data set, piece of code or version. */
 export function impactCards(subject) {
   const query = once(() => impactQuery(subject));
-  async function load(cursor = '') {
-    const [page, marked] = await Promise.all([query()(cursor), readRollbacks()]);
+  async function load(cursor = '', only = '') {
+    const asked = only ? askRoute('impact', { subject, only, limit: PAGE, cursor }) : query()(cursor);
+    const [page, marked] = await Promise.all([asked, readRollbacks()]);
     return { ...page, items: marked(page.items) };
   }
   const lineage = card({ title: 'Lineage', id: 'lineage' });

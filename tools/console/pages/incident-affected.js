@@ -79,8 +79,8 @@ function versionTable(incident, versions, serving) {
  * A check warns of an incident about a declared input, or about the code of an ancestor.
  * @param {{use: string, link: string}} user @param {string} about
  */
-function useText({ use, link }, about) {
-  const isWarned = about.startsWith('code/') ? link !== 'by_others' : link === 'declared';
+function useText({ use, link, relation }, about) {
+  const isWarned = !relation && (about.startsWith('code/') ? link !== 'by_others' : link === 'declared');
   const caveat = isWarned ? '' : ' The version does not declare this input, so the incident gives it no warning.';
   return prose(`${capitalised(use)}.${caveat}`);
 }

@@ -118,7 +118,7 @@ export function affectedVersions(incident, direct, named, serving) {
  */
 export async function usersOf(subject) {
   if (!hasUsers(subject) && !isVersion(subject)) return [];
-  const page = await askRoute('impact', { subject }).catch(() => null);
+  const page = await askRoute('impact', { subject, only: 'input' }).catch(() => null);
   return page ? page.items.map((/** @type {any} */ item) => item.version) : [];
 }
 

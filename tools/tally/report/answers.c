@@ -397,6 +397,15 @@ void answers_add_endpoint(struct answers *answers, const char *endpoint)
     answers_add_place(answers, bytes_of(key.data, key.size));
 }
 
+void answers_add_alias(struct answers *answers, const char *model, const char *environment,
+                       const char *alias)
+{
+    char text[sizeof(struct entry_key)];
+
+    (void)snprintf(text, sizeof text, "%c%s %s %s", TAG_ALIAS, model, environment, alias);
+    out_put(answers->written, text, json_null());
+}
+
 static enum tally_err on_before(void *context, const struct replay_item *item)
 {
     struct answers *answers = context;

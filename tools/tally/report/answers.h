@@ -62,6 +62,9 @@ void answers_close(struct answers *answers); /* NULL is accepted */
 void answers_add_place(struct answers *answers, struct bytes key);
 /* Likewise for an endpoint, given its subject. */
 void answers_add_endpoint(struct answers *answers, const char *endpoint);
+/* Likewise for an alias, given the subject of its model and the name of its environment. */
+void answers_add_alias(struct answers *answers, const char *model, const char *environment,
+                       const char *alias);
 
 /* Visits the changes that a record caused. Call it after each replay_push() that leaves no
  * batch incomplete. After a recovery it visits every no, because the lost records may have made

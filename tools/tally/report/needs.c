@@ -30,6 +30,11 @@ bool needs_ok(struct needs *needs, enum tally_err err)
     return needs->err == TALLY_OK;
 }
 
+bool needs_has(const struct needs *needs, uint64_t index)
+{
+    return (needs->bits[index / 8] >> index % 8 & 1) != 0;
+}
+
 void needs_range(struct needs *needs, uint64_t from, uint64_t to)
 {
     for (uint64_t i = from; i < to && i < needs->size && needs->err == TALLY_OK; i++)
@@ -108,7 +113,7 @@ void needs_walk(struct needs *needs, uint64_t from, uint64_t to, needs_visit *vi
     for (uint64_t i = from; i < to && i < needs->size && needs->err == TALLY_OK; i++) {
         struct replay_item item;
 
-        if ((needs->bits[i / 8] >> i % 8 & 1) == 0) continue;
+        if (!needs_has(needs, i)) continue;
         if (needs_ok(needs, mirror_record(needs->reader, i, arena, &item, needs->diag)))
             visit(context, &item);
         arena_reset(arena);

@@ -32,6 +32,8 @@ void needs_close(struct needs *needs);
 /* Keeps `err` if it is the first error. Returns whether there was none so far. */
 bool needs_ok(struct needs *needs, enum tally_err err);
 
+/* Is this record in the set? Its index must be below `size`. */
+bool needs_has(const struct needs *needs, uint64_t index);
 /* Adds the records with from <= index < to. */
 void needs_range(struct needs *needs, uint64_t from, uint64_t to);
 /* Adds the matching records. */

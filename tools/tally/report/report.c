@@ -71,6 +71,7 @@ void report_close(struct report *report)
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
     naming_free(&report->documents.naming);
     spool_close(&report->rows);
+    spool_close(&report->further);
     spool_close(&report->kept);
     table_close(&report->table);
     region_close(report->of_row);
@@ -314,14 +315,25 @@ const char *report_key_owner(const struct report *report, const struct tally_has
 
 /* ---- rows ---- */
 
-enum tally_err report_add(struct report *report, const void *row)
+static enum tally_err add_row(struct report *report, struct spool *spool, const void *row)
 {
     ASSERT(report->kind->layout != NULL);
     const enum tally_err err =
-        row_spool_add(&report->rows, report->kind->layout, row, &report->refusal);
+        row_spool_add(spool, report->kind->layout, row, &report->refusal);
 
     region_reset(report->of_row);
     return err;
+}
+
+enum tally_err report_add(struct report *report, const void *row)
+{
+    return add_row(report, &report->rows, row);
+}
+
+enum tally_err report_add_further(struct report *report, const void *row)
+{
+    ASSERT(report->kind->further_key != NULL);
+    return add_row(report, &report->further, row);
 }
 
 enum tally_err report_add_printed(struct report *report, struct bytes text)

@@ -93,7 +93,8 @@ struct report {
     struct arena *arena;   /* that of `region` */
     struct region *of_row; /* for the texts of one row; report_add() resets it */
     struct spool rows;     /* until they are printed */
-    uint64_t printed;      /* rows */
+    struct spool further;  /* the rows that follow them; see `further_key` */
+    uint64_t printed;      /* rows of both kinds; in JSON, those of the present list */
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
@@ -138,6 +139,10 @@ struct report_kind {
     const char *command; /* "report changes" */
     /* Of the rows that it gives to report_add(); NULL if it formats its rows itself. */
     const struct row_layout *layout;
+    /* The JSON key of the rows of report_add_further(), which a reader of the released `rows`
+     * would misunderstand; or NULL. Text and CSV print them last. */
+    const char *further_key;
+    const char *omits;   /* what even a complete report leaves out; or NULL */
     bool uncut;          /* rows are not filtered by scope or interval */
     bool applies_scopes; /* it uses only the subjects of the scopes, which learn nothing */
     bool needs_mirror;   /* without --state, it reads a temporary one */
@@ -236,6 +241,7 @@ bool report_is_adverse(const struct report *report, uint64_t index);
 /* Append a copy of a row, which is the structure of the kind's layout. Errors, here and below:
  * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_add(struct report *report, const void *row);
+TALLY_NODISCARD enum tally_err report_add_further(struct report *report, const void *row);
 /* For a kind without a layout: append a row in the report's format, which is printed as it is.
  * report_add_json() releases the row, and takes NULL for a lack of memory. */
 TALLY_NODISCARD enum tally_err report_add_printed(struct report *report, struct bytes text);

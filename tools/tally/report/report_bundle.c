@@ -720,11 +720,13 @@ static void bundle_needs(struct report *report, struct needs *needs)
     select_service(report, needs);
 }
 
-const struct report_kind report_bundle = {.command = "report bundle",
-                                          .layout = &layout,
-                                          .lists_adverse = true,
-                                          .needs = bundle_needs,
-                                          .record = bundle_record,
-                                          .state = bundle_state,
-                                          .before = bundle_before,
-                                          .close = bundle_close};
+const struct report_kind report_bundle = {
+    .command = "report bundle",
+    .layout = &layout,
+    .omits = "the records of merged versions, except for their registrations",
+    .lists_adverse = true,
+    .needs = bundle_needs,
+    .record = bundle_record,
+    .state = bundle_state,
+    .before = bundle_before,
+    .close = bundle_close};

@@ -163,9 +163,11 @@ static const enum event_type types[] = {EVENT_BASE_MODEL_REGISTERED,
                                         EVENT_RUN_FAILED,
                                         EVENT_RISK_ASSESSED,
                                         0};
-const struct report_kind report_compute = {.command = "report compute",
-                                           .layout = &layout,
-                                           .state_size = sizeof(sum_map),
-                                           .types = types,
-                                           .record = compute_record,
-                                           .end = compute_end};
+const struct report_kind report_compute = {
+    .command = "report compute",
+    .layout = &layout,
+    .omits = "runs that have not ended, and runs that started from no base",
+    .state_size = sizeof(sum_map),
+    .types = types,
+    .record = compute_record,
+    .end = compute_end};

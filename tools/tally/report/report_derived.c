@@ -13,6 +13,7 @@ struct derived_row {
     const char *use, *link;          /* as in struct impact_item */
     struct row_texts serving;        /* ENVIRONMENT:NAME for each place */
     struct row_texts answers;        /* ENVIRONMENT:yes or ENVIRONMENT:REASON */
+    const char *relation;            /* one of impact_relation_words */
 };
 
 static const struct row_column columns[] = {
@@ -24,9 +25,11 @@ static const struct row_column columns[] = {
     {"link", TEXT_AT(struct derived_row, link), .csv_group = CSV_AFTER_DOCUMENTS},
     {"serving", TEXTS_AT(struct derived_row, serving), .csv_group = CSV_AFTER_DOCUMENTS},
     {"answers", TEXTS_AT(struct derived_row, answers), .csv_group = CSV_AFTER_DOCUMENTS},
+    {"relation", TEXT_AT(struct derived_row, relation), .csv_group = CSV_AFTER_DOCUMENTS},
 };
-static const char *const json_order[] = {"manifest_root", "derived_from", "use",   "link",
-                                         "serving",       "answers",      "tests", NULL};
+static const char *const json_order[] = {"manifest_root", "derived_from", "use",
+                                         "link",          "serving",      "answers",
+                                         "tests",         "relation",     NULL};
 static const struct row_layout layout = {ROW_LAYOUT(struct derived_row, columns),
                                          .head_count = EVENT_ROW_HEAD_COUNT,
                                          .json_order = json_order};
@@ -34,13 +37,16 @@ static const struct row_layout layout = {ROW_LAYOUT(struct derived_row, columns)
 struct derived {
     struct impact impact;
     struct ran_code ran_code;
+    struct tested_on tested_on;
     bool opened;                      /* the impact */
     uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
 
 static enum tally_err derived_begin(struct report *report)
 {
-    ((struct derived *)report->state)->ran_code.region = report->region;
+    struct derived *derived = report->state;
+
+    derived->ran_code.region = derived->tested_on.region = report->region;
     return TALLY_OK;
 }
 
@@ -53,7 +59,8 @@ static enum tally_err open_impact(struct report *report)
 {
     struct derived *derived = report->state;
     const struct impact_query query = {report->replay, report->subject, &derived->ran_code,
-                                       .diag = &report->refusal};
+                                       .diag = &report->refusal,
+                                       .tested_on = &derived->tested_on};
 
     if (derived->opened) return TALLY_OK;
     derived->opened = true;
@@ -76,6 +83,7 @@ static void derived_needs(struct report *report, struct needs *needs)
                                              .allowed = true, .limit = 1});
     if (is_about_code(report))
         impact_code_read(needs, report->replay, report->subject, &derived->ran_code);
+    tested_on_read(needs, report->replay, report->subject, &derived->tested_on);
     if (needs->err != TALLY_OK || !needs_ok(needs, open_impact(report))) return;
     for (uint32_t i = 0; i < derived->impact.count; i++)
         needs_record(needs, derived->impact.users[i].index, NULL, NULL);
@@ -88,6 +96,8 @@ static enum tally_err derived_record(struct report *report, const struct replay_
     if (!report_allowed(item)) return TALLY_OK;
     if (strcmp(item->event.subject, report->subject) == 0) report->found = true;
     if (is_about_code(report)) impact_code_learn(&derived->ran_code, report->subject, item);
+    if (!derived->opened && event_subject_kind(report->subject, NULL) == SUBJECT_DATASET)
+        tested_on_learn(&derived->tested_on, item);
     return item->event.type == EVENT_VERSION_REGISTERED ? report_keep(report, item) : TALLY_OK;
 }
 
@@ -176,6 +186,7 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
         .tests = failed ? "failed" : NULL,
         .use = version.use,
         .link = version_link_word(version.link),
+        .relation = impact_relation_words[version.relation],
     };
 
     add_places_and_answers(&version, report->of_row, &row);
@@ -195,11 +206,15 @@ static enum tally_err derived_state(struct report *report)
     return report_each_kept(report, add_row);
 }
 
-const struct report_kind report_derived = {.command = "report derived",
-                                           .layout = &layout,
-                                           .needs = derived_needs,
-                                           .record = derived_record,
-                                           .state = derived_state,
-                                           .state_size = sizeof(struct derived),
-                                           .begin = derived_begin,
-                                           .close = derived_close};
+const struct report_kind report_derived = {
+    .command = "report derived",
+    .layout = &layout,
+    .omits =
+        "versions that do not declare the input and omit their weight digests, hosted versions "
+        "whose identifier has moved to it, and links through a retracted base or data set",
+    .needs = derived_needs,
+    .record = derived_record,
+    .state = derived_state,
+    .state_size = sizeof(struct derived),
+    .begin = derived_begin,
+    .close = derived_close};

@@ -63,6 +63,9 @@ static enum tally_err inventory_state(struct report *report)
 static const enum event_type no_types[] = {0};
 const struct report_kind report_inventory = {
     .command = "report inventory",
+    .omits =
+        "versions that do not serve and were replaced, retired, revoked or never approved, "
+        "unless a model has no other",
     .uncut = true,
     .needs_mirror = true,
     .state_size = sizeof(struct model_filter),

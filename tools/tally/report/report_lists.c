@@ -48,16 +48,20 @@ static enum tally_err denied(struct report *report, const struct replay_item *it
     if (!wanted(report, item) || report_allowed(item)) return TALLY_OK;
     return report_add(report, &(struct plain_row){event_row_of(report, item)});
 }
-const struct report_kind report_denied = {.command = "report denied",
-                                          .layout = &plain_row_layout,
-                                          .needs = denied_needs,
-                                          .record = denied};
+const struct report_kind report_denied = {
+    .command = "report denied",
+    .omits = "denials that were not recorded, such as those for a missing precondition",
+    .layout = &plain_row_layout,
+    .needs = denied_needs,
+    .record = denied};
 
 static const enum event_type exports_types[] = {EVENT_AUDIT_EXPORTED, 0};
-const struct report_kind report_exports = {.command = "report exports",
-                                           .layout = &plain_row_layout,
-                                           .types = exports_types,
-                                           .record = changes};
+const struct report_kind report_exports = {
+    .command = "report exports",
+    .omits = "reads and copies of the log that nobody recorded",
+    .layout = &plain_row_layout,
+    .types = exports_types,
+    .record = changes};
 
 /* ---- claimed against sequenced time ---- */
 
@@ -96,6 +100,7 @@ static enum tally_err times(struct report *report, const struct replay_item *ite
     return report_add(report, &row);
 }
 const struct report_kind report_times = {.command = "report times",
+                                         .omits = "events that claim no time",
                                          .layout = &times_layout,
                                          .needs = interval_needs,
                                          .record = times};

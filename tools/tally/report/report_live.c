@@ -280,6 +280,7 @@ static enum tally_err live_state(struct report *report)
 static const enum event_type types[] = {EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_OBSERVED, 0};
 const struct report_kind report_live = {.command = "report live",
                                         .layout = &layout,
+                                        .omits = "aliases without an environment",
                                         .state_size = sizeof(struct live),
                                         .types = types,
                                         .record = live_record,

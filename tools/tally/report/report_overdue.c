@@ -687,10 +687,12 @@ static void overdue_needs(struct report *report, struct needs *needs)
     needs_types(needs, deadline_event_types, needs->to);
 }
 
-const struct report_kind report_overdue = {.command = "report overdue",
-                                           .layout = &layout,
-                                           .state_size = sizeof(struct overdue),
-                                           .needs = overdue_needs,
-                                           .record = overdue_record,
-                                           .state = overdue_state,
-                                           .state_of_moment = true};
+const struct report_kind report_overdue = {
+    .command = "report overdue",
+    .layout = &layout,
+    .omits = "stale results of versions that have served and no longer do",
+    .state_size = sizeof(struct overdue),
+    .needs = overdue_needs,
+    .record = overdue_record,
+    .state = overdue_state,
+    .state_of_moment = true};

@@ -172,7 +172,8 @@ enum tally_err report_pass_end(struct report *report)
         return fail(&report->refusal, TALLY_E_NOT_FOUND, "the log does not contain %s",
                     report->scopes[i].subject);
     }
-    const enum tally_err err = report->kind->end == NULL ? TALLY_OK : report->kind->end(report);
+    enum tally_err err = report->kind->end == NULL ? TALLY_OK : report->kind->end(report);
 
+    if (err == TALLY_OK) err = spool_flush(&report->further, &report->refusal);
     return err == TALLY_OK ? spool_flush(&report->rows, &report->refusal) : err;
 }

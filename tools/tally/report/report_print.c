@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
@@ -15,6 +16,7 @@
 #include "report/report.h"
 #include "report/rows/row.h"
 #include "report/rows/row_spool.h"
+#include "report/summary/summary_kinds.h"
 
 enum { REASON_SIZE = 256 };
 
@@ -103,6 +105,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
     out_put(covers, "current", json_boolean(source_is_current(source)));
     out_set_text(covers, "reading", report->reading);
     out_set_text(covers, "unseen", report->unseen);
+    out_set_text(covers, "omits", report->kind->omits);
     out_put(covers, "recoveries", recoveries_json(&report->recoveries));
     if (report->kind == &report_inventory)
         out_put(covers, "filters", json_filters(&report->filter_options));
@@ -204,6 +207,7 @@ static void print_covers(const struct report *report, const struct source *sourc
         (void)fputs("copy       no quorum confirmed that this copy of the log has the newest "
                     "records\n",
                     to);
+    if (report->kind->omits != NULL) (void)fprintf(to, "omits      %s\n", report->kind->omits);
     if (why == NULL)
         (void)fprintf(to, "complete   %s\n", proof_of(report, result, reason));
     else
@@ -314,18 +318,92 @@ static enum tally_err print_entry(void *context, uint64_t number, struct bytes e
     return table_check(&report->table, err, &report->refusal);
 }
 
+static enum tally_err each_entry(struct report *report, spool_visit_fn *visit, void *context)
+{
+    const enum tally_err err = spool_each(&report->rows, visit, context, &report->refusal);
+
+    return err == TALLY_OK ? spool_each(&report->further, visit, context, &report->refusal)
+                           : err;
+}
+
+/* ---- the summary for a terminal ---- */
+
+struct summarising {
+    struct report *report;
+    struct summary *summary;
+};
+
+static enum tally_err summarise_entry(void *context, uint64_t number, struct bytes entry)
+{
+    const struct summarising *work = context;
+    struct report *report = work->report;
+    struct row row = {.layout = report->kind->layout, .region = report->of_row};
+    const enum tally_err err =
+        row_spool_decode(entry, row.layout, row.region, &row.members, &report->refusal);
+
+    (void)number;
+    if (err == TALLY_OK && (report->kind->uncut || report_scope_has(report, &row)))
+        summary_add_row(work->summary, report->kind, &row);
+    region_reset(report->of_row);
+    return table_check(&report->table, err, &report->refusal);
+}
+
+/* A long report scrolls out of sight, so the answer is repeated after its rows. */
+static enum tally_err print_summarised(struct report *report, const struct source *source)
+{
+    struct summary summary = summary_of_kind(report->kind, report->region);
+    char reason[REASON_SIZE];
+    const char *why = incomplete(report, source, reason);
+    enum tally_err err =
+        each_entry(report, summarise_entry, &(struct summarising){report, &summary});
+
+    if (err != TALLY_OK) return err;
+    summary_print_answer(report->output, &summary);
+    if (summary.rows == 0) return TALLY_OK;
+    if (why != NULL) out_line(report->output, "unproven", "%s", why);
+    summary_print_groups(report->output, &summary);
+    (void)fputc('\n', report->output->out);
+    err = each_entry(report, print_entry, report);
+    if (err != TALLY_OK) return err;
+    (void)fputc('\n', report->output->out);
+    summary_print_answer(report->output, &summary);
+    return TALLY_OK;
+}
+
+static bool is_summarised(const struct report *report)
+{
+    const int fd = fileno(report->output->out);
+
+    return !report->csv && summary_exists(report->kind) && fd >= 0 && isatty(fd) == 1;
+}
+
 /* ---- the whole report ---- */
+
+static enum tally_err print_json_rows(struct report *report, const char *key,
+                                      struct spool *spool)
+{
+    FILE *out = report->output->out;
+
+    report->printed = 0;
+    (void)fprintf(out, "  \"%s\": [", key);
+    const enum tally_err err = spool_each(spool, print_entry, report, &report->refusal);
+
+    if (err == TALLY_OK) (void)fprintf(out, "%s],\n", report->printed == 0 ? "" : "\n  ");
+    return err;
+}
 
 static enum tally_err print_json(struct report *report, const struct source *source,
                                  const struct audit_result *result)
 {
     FILE *out = report->output->out;
 
-    (void)fprintf(out, "{\n  \"report\": \"%s\",\n  \"ok\": true,\n  \"rows\": [",
-                  report->kind->command);
-    enum tally_err err = spool_each(&report->rows, print_entry, report, &report->refusal);
+    (void)fprintf(out, "{\n  \"report\": \"%s\",\n  \"ok\": true,\n", report->kind->command);
+    enum tally_err err = print_json_rows(report, "rows", &report->rows);
+
+    if (err == TALLY_OK && report->kind->further_key != NULL)
+        err = print_json_rows(report, report->kind->further_key, &report->further);
     if (err != TALLY_OK) return err;
-    (void)fprintf(out, "%s],\n  \"covers\": ", report->printed == 0 ? "" : "\n  ");
+    (void)fputs("  \"covers\": ", out);
     err = put_json(out, json_covers(report, source, result), "  ");
     if (report->output->unconfirmed != NULL) (void)fputs(",\n  \"unconfirmed\": true", out);
     if (err == TALLY_OK) (void)fputs("\n}\n", out);
@@ -360,7 +438,8 @@ enum tally_err report_print(struct report *report, const struct source *source,
         err = print_json(report, source, result);
     } else {
         if (csv) print_csv_header(report);
-        err = spool_each(&report->rows, print_entry, report, &report->refusal);
+        err = is_summarised(report) ? print_summarised(report, source)
+                                    : each_entry(report, print_entry, report);
         if (err == TALLY_OK)
             print_covers(report, source, result, csv ? output->err : output->out);
     }

@@ -4,11 +4,15 @@
 #define STATUS_SERVICE_OUTPUT_H
 
 #include "output/output.h"
-#include "status/service_reader.h"
+#include "status/undeployed_reader.h"
 
 /* Returns a new array, or NULL without memory. */
 struct json_t *service_page_json(const struct service_page *page);
 /* Prints nothing for an empty page. */
 void service_page_print(struct output *output, const struct service_page *page);
+/* Likewise for the periods of aliases and observations. A partial page says so even if it is
+ * empty. */
+struct json_t *undeployed_page_json(const struct undeployed_page *page);
+void undeployed_page_print(struct output *output, const struct undeployed_page *page);
 
 #endif

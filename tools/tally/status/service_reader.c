@@ -79,6 +79,16 @@ static enum tally_err know_endpoint(struct service_reader *reader, const char *e
     return read_live(reader, endpoint, known);
 }
 
+enum tally_err service_reader_environment(struct service_reader *reader, const char *endpoint,
+                                          const char **ret_name)
+{
+    struct known_endpoint *known = NULL;
+    const enum tally_err err = know_endpoint(reader, endpoint, &known);
+
+    *ret_name = known->environment;
+    return err;
+}
+
 /* Returns the version of the period that this record began, or NULL if it is not live. */
 static const char *live_since(const struct known_endpoint *known, uint64_t index)
 {

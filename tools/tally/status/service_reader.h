@@ -59,6 +59,11 @@ TALLY_NODISCARD enum tally_err service_reader_add(struct service_reader *reader,
                                                   const struct history_event *beginning,
                                                   struct service_page *page);
 
+/* Finds the name of an endpoint's environment. */
+TALLY_NODISCARD enum tally_err service_reader_environment(struct service_reader *reader,
+                                                          const char *endpoint,
+                                                          const char **ret_name);
+
 /* Finds what an allowed event did, for which service_is_deployment() holds. Events must come in
  * the order of the log. `may_skip` says that the caller does not pass all of them. */
 TALLY_NODISCARD enum tally_err service_reader_change(struct service_reader *reader,

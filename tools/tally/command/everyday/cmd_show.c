@@ -13,9 +13,11 @@
 #include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "crypto/hash.h"
 #include "diff/diff.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/state/subject.h"
+#include "ledger/views/service_words.h"
 #include "review/dossier_json.h"
 #include "review/dossier_print.h"
 #include "review/retractions.h"
@@ -32,8 +34,10 @@ struct show_environment {
     struct next_steps steps;
 };
 
-/* A version that is live at the endpoint although it may not run. */
+/* An artifact that is live or observed at the endpoint although it may not run. */
 struct show_refusal {
+    bool is_observed; /* and not live; `version` is then "" if it is not registered */
+    struct tally_hash root;
     const char *version, *environment;
     const char *reason, *why; /* of the node's answer */
 };
@@ -54,6 +58,7 @@ struct show {
     const char *lineage_warning;     /* that it has nearly too many of those, or NULL */
     struct next_steps lineage_steps; /* for that warning */
     struct service_page periods;
+    struct undeployed_page undeployed;
     const char *endpoint; /* that is shown in place of a version, or NULL */
     struct show_refusal *refusals;
     size_t refusals_count;
@@ -166,22 +171,51 @@ static enum tally_err add_periods(struct show *show)
     struct service_query query = {.endpoint = show->endpoint,
                                   .environment = workflow_environment(&cli->context),
                                   .limit = PERIODS_MAX};
+    const struct tally_hash *root = NULL;
 
     if (show->endpoint == NULL) {
+        root = &show->version->manifest_root;
         query.subject = reader.likely_version = show->subject;
-        event_terms_add(&query.roots, region_arena(cli->region),
-                        term_of_digest(&show->version->manifest_root));
+        event_terms_add(&query.roots, region_arena(cli->region), term_of_digest(root));
     }
-    return service_reader_list(&reader, &query, &show->periods);
+    const enum tally_err err = service_reader_list(&reader, &query, &show->periods);
+
+    return err == TALLY_OK ? undeployed_page_read(&reader, &query, root, &show->undeployed)
+                           : err;
+}
+
+/* Removes the observations of this artifact, so that it has one warning however many replicas
+ * serve it. Returns whether it has a warning as a live version. */
+static bool drop_observations(struct show *show, const struct tally_hash *root)
+{
+    bool is_live = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < show->refusals_count; i++) {
+        const struct show_refusal each = show->refusals[i];
+        const bool is_same = hash_equal(&each.root, root);
+
+        is_live |= is_same && !each.is_observed;
+        if (!is_same || !each.is_observed) show->refusals[kept++] = each;
+    }
+    show->refusals_count = kept;
+    return is_live;
 }
 
 static void add_if_refused(struct show *show, const struct tally_serving *item)
 {
     struct region *region = show->cli->region;
+    const bool is_observed = item->how == TALLY_SERVING_OBSERVED;
+    struct tally_hash root;
 
-    if (item->how != TALLY_SERVING_LIVE || item->answer->check.answer == TALLY_OK) return;
+    if (item->how == TALLY_SERVING_ROLLOUT || item->answer->check.answer == TALLY_OK) return;
+    memcpy(root.bytes, item->manifest_root, sizeof root.bytes);
+    if (drop_observations(show, &root) && is_observed) return;
     const struct show_refusal refusal = {
-        .version = region_strdup(region, item->version),
+        .is_observed = is_observed,
+        .root = root,
+        .version =
+            region_strdup(region, is_observed ? item->answer->check.version : item->version),
         .environment = region_strdup(region, item->environment),
         .reason = region_strdup(region, item->answer->reason),
         .why = region_strdup(region, item->answer->check.why),
@@ -210,6 +244,11 @@ static bool names_other_subject(const char *argument, const struct catalog *cata
     return catalog->models.map.count == 0 && kind != SUBJECT_NONE && kind != SUBJECT_VERSION;
 }
 
+static bool has_periods(const struct show *show)
+{
+    return show->periods.count > 0 || show->undeployed.count > 0 || show->undeployed.is_partial;
+}
+
 static enum tally_err read_other_subject(struct show *show, const char *subject)
 {
     if (event_subject_kind(subject, NULL) != SUBJECT_ENDPOINT)
@@ -219,7 +258,7 @@ static enum tally_err read_other_subject(struct show *show, const char *subject)
     show->endpoint = subject;
     const enum tally_err err = add_periods(show);
 
-    if (err != TALLY_OK || show->periods.count == 0) return err;
+    if (err != TALLY_OK || !has_periods(show)) return err;
     return add_refusals(show);
 }
 
@@ -284,15 +323,18 @@ static json_t *version_json(const struct show *show)
 
 static json_t *endpoint_json(const struct show *show)
 {
-    json_t *list = json_array();
+    json_t *live = json_array(), *observed = json_array();
 
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
 
-        out_push_pack(list, "{s:s, s:s, s:s, s:s}", "version", each->version, "environment",
-                      each->environment, "reason", each->reason, "why", each->why);
+        out_push_pack(each->is_observed ? observed : live, "{s:s?, s:s, s:s, s:s, s:o}",
+                      "version", text_or_null(each->version), "environment", each->environment,
+                      "reason", each->reason, "why", each->why, "manifest_root",
+                      out_json_hash(each->root.bytes));
     }
-    return json_pack("{s:s, s:o}", "endpoint", show->endpoint, "must_stop", list);
+    return json_pack("{s:s, s:o, s:o}", "endpoint", show->endpoint, "must_stop", live,
+                     "observed_must_stop", observed);
 }
 
 static json_t *show_json(const struct show *show)
@@ -301,23 +343,31 @@ static json_t *show_json(const struct show *show)
 
     out_put(object, "service_periods", service_page_json(&show->periods));
     out_put(object, "has_older_service_periods", json_boolean(show->periods.next != 0));
+    out_put(object, "undeployed_periods", undeployed_page_json(&show->undeployed));
+    out_put(object, "may_omit_undeployed_periods",
+            json_boolean(show->undeployed.next != 0 || show->undeployed.is_partial));
     return object;
 }
 
 static void print_endpoint(struct output *output, const struct show *show)
 {
     out_line(output, "endpoint", "%s", text_last_segment(show->endpoint));
-    if (show->periods.count == 0)
+    if (!has_periods(show))
         out_line(output, "service", "no service period is recorded");
-    else
+    else if (show->periods.count > 0)
         out_line(output, "  in", "%s", show->periods.items[0].environment);
-    service_page_print(output, &show->periods);
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
+        const struct service_period named = {.version = text_or_null(each->version),
+                                             .manifest_root = each->root};
+        char name[SERVICE_TEXT_SIZE];
 
-        out_line(output, "warning", "%.*s%s is still live but may not run in %s: %s",
-                 CATALOG_SHORT(each->version), each->environment, each->why);
+        out_line(output, "warning", "%s is still %s but may not run in %s: %s",
+                 service_name_text(&named, name), each->is_observed ? "observed" : "live",
+                 each->environment, each->why);
     }
+    service_page_print(output, &show->periods);
+    undeployed_page_print(output, &show->undeployed);
 }
 
 static void print_environment(struct output *output, const struct show_environment *environment)
@@ -361,6 +411,7 @@ static void print_version(struct output *output, const struct show *show)
     dossier_print_results(output, show->dossier, false);
     dossier_print_limits(output, show->dossier);
     service_page_print(output, &show->periods);
+    undeployed_page_print(output, &show->undeployed);
     for (size_t i = 0; i < show->environments_count; i++)
         print_environment(output, &show->environments[i]);
     if (show->environments_count == 0)

@@ -545,7 +545,12 @@ REPORT(command_report_pack, "pack", pack_options,
 REPORT(command_report_derived, "derived", derived_options,
        "list every version that uses a base, a data set, code or a version",
        "Lists every version that has the input in the lineage that 'tally check' uses. That "
-       "includes weights and data under other names, but not test data. Each row tells "
+       "includes weights and data under other names. The column 'relation' marks three further "
+       "kinds of row: 'retracted' (a retracted registration used the input), "
+       "'retracted_weights' (the version "
+       "has or builds on the weights of such a registration) and 'tested' (it was only tested "
+       "on the data).\n\n"
+       "Each row tells "
        "how the version uses the input, where it is serving, and its answers. --at and --on "
        "describe a past state. The interval applies only to "
        "the time at which the version was registered." INTERVAL,
@@ -593,7 +598,10 @@ REPORT(command_report_live, "live", live_options,
        "was deployed without a record appears only if an observation of it was recorded.\n\n"
        "With --periods, the report has one row for each period in which a version was live at "
        "an endpoint during the interval. The row says when the period began, when and why it "
-       "ended, and in which parts of it 'tally check' would have said no.",
+       "ended, and in which parts of it 'tally check' would have said no. Further rows, which "
+       "the column 'undeployed' marks, have the periods behind "
+       "an alias, and those in which an artifact was observed where it was not live. In JSON, "
+       "they are in 'undeployed_periods'.",
        " --on=2026-03-01 --environment=production");
 REPORT(command_report_inventory, "inventory", inventory_options,
        "list every model with its owner, purpose, uses, approvals, inputs and incidents",

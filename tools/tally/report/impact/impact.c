@@ -237,25 +237,132 @@ enum tally_err impact_provenance(struct impact *impact, const char *subject,
     return version_provenance(&impact->entries, subject, ret_provenance);
 }
 
-static enum tally_err add_if_user(struct impact *impact, const char *version)
+const char *const impact_relation_words[IMPACT_RELATIONS] = {
+    [IMPACT_BY_INPUT] = "",
+    [IMPACT_BY_RETRACTED] = "retracted",
+    [IMPACT_BY_RETRACTED_WEIGHTS] = "retracted_weights",
+    [IMPACT_BY_TEST] = "tested",
+};
+
+static void add_user(struct impact *impact, const char *version,
+                     const struct registration *registration, enum impact_relation relation)
+{
+    const struct impact_user user = {version, registration->index,
+                                     impact_is_serving(impact, version, &registration->root),
+                                     relation};
+
+    impact->serving_count += user.serving;
+    REGION_APPEND(impact->region, impact->users, impact->count, user);
+}
+
+/* Adds a version whose lineage has the subject. Any other is appended to `others`. */
+static enum tally_err add_if_user(struct impact *impact, const char *version,
+                                  struct names *others)
 {
     struct provenance provenance;
     const enum tally_err err = impact_provenance(impact, version, &provenance);
 
-    if (err != TALLY_OK || input_reach_find(&impact->reach, &provenance) == NULL) return err;
+    if (err != TALLY_OK) return err;
     const struct registration *registration = &provenance.items[0].registration;
-    const struct impact_user user = {version, registration->index,
-                                     impact_is_serving(impact, version, &registration->root)};
 
-    if (!registration_counts(registration) && !user.serving) return TALLY_OK;
-    impact->serving_count += user.serving;
-    REGION_APPEND(impact->region, impact->users, impact->count, user);
+    if (input_reach_find(&impact->reach, &provenance) == NULL) {
+        REGION_APPEND(impact->region, others->items, others->count, version);
+        return TALLY_OK;
+    }
+    const bool counts = registration_counts(registration);
+
+    add_user(impact, version, registration, counts ? IMPACT_BY_INPUT : IMPACT_BY_RETRACTED);
+    for (uint32_t i = 0; i < registration->own_count && !counts; i++)
+        *REGION_MAP_PUT(impact->region, &impact->retracted,
+                        OUT_HEX(registration->keys.items[i].bytes)) = version;
+    return TALLY_OK;
+}
+
+/* Returns the first item that has weights of a retracted user, and sets that user; or NULL. */
+static const struct provenance_item *find_retracted(const struct impact *impact,
+                                                    const struct provenance *provenance,
+                                                    const char **ret_user)
+{
+    for (uint32_t i = 0; i < provenance->count && impact->retracted.map.count > 0; i++) {
+        const struct hashes *keys = &provenance->items[i].registration.keys;
+
+        for (uint32_t k = 0; k < keys->count; k++) {
+            const char **user = MAP_GET(&impact->retracted, OUT_HEX(keys->items[k].bytes));
+
+            if (user == NULL) continue;
+            *ret_user = *user;
+            return &provenance->items[i];
+        }
+    }
+    return NULL;
+}
+
+/* Notes the artifacts of versions that were evaluated on a data set. The subject itself takes
+ * the place of any other set. */
+static enum tally_err note_tested(struct impact *impact, const text_set *versions,
+                                  const char *set)
+{
+    if (versions == NULL) return TALLY_OK;
+    MAP_EACH (versions, each) {
+        struct registration registration;
+
+        region_reset(impact->scratch);
+        const enum tally_err err =
+            registration_get(&impact->entries, map_key(each), &registration);
+
+        if (err != TALLY_OK) return err;
+        const char **known =
+            REGION_MAP_PUT(impact->region, &impact->tested, OUT_HEX(registration.root.bytes));
+
+        /* An audit and a mirror learn the sets in different orders. */
+        if (*known != NULL && strcmp(*known, impact->query.subject) == 0) continue;
+        if (*known == NULL || strcmp(set, impact->query.subject) == 0 ||
+            strcmp(set, *known) < 0)
+            *known = set;
+    }
+    return TALLY_OK;
+}
+
+/* Fills impact->tested. */
+static enum tally_err find_tested(struct impact *impact)
+{
+    const struct tested_on *index = impact->query.tested_on;
+
+    if (index == NULL) return TALLY_OK;
+    MAP_EACH (&index->sets, hashes) {
+        struct provenance provenance;
+        enum tally_err err = impact_provenance(impact, map_key(hashes), &provenance);
+
+        if (err == TALLY_OK && input_reach_find(&impact->reach, &provenance) == NULL) continue;
+        for (uint32_t i = 0; i < hashes->count && err == TALLY_OK; i++)
+            err =
+                note_tested(impact, MAP_GET(&index->versions, OUT_HEX(hashes->items[i].bytes)),
+                            map_key(hashes));
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err add_if_related(struct impact *impact, const char *version)
+{
+    struct provenance provenance;
+    const char *retracted = NULL;
+    const enum tally_err err = impact_provenance(impact, version, &provenance);
+
+    if (err != TALLY_OK) return err;
+    const struct registration *registration = &provenance.items[0].registration;
+
+    if (find_retracted(impact, &provenance, &retracted) != NULL)
+        add_user(impact, version, registration, IMPACT_BY_RETRACTED_WEIGHTS);
+    else if (MAP_GET(&impact->tested, OUT_HEX(registration->root.bytes)) != NULL)
+        add_user(impact, version, registration, IMPACT_BY_TEST);
     return TALLY_OK;
 }
 
 static enum tally_err find_users(struct impact *impact)
 {
     const struct impact_query *query = &impact->query;
+    struct names others = {.count = 0};
     struct state_keys keys;
     enum tally_err err = state_keys_read(query->replay, 'O', text_bytes("model/"),
                                          region_arena(impact->region), &keys, query->diag);
@@ -265,8 +372,12 @@ static enum tally_err find_users(struct impact *impact)
 
         if (event_subject_kind(subject, NULL) == SUBJECT_VERSION &&
             strcmp(subject, query->subject) != 0)
-            err = add_if_user(impact, subject);
+            err = add_if_user(impact, subject, &others);
     }
+    if (err == TALLY_OK) err = find_tested(impact);
+    if (impact->retracted.map.count == 0 && impact->tested.map.count == 0) return err;
+    for (uint32_t i = 0; i < others.count && err == TALLY_OK; i++)
+        err = add_if_related(impact, others.items[i]);
     return err;
 }
 
@@ -354,6 +465,53 @@ static void add_last_steps(const struct impact *impact, const struct provenance_
         impact_path_add(region, path, impact_step(item->subject, IMPACT_SAME_WEIGHTS, subject));
 }
 
+/* Appends the path to the subject from something that has the subject in its lineage, and sets
+ * the link. */
+static enum tally_err add_lineage(struct impact *impact, const char *from,
+                                  struct region *region, struct impact_item *item)
+{
+    struct provenance provenance;
+    const enum tally_err err = impact_provenance(impact, from, &provenance);
+
+    if (err != TALLY_OK) return err;
+    const struct provenance_item *found = input_reach_find(&impact->reach, &provenance);
+
+    ASSERT(found != NULL); /* it made the version a user, and the replay has not advanced */
+    const struct impact_path path = impact_path_to(region, &provenance, found);
+
+    item->link = found->link;
+    for (uint32_t i = 0; i < path.count; i++)
+        REGION_APPEND(region, item->path.steps, item->path.count, path.steps[i]);
+    add_last_steps(impact, found, region, &item->path);
+    return TALLY_OK;
+}
+
+/* Sets the root, the link and the path. */
+static enum tally_err add_path(struct impact *impact, struct region *region,
+                               struct impact_item *item)
+{
+    const char *through = item->version;
+    struct provenance provenance;
+    const enum tally_err err = impact_provenance(impact, item->version, &provenance);
+
+    if (err != TALLY_OK) return err;
+    item->manifest_root = provenance.items[0].registration.root;
+    if (item->relation == IMPACT_BY_TEST) {
+        through = *MAP_GET(&impact->tested, OUT_HEX(item->manifest_root.bytes));
+        impact_path_add(region, &item->path,
+                        impact_step(item->version, IMPACT_TESTED_ON, through));
+    } else if (item->relation == IMPACT_BY_RETRACTED_WEIGHTS) {
+        const struct provenance_item *copy = find_retracted(impact, &provenance, &through);
+
+        ASSERT(copy != NULL);
+        item->path = impact_path_to(region, &provenance, copy);
+        if (strcmp(copy->subject, through) != 0)
+            impact_path_add(region, &item->path,
+                            impact_step(copy->subject, IMPACT_SAME_WEIGHTS, through));
+    }
+    return add_lineage(impact, through, region, item);
+}
+
 static void add_serving(const struct impact_places *places, struct region *region,
                         struct impact_item *item)
 {
@@ -418,18 +576,12 @@ enum tally_err impact_describe(struct impact *impact, const struct impact_user *
                                struct impact_item *ret_item)
 {
     struct names environments = {.count = 0};
-    struct provenance provenance;
-    enum tally_err err = impact_provenance(impact, user->version, &provenance);
 
-    *ret_item = (struct impact_item){.version = user->version, .index = user->index};
+    *ret_item = (struct impact_item){
+        .version = user->version, .index = user->index, .relation = user->relation};
+    enum tally_err err = add_path(impact, region, ret_item);
+
     if (err != TALLY_OK) return err;
-    const struct provenance_item *found = input_reach_find(&impact->reach, &provenance);
-
-    ASSERT(found != NULL); /* it made the version a user, and the replay has not advanced */
-    ret_item->manifest_root = provenance.items[0].registration.root;
-    ret_item->link = found->link;
-    ret_item->path = impact_path_to(region, &provenance, found);
-    add_last_steps(impact, found, region, &ret_item->path);
     ret_item->use = impact_path_sentence(region, &ret_item->path);
 
     add_serving(deployed_at(impact, user->version), region, ret_item);

@@ -3,7 +3,10 @@
  * Invariant: the list contains every other version whose answer a finding, an incident or a
  * correction against the subject can change through its inputs. It follows no names of its own:
  * it reads each version's provenance, as an answer does, and looks there for the subject or its
- * content. Test data, and the newest base of a movable identifier, are not inputs.
+ * content. The newest base of a movable identifier is not an input.
+ *
+ * The list also has the versions that are related to the subject in a weaker way (enum
+ * impact_relation), because an auditor who asks what used the subject must learn of them.
  *
  * Time grows with the number of registrations, and memory holds the name of every version.
  * Errors are those of the replay's entries, with a text in `diag`. One thread. */
@@ -15,6 +18,7 @@
 #include "base/map.h"
 #include "ledger/views/version_inputs.h"
 #include "report/impact/path.h"
+#include "report/impact/tested_on.h"
 #include "report/needs.h"
 
 /* An endpoint or an alias at which a version serves. */
@@ -28,10 +32,22 @@ struct impact_places {
     uint32_t count;
 };
 
+/* Why a version is listed. It has the first relation that applies. */
+enum impact_relation {
+    IMPACT_BY_INPUT,             /* the subject is in its lineage */
+    IMPACT_BY_RETRACTED,         /* likewise, but its registration is retracted */
+    IMPACT_BY_RETRACTED_WEIGHTS, /* it, or one of its inputs, has weights of such a version */
+    IMPACT_BY_TEST,              /* its artifact was evaluated on data of the subject */
+    IMPACT_RELATIONS
+};
+/* By relation; that of IMPACT_BY_INPUT is "". */
+extern const char *const impact_relation_words[IMPACT_RELATIONS];
+
 struct impact_user {
     const char *version;
     uint64_t index; /* of its registration */
     bool serving;
+    enum impact_relation relation;
 };
 
 struct impact_query {
@@ -39,7 +55,8 @@ struct impact_query {
     const char *subject;
     const struct ran_code *ran_code; /* see below; it may be NULL unless the subject is code */
     struct tally_diag *diag;
-    bool without_users; /* skip the search, for a graph of the inputs alone */
+    bool without_users;                /* skip the search, for a graph of the inputs alone */
+    const struct tested_on *tested_on; /* NULL: no version is listed for its tests */
 };
 
 struct impact {
@@ -55,6 +72,8 @@ struct impact {
     struct impact_entry *copied;
     uint32_t copied_count;
     struct input_reach reach;
+    MAP_OF(const char *) retracted; /* the users of that relation, by each own content key */
+    MAP_OF(const char *) tested;    /* a data set that reaches the subject, by manifest root */
     /* By version, or for an artifact that is only observed, by its root in hexadecimal. */
     MAP_OF(struct impact_places) places;
 };
@@ -105,11 +124,12 @@ struct impact_item {
     const char *version;             /* its subject */
     uint64_t index;                  /* of its registration */
     struct tally_hash manifest_root; /* of its artifact */
-    enum provenance_link link;       /* who named the input through which it uses the subject */
-    struct impact_path path;         /* from the version to the subject; at least one step */
-    const char *use;                 /* that path as a sentence */
-    struct impact_places serving;    /* its deployments and aliases, then its observations */
-    struct impact_answer *answers;   /* for each environment where it serves or was approved */
+    enum impact_relation relation;
+    enum provenance_link link;     /* who named the input through which it uses the subject */
+    struct impact_path path;       /* from the version to the subject; at least one step */
+    const char *use;               /* that path as a sentence */
+    struct impact_places serving;  /* its deployments and aliases, then its observations */
+    struct impact_answer *answers; /* for each environment where it serves or was approved */
     uint32_t answers_count;
 };
 

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "base/text/text.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
 #include "status/serving_list.h"
@@ -50,6 +51,7 @@ json_t *impact_item_json(const struct impact_item *item)
     out_put(json, "index", out_json_number(item->index));
     out_put(json, "manifest_root", out_json_hash(item->manifest_root.bytes));
     out_put(json, "link", json_string(version_link_word(item->link)));
+    out_put_pack(json, "relation", "s?", text_or_null(impact_relation_words[item->relation]));
     out_put(json, "use", json_string(item->use));
     out_put(json, "path", steps_json(item->path.steps, item->path.count));
     return out_extended(json, json_pack("{s:o, s:o}", "serving", serving, "answers", answers));

@@ -26,6 +26,7 @@ static const struct {
     [IMPACT_RUN] = {"run", "was produced by"},
     [IMPACT_CODE] = {"code", "executed"},
     [IMPACT_SAME_CODE] = {"same_code", "has the files of"},
+    [IMPACT_TESTED_ON] = {"tested_on", "was tested on"},
     [IMPACT_INDIRECT] = {"indirect", "depends, through other inputs, on"},
 };
 

@@ -19,6 +19,7 @@ enum impact_how {
     IMPACT_RUN,          /* that run produced it */
     IMPACT_CODE,         /* it is a run that executed that code */
     IMPACT_SAME_CODE,    /* both name the same files */
+    IMPACT_TESTED_ON,    /* its artifact was evaluated on that data set */
     IMPACT_INDIRECT,     /* the step stands for several others */
 };
 

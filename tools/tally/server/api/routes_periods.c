@@ -2,7 +2,10 @@
  *
  * A node searches for the periods that began inside the interval. The mirror supplies what only
  * a state can: the artifacts of a model, the periods that were live when the interval began,
- * and the version that a rollback restored. A cursor's position is a service_page's `next`. */
+ * and the version that a rollback restored. A cursor's position is a service_page's `next`.
+ *
+ * The periods of aliases and observations are a second list, which the mirror supplies. It has
+ * its own paging, so that the pages of the first list keep their size. */
 #include <jansson.h>
 
 #include "base/text/text.h"
@@ -14,6 +17,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "report/service_mirror.h"
+#include "report/undeployed_mirror.h"
 #include "server/api/list_cursor.h"
 #include "server/api/schemas.h"
 #include "status/service_output.h"
@@ -37,8 +41,35 @@ SCHEMA(period_schema, "ServicePeriod",
        TEXT("cause", "The cause of the rollback that ended it.", OR_NULL),
        TEXT("successor", "The version that went live when it ended.", OR_NULL),
        TEXT("why", "Why it ended, for people.", OR_NULL));
+SCHEMA(undeployed_schema, "UndeployedPeriod",
+       "A time in which an artifact served behind an alias, or was observed at an endpoint "
+       "where it was not live.",
+       TEXT("undeployed", "How it served.", .words = undeployed_kind_words),
+       TEXT("version",
+            "The target of the alias, or the newest version that has the observed artifact.",
+            OR_NULL),
+       TEXT("endpoint", "The subject of the endpoint, or null for an alias.", OR_NULL),
+       TEXT("alias", "The alias as model/NAME@ALIAS, or null for an observation.", OR_NULL),
+       TEXT("environment", "The name of the environment."),
+       HASH("manifest_root", "The manifest root of the artifact."),
+       NUMBER("replicas", "The most replicas that were observed at one time.", OR_NULL),
+       TIME("from", "When the period began."),
+       NUMBER("from_index", "The record that began it."),
+       TIME("until", "When it ended, or null if the artifact is still serving.", OR_NULL),
+       NUMBER("until_index", "The record that ended it.", OR_NULL),
+       TEXT("ended", "This is moved, removed, stopped, replaced, discarded or deployed.",
+            OR_NULL),
+       TEXT("successor", "The version to which the alias was moved.", OR_NULL),
+       TEXT("why", "Why it ended, for people.", OR_NULL));
 SCHEMA(page_schema, "ServicePeriodPage", "One page of service periods.",
-       LIST_FIELDS(&period_schema), TIME("time", "The time of the first page."));
+       LIST_FIELDS(&period_schema), TIME("time", "The time of the first page."),
+       LIST("undeployed_periods", &undeployed_schema,
+            "The periods of aliases and observations, newest first. A response has them unless "
+            "the request has a `cursor`.",
+            MAYBE),
+       NUMBER("undeployed_next",
+              "The `undeployed_before` of their next page, or null if they end here.", MAYBE,
+              OR_NULL));
 
 /* ---- the query ---- */
 
@@ -57,20 +88,29 @@ static enum tally_err read_subject(struct call *call, enum event_subject_kind ki
                      *ret_subject);
 }
 
+/* The artifacts of the versions that a filter selects. */
+struct artifacts {
+    struct event_terms *terms; /* of the query */
+    struct hashes roots;
+};
+
 static enum tally_err add_root(struct call *call, const char *version,
-                               struct event_terms *roots)
+                               struct artifacts *artifacts)
 {
     struct registration registration;
     const enum tally_err err =
         registration_get(replay_entries(call->replay, &call->diag), version, &registration);
 
-    if (err == TALLY_OK)
-        event_terms_add(roots, region_arena(call->region), term_of_digest(&registration.root));
-    return err;
+    if (err != TALLY_OK) return err;
+    event_terms_add(artifacts->terms, region_arena(call->region),
+                    term_of_digest(&registration.root));
+    REGION_APPEND(call->region, artifacts->roots.items, artifacts->roots.count,
+                  registration.root);
+    return TALLY_OK;
 }
 
 static enum tally_err add_roots_of_model(struct call *call, const char *model,
-                                         struct event_terms *roots)
+                                         struct artifacts *artifacts)
 {
     enum { TAG_REGISTRATION = 'O' };
     const char *prefix = region_printf(call->region, "%s/version/", model);
@@ -79,11 +119,12 @@ static enum tally_err add_roots_of_model(struct call *call, const char *model,
                                          region_arena(call->region), &keys, &call->diag);
 
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++)
-        err = add_root(call, (const char *)keys.items[i].data, roots);
+        err = add_root(call, (const char *)keys.items[i].data, artifacts);
     return err;
 }
 
-static enum tally_err read_filters(struct call *call, struct service_query *query)
+static enum tally_err read_filters(struct call *call, struct service_query *query,
+                                   struct artifacts *artifacts)
 {
     const char *model = NULL, *version = NULL, *environment = NULL;
     enum tally_err err = read_subject(call, SUBJECT_MODEL, &model);
@@ -97,8 +138,8 @@ static enum tally_err read_filters(struct call *call, struct service_query *quer
                          version, model);
     if (environment != NULL) query->environment = text_last_segment(environment);
     query->subject = version != NULL ? version : model;
-    if (version != NULL) return add_root(call, version, &query->roots);
-    return model == NULL ? TALLY_OK : add_roots_of_model(call, model, &query->roots);
+    if (version != NULL) return add_root(call, version, artifacts);
+    return model == NULL ? TALLY_OK : add_roots_of_model(call, model, artifacts);
 }
 
 /* Converts the interval and the cursor to record indexes. */
@@ -185,10 +226,45 @@ static enum tally_err add_earlier(struct call *call, struct service_reader *read
     return err;
 }
 
+static enum tally_err read_undeployed(struct call *call, uint64_t size,
+                                      const struct service_query *query, struct hashes roots,
+                                      struct undeployed_periods *periods)
+{
+    struct needs needs;
+
+    needs_open(call->reader, size, &call->diag, &needs);
+    if (query->endpoint != NULL || query->subject == NULL) {
+        undeployed_select(&needs, query->endpoint);
+    } else {
+        undeployed_select(&needs, SUBJECT_TOP(query->subject));
+        for (uint32_t i = 0; i < roots.count; i++)
+            undeployed_select_artifact(&needs, &roots.items[i]);
+    }
+    undeployed_read(&needs, periods);
+    needs_close(&needs);
+    return needs.err;
+}
+
 /* ---- the route ---- */
 
+static enum tally_err put_undeployed(struct call *call, struct service_reader *reader,
+                                     struct service_query query, struct hashes roots,
+                                     json_t *response)
+{
+    struct undeployed_periods periods = {.arena = region_arena(call->region)};
+    struct undeployed_page page = {.count = 0};
+    enum tally_err err = read_undeployed(call, reader->size, &query, roots, &periods);
+
+    query.to = min_u64(query.to, call_number(call, "undeployed_before", UINT64_MAX));
+    if (err == TALLY_OK) err = undeployed_page_fill(reader, &query, &periods, &page);
+    out_put(response, "undeployed_periods", undeployed_page_json(&page));
+    out_put(response, "undeployed_next",
+            page.next == 0 ? json_null() : out_json_number(page.next));
+    return err;
+}
+
 static enum tally_err respond(struct call *call, const struct list_cursor *cursor,
-                              const struct service_query *query)
+                              const struct service_query *query, struct hashes roots)
 {
     struct service_reader reader = {.cluster = cluster_of(call->client),
                                     .region = call->region,
@@ -202,9 +278,14 @@ static enum tally_err respond(struct call *call, const struct list_cursor *curso
     if (err == TALLY_OK && page.next == 0 && query->from > 0)
         err = add_earlier(call, &reader, query, &page);
     if (err != TALLY_OK) return err;
-    return list_respond(call, cursor, page.next,
-                        json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "items",
-                                  service_page_json(&page)));
+    json_t *response = json_pack("{s:o, s:o}", "time", out_json_time(cursor->time_ms), "items",
+                                 service_page_json(&page));
+
+    if (call_text(call, "cursor") == NULL)
+        err = put_undeployed(call, &reader, *query, roots, response);
+    if (err == TALLY_OK) return list_respond(call, cursor, page.next, response);
+    json_decref(response);
+    return err;
 }
 
 static enum tally_err list_periods(struct call *call)
@@ -214,10 +295,11 @@ static enum tally_err list_periods(struct call *call)
 
     if (err != TALLY_OK) return err;
     struct service_query query = {.limit = cursor.limit};
+    struct artifacts artifacts = {.terms = &query.roots};
 
-    err = read_filters(call, &query);
+    err = read_filters(call, &query, &artifacts);
     if (err == TALLY_OK) err = read_bounds(call, &cursor, &query);
-    return err == TALLY_OK ? respond(call, &cursor, &query) : err;
+    return err == TALLY_OK ? respond(call, &cursor, &query, artifacts.roots) : err;
 }
 
 static const struct api_field parameters[] = {
@@ -227,12 +309,16 @@ static const struct api_field parameters[] = {
     TEXT("environment", "List only the periods in this environment.", MAYBE),
     TEXT("from", "Omit the periods that had ended by this date or time.", MAYBE),
     TEXT("to", "List only the periods that began before this date or time.", MAYBE),
+    NUMBER("undeployed_before", "The `undeployed_next` of an earlier response.", MAYBE,
+           .min = 1),
     LIST_PARAMETERS,
 };
-READ_ROUTE(route_service_periods, list_periods, "/v1/service-periods", "listServicePeriods",
-           "List what was live at each endpoint, newest first",
-           "The periods are those that deployers recorded. They do not say whether a version "
-           "was allowed to run; `tally report live --periods` does.",
-           .asks_nodes = true, ROUTE_PARAMETERS(parameters), .response = &page_schema,
-           ROUTE_ERRORS({404, .text = "A filter names a subject that is not registered."},
-                        LIST_ERROR));
+READ_ROUTE(
+    route_service_periods, list_periods, "/v1/service-periods", "listServicePeriods",
+    "List what was live at each endpoint, newest first",
+    "The items are the periods that deployers recorded, and `undeployed_periods` has those of "
+    "aliases and observations. They do not say whether a version "
+    "was allowed to run; `tally report live --periods` does.",
+    .asks_nodes = true, ROUTE_PARAMETERS(parameters), .response = &page_schema,
+    ROUTE_ERRORS({404, .text = "A filter names a subject that is not registered."},
+                 LIST_ERROR));
