@@ -93,9 +93,9 @@ export function forgetSize() {
   size = null;
 }
 
-// Records from the newest on, a part at a time: {rows, from}, where `from` is how far back one has looked. `text`: only
-// those that have it somewhere. A ledger has an index for subjects and types, so parts of those may grow.
-export async function* backwards({ text = '', ...filter } = {}, firstPart = 10000) {
+// Records from the newest on, a part at a time: {rows, from}, where `from` is how far back one has looked. A ledger has
+// an index for subjects and types, so parts of those may grow.
+export async function* backwards(filter = {}, firstPart = 10000) {
   const indexed = Boolean(filter.subject || filter.type);
   let part = indexed ? firstPart : 500;
   for (let to = await ledgerSize(); to > 0; part *= indexed ? 8 : 1) {
@@ -105,10 +105,24 @@ export async function* backwards({ text = '', ...filter } = {}, firstPart = 1000
       const lines = (await ask('log', { ...filter, from, to })).split('\n').filter(Boolean);
       full = lines.length === 500;
       if (full) from = JSON.parse(lines.at(-1)).index + 1;
-      rows.push(...lines.filter((line) => line.toLowerCase().includes(text)).map((line) => rowOf(parse(line))));
+      rows.push(...lines.map((line) => rowOf(parse(line))));
     }
     yield { rows: await markUndone(rows.reverse()), from: start };
     to = start;
+  }
+}
+
+/**
+ * Like backwards(), for the records that the server finds (tools/tally/server/console/search.h). A row has `cosigned`
+ * if `person` signed it but is not its actor.
+ * @param {{text?: string, person?: string, subject?: string, type?: string, only?: string, limit?: number}} query
+ */
+export async function* searchRecords(query) {
+  for (let to; to !== 0;) {
+    const { records, next } = await askJson('search', { limit: 50, ...query, to });
+    const rows = records.map(({ record, cosigned }) => ({ ...rowOf(record), cosigned }));
+    yield { rows: await markUndone(rows), from: next };
+    to = next;
   }
 }
 

@@ -212,7 +212,7 @@ def sweep(caller, packs):
     index = tally(f"get --subject={VERSION} --json").json()["index"]
     values = {"hash": hashes, "id": packs, "index": [index], "subject": [OURS, VERSION], "version": ["scorer/2"]}
     values |= {"name": ["scorer", "scorer/2", VERSION], "to": ["scorer/2"], "principal": ["bob"], "all": ["true"]}
-    values |= {"endpoint": ["endpoint/north"], "indexes": [index]}
+    values |= {"endpoint": ["endpoint/north"], "indexes": [index], "text": ["scorer/2", "bob"], "person": ["bob"]}
     found = set()
     for method, path, required, optional in routes():
         body = None if method == "GET" else b"x" if "/documents" in path else {}

@@ -174,6 +174,8 @@ ROUTES = [
     Read("/api/record", "?index={index}", CHAT),
     Read("/api/records", "", "approval.granted"),
     Read("/api/review", "?version=zoo/waiting&environment=production&principal=carol", "azure:acme/help-2 nearer"),
+    Read("/api/search", "?text=zoo/chat&type=version.registered", CHAT_VERSION),
+    Read("/api/search-names", "?text=zoo/chat", CHAT_VERSION),
     Read("/api/service-change", "?index={activated}", "went live"),
     Read("/api/serving", "?model=model/zoo", CHAT_VERSION),
     Read("/api/states", f"?version={subject('revoked')}&environments=production", "revoked"),

@@ -5,13 +5,14 @@ import { quarantineDataButton, quarantineVersionButton, rollBackButton } from '.
 import { askJson, every, withoutRetracted } from '../api.js';
 import { later, longTable } from '../ui/dom.js';
 import { hasUsers, impactQuery } from './impact.js';
-import { mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js';
+import { grouped, mirrored, sourceNote, unverifiedNote } from '../ui/mirrored.js';
 import { prose, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { isVersion } from './registry.js';
 import { servedPlace } from './serving.js';
 import { stateBadge, versionState } from '../ui/state.js';
 import { badge, callout, capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
+import { counted } from '../ui/words.js';
 
 /** @typedef {import('./incident-data.js').Incident} Incident */
 /** @typedef {{version: string, why: unknown, places: any[]}} Affected `places` are rows of `tally status`. */
@@ -72,7 +73,8 @@ function versionTable(incident, versions, serving) {
     .sort((a, b) => Number(b.places.length > 0) - Number(a.places.length > 0));
   const [table, more] = longTable(HEADINGS, affected, (/** @type {Affected} */ one) => versionRow(incident, one), PAGE);
   table.className = 'stacked';
-  return h.div(table, more);
+  const inUse = affected.filter(({ places }) => places.length > 0).length;
+  return h.div(h.p({ class: 'total' }, `This list has ${counted(affected.length, 'version')}, with ${inUse} serving.`), table, more);
 }
 
 /**
@@ -84,6 +86,14 @@ function useText({ use, link, relation }, about) {
   const caveat = isWarned ? '' : ' The version does not declare this input, so the incident gives it no warning.';
   return prose(`${capitalised(use)}.${caveat}`);
 }
+
+/** @param {string} about @param {{total: number, serving_total: number}} page The first page of its users. */
+const selectionNotice = (about, { total, serving_total: serving }) =>
+  callout(
+    'warning',
+    `${grouped(total)} versions use the incident's subject, with ${grouped(serving)} serving`,
+    h.p('The list below is a selection. All of them are on the page of ', subjectLink(about), '.'),
+  );
 
 /**
  * The versions that use the incident's subject come from the server's copy of the log. The others do not wait for it.
@@ -100,7 +110,8 @@ export function versionsCard(incident, serving) {
       if (user.version !== about && !isLater) all.set(user.version, useText(user, about));
     }
     list.replaceChildren(versionTable(incident, all, serving));
-    return [page.next && h.p('Further versions are listed on the page of ', subjectLink(about), '.'), sourceNote(page)];
+    if (page.next) list.prepend(selectionNotice(about, page));
+    return sourceNote(page);
   }
   const hasImpact = hasUsers(about) || isVersion(about);
   const query = impactQuery(about);

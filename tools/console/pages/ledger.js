@@ -1,8 +1,9 @@
 // The ledger itself: its nodes, what the members signed last, what was denied, emergencies, and every record.
-import { askJson, backwards, ledgerSize, rowOf } from '../api.js';
+import { askJson, ledgerSize, rowOf, searchRecords } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { UNWITNESSED } from '../verify/chain.js';
 import { h, later, save } from '../ui/dom.js';
+import { filterControls, filtered } from '../ui/filters.js';
 import { findInput, personLink, prose, subjectLink } from '../ui/names.js';
 import { showProof } from '../ui/proof.js';
 import { mark, markCounter, receiptOf, trustNow } from '../receipts.js';
@@ -32,14 +33,30 @@ async function checkpoint(size) {
 }
 
 const KINDS = {
-  all: { title: 'All records', keep: (row) => Boolean(row.event) },
-  denied: { title: 'Denied attempts', keep: (row) => row.allowed === false, empty: 'No attempt has been denied.' },
+  all: { title: 'All events', query: { only: 'events' } },
+  denied: { title: 'Denied attempts', query: { only: 'denied' }, empty: 'No attempt has been denied.' },
   emergencies: {
     title: 'Incidents',
-    filter: { subject: 'incident' },
+    query: { subject: 'incident' },
     empty: 'No incident or emergency has been recorded.',
   },
 };
+
+/** The records of a tab, below their filters. @param {string} kind @param {string[]} parts The rest of the address. */
+function filteredRecords(kind, parts) {
+  const { query, empty } = KINDS[kind];
+  const { input, personSelect } = filterControls(parts);
+  const form = h.form(
+    { class: 'filters', role: 'search', 'aria-label': 'Filter the records' },
+    h.label('Text', input('text', { type: 'search', placeholder: 'scorer/7, or approval.granted' })),
+    h.label('Signed by', personSelect('person')),
+  );
+  function view(filter) {
+    const options = { empty: filter.text || filter.person ? 'No record matches the filter.' : empty };
+    return card({}, recordList(searchRecords({ ...query, ...filter }), options));
+  }
+  return [form, filtered(form, `#/ledger/${kind}`, view)];
+}
 
 async function nodes() {
   const { origin, leader, nodes: all } = await askJson('nodes');
@@ -56,10 +73,10 @@ async function nodes() {
   ];
 }
 
-export async function ledgerPage(kind = 'all') {
+export async function ledgerPage(kind = 'all', ...parts) {
   const { ledger, records } = await askJson('ledger');
-  const chosen = Object.hasOwn(KINDS, kind) ? KINDS[kind] : KINDS.all;
-  const tab = ([name, { title }]) => ({ text: title, href: `#/ledger/${name}`, current: chosen === KINDS[name] });
+  const chosen = Object.hasOwn(KINDS, kind) ? kind : 'all';
+  const tab = ([name, { title }]) => ({ text: title, href: `#/ledger/${name}`, current: chosen === name });
   return [
     pageHeader('Ledger', { subtitle: `${ledger} has ${records.toLocaleString('en')} records.` }),
     h.div(
@@ -68,7 +85,7 @@ export async function ledgerPage(kind = 'all') {
       card('Latest signed checkpoint', later(checkpoint(records))),
     ),
     tabs('Records', Object.entries(KINDS).map(tab)),
-    card({}, recordList(backwards(chosen.filter), chosen)),
+    filteredRecords(chosen, parts),
   ];
 }
 

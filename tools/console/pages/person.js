@@ -1,9 +1,12 @@
-// The top of the page of a person, service or robot: its state, roles and keys, from GET /v1/people/{name}.
+// The top of the page of a person, service or robot: what it did, and its state, roles and keys, from
+// GET /v1/people/{name}.
 import { actionButton } from '../sign/actions.js';
-import { askRoute } from '../api.js';
+import { askRoute, searchRecords } from '../api.js';
 import { suspend } from '../sign/authority.js';
+import { filterAddress } from '../ui/filters.js';
 import { mirrored } from '../ui/mirrored.js';
 import { person, personLink, subjectLink } from '../ui/names.js';
+import { recordList } from '../ui/records.js';
 import { badge, capitalised, card, dataTable, fields, h, pageHeader } from '../ui/ui.js';
 import { hash, moment } from '../ui/words.js';
 
@@ -11,6 +14,7 @@ import { hash, moment } from '../ui/words.js';
 /** @typedef {any} Row A record as rowOf() returns it. */
 
 const CHECKPOINT_MS = 15000;
+const ACTIONS = 10;
 const STATES = new Map([
   ['suspended', 'The roles cannot be used until the principal is reinstated.'],
   ['compromised', 'The registration depends on a compromised key, so the roles cannot be used.'],
@@ -86,17 +90,24 @@ function standingQuery(subject, newest) {
   };
 }
 
+/** The newest events that a principal recorded or cosigned, with the denied ones. @param {string} subject */
+export const actionsOf = (subject) => [
+  recordList(searchRecords({ person: subject, limit: ACTIONS }), {
+    wanted: ACTIONS,
+    empty: 'This principal has signed no event.',
+  }),
+  h.p(h.a({ href: filterAddress('#/ledger/all', { person: subject.replace('principal/', '') }) }, 'Filter these records')),
+];
+
 /** @param {string} subject @param {Row[]} rows Its allowed records, newest first; empty if there are too many. */
 export function personSummary(subject, rows) {
   const last = rows.find(({ type }) => type === 'principal.suspended' || type === 'principal.reinstated');
   const suspended = last?.type === 'principal.suspended';
   const trial = { command: 'principal-suspend', options: { principal: subject, cause: 'misuse' }, stop: true };
-  const actions = [
-    h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
-    !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger', trial),
-  ];
+  const actions = !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger', trial);
   return [
     pageHeader(person(subject), { subtitle: 'Principal', badges: suspended && badge('danger', 'Suspended'), actions }),
+    card({ title: 'What they did', id: 'actions' }, actionsOf(subject)),
     card(
       { title: 'State, roles and keys', id: 'standing' },
       mirrored('The state, roles and keys', standingQuery(subject, rows[0]?.index ?? 0), standingView),

@@ -1,63 +1,114 @@
-// The search page: finds records by a name, a person or a hash, and artifacts by their files, which are hashed here.
-import { askJson, backwards, every, people, withoutRetracted } from '../api.js';
+// The search page: finds subjects and records by a name, a person, a hash or a number, and artifacts by their files,
+// which are hashed here. The server searches, and the browser verifies each record that it shows.
+import { askJson, every, markUndone, rowOf, searchRecords, withoutRetracted } from '../api.js';
 import { later } from '../ui/dom.js';
 import { startHashing } from '../ui/hashing.js';
 import { readChosen, readDrop, weightsName } from '../verify/manifest.js';
-import { person, prose, subjectLink } from '../ui/names.js';
-import { recordList } from '../ui/records.js';
-import { badge, callout, card, dataTable, h, pageHeader } from '../ui/ui.js';
+import { person, personLink, prose, subjectLink } from '../ui/names.js';
+import { actionsOf } from './person.js';
+import { recordList, rowMark } from '../ui/records.js';
+import { badge, callout, capitalised, card, dataRow, dataTable, h, pageHeader } from '../ui/ui.js';
 import { warningList } from '../ui/state.js';
-import { hash } from '../ui/words.js';
+import { hash, moment } from '../ui/words.js';
 
 const ABSENT = 23; // the exit status for an artifact that was never registered
-const LISTED_MAX = 50;
-
-// The ledger has an index for each event type, so these searches cover the whole log.
-const NAMED = [
-  'model.created',
-  'base_model.registered',
-  'dataset.registered',
-  'endpoint.registered',
-  'environment.registered',
-];
+const NOT_FOUND = 404;
 const INPUTS = ['base_model.registered', 'dataset.registered', 'code.registered'];
-
 const KINDS = { base: 'Base model', dataset: 'Data set', principal: 'Person or service' };
+const HEADINGS = ['Name', 'Details', 'Registered (UTC)'];
 
-const registered = async (types, text) =>
-  (await Promise.all(types.map((type) => every({ type, text })))).flat().filter((row) => row.allowed);
+/** @typedef {{subject: string, exact?: boolean, retracted?: boolean, row?: any}} Name `row` registered the subject. */
+
+/** The registrations of these types that contain a hash. @param {string[]} types @param {string} text */
+async function registered(types, text) {
+  const found = [];
+  for (const type of types)
+    for await (const { rows } of searchRecords({ type, text })) found.push(...rows.filter((row) => row.allowed));
+  return found;
+}
 
 function kindOf(subject) {
   const [kind, , part] = subject.split('/');
-  return part === 'version' ? 'Version' : (KINDS[kind] ?? kind[0].toUpperCase() + kind.slice(1));
+  return KINDS[kind] ?? capitalised(part ?? kind);
 }
 
-function subjectTable(title, rows) {
-  const line = ({ subject, payload }) => [
-    subjectLink(subject),
-    [kindOf(subject), payload?.name && h.span({ class: 'quiet' }, ' \u00b7 ', h.bdi(payload.name))],
-  ];
-  return card(
-    title,
-    dataTable(['Name', 'Details'], rows.slice(0, LISTED_MAX).map(line)),
-    rows.length > LISTED_MAX && h.p({ class: 'quiet' }, `These are the first ${LISTED_MAX} of ${rows.length} matches.`),
-  );
+/** @param {Name} name */
+const nameRow = ({ subject, exact, retracted, row }) =>
+  dataRow(HEADINGS, [
+    [
+      subjectLink(subject),
+      exact && [' ', badge('info', 'Exact match')],
+      retracted && [' ', badge('warning', 'Retracted')],
+    ],
+    [kindOf(subject), row?.payload.name && h.span({ class: 'quiet' }, ' \u00b7 ', h.bdi(row.payload.name))],
+    row && [moment(row.time), ' by ', personLink(row.actor), ' ', rowMark(row)],
+  ]);
+
+const NAMES = { table: () => dataTable(HEADINGS, []), line: nameRow, more: 'Show more names' };
+
+/** @param {string} title @param {any} source @param {string} [empty] */
+const namesCard = (title, source, empty) =>
+  card({ title, id: 'names' }, recordList(source, { form: NAMES, wanted: 8, empty }));
+
+/** @param {any[]} rows Registrations, or objects that have only a `subject`. */
+const withHashCard = (rows) =>
+  namesCard('Registered with this hash', [
+    { rows: rows.map((row) => ({ subject: row.subject, row: row.event && row })), from: 0 },
+  ]);
+
+/** One page of /api/search-names. @param {object} query @returns {Promise<{rows: Name[], from: number}>} */
+async function namesPage(query) {
+  const { names, next } = await askJson('search-names', query);
+  const current = new Set(await withoutRetracted(names));
+  const rows = names.map((/** @type {any} */ one) => ({
+    ...one,
+    retracted: !current.has(one),
+    row: one.record && rowOf(one.record),
+  }));
+  return { rows, from: next };
 }
 
+/** The exact names, the other names, and then the versions. @param {string} text @param {{rows: Name[], from: number}} first */
+async function* allNames(text, first) {
+  const rows = [];
+  let page = first;
+  while (page.from !== 0) {
+    yield page;
+    page = await namesPage({ text, to: page.from });
+  }
+  rows.push(...page.rows); // their `from` would end the list
+  for (let to; to !== 0; to = page.from) {
+    page = await namesPage({ text, versions: 1, to });
+    yield { rows: [...rows.splice(0), ...page.rows], from: page.from };
+  }
+}
+
+/** Also lists what a person did, if the text has that name or matches no other. @param {string} text */
 async function byName(text) {
-  const [persons, others] = await Promise.all([people(), registered(NAMED, text).then(withoutRetracted)]);
-  const matches = (...names) => names.some((name) => name?.toLowerCase().includes(text));
-  const found = [
-    ...others.filter(({ subject, payload }) => matches(subject, payload.name)),
-    ...persons.map((id) => ({ subject: `principal/${id}` })).filter(({ subject }) => matches(subject, person(subject))),
+  const first = await namesPage({ text });
+  const only = first.rows.length === 1 && first.from === 0;
+  const persons = first.rows.filter(({ subject, exact }) => subject.startsWith('principal/') && (exact || only));
+  return [
+    namesCard('Matching names', allNames(text, first), 'No name matches.'),
+    persons.map(({ subject }) => card(`What ${person(subject)} did`, actionsOf(subject))),
   ];
-  return found.length > 0 && subjectTable('Matching names', found);
+}
+
+/** The record with this number or event hash, if there is one. @param {{index: string} | {event: string}} key */
+async function oneRecord(key) {
+  try {
+    const row = rowOf(await askJson('record', key));
+    return card(`Record ${row.index}`, recordList([{ rows: await markUndone([row]), from: 0 }]));
+  } catch (error) {
+    if (error.status === NOT_FOUND) return null;
+    throw error;
+  }
 }
 
 // Returns the answer of each environment that knows this manifest root, and what is registered with it. The cost does
 // not depend on the number of versions.
 async function byRoot(root) {
-  const environments = await registered(['environment.registered']);
+  const environments = (await every({ type: 'environment.registered' })).filter((row) => row.allowed);
   const check = (row) => askJson('check', { root, environment: row.subject.replace('environment/', '') });
   const [inputs, all] = await Promise.all([registered(INPUTS, root), Promise.all(environments.map(check))]);
   const answers = all.filter(({ status }) => status !== ABSENT);
@@ -65,7 +116,7 @@ async function byRoot(root) {
   return { answers, rows: [...inputs, ...[...versions].map((subject) => ({ subject }))] };
 }
 
-// No query finds a version by its weights, so this reads every registration.
+// No index finds a version by its weights, so the server reads every registration.
 const versionsWith = (text) => registered(['version.registered'], text);
 
 async function amongVersions(text) {
@@ -79,12 +130,12 @@ async function amongVersions(text) {
         'These weights are part of a registered version',
         h.p('An approval covers all files of a version. Choose the whole folder to see whether it may run.'),
       ),
-    subjectTable('Registered with this hash', rows),
+    withHashCard(rows),
   ];
 }
 
 async function byHash(text) {
-  const { answers, rows } = await byRoot(text);
+  const [{ answers, rows }, record] = await Promise.all([byRoot(text), oneRecord({ event: text })]);
   const line = ({ approved, environment, why, warnings }) => [
     environment,
     approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
@@ -93,17 +144,20 @@ async function byHash(text) {
   return [
     answers.length > 0 &&
       card('May this artifact run?', dataTable(['Environment', 'Answer', 'Reason'], answers.map(line))),
-    rows.length > 0 ? subjectTable('Registered with this hash', rows) : later(amongVersions(text)),
+    record,
+    rows.length > 0 ? withHashCard(rows) : !record && later(amongVersions(text)),
   ];
 }
 
 function results(text) {
   const isHash = /^[0-9a-f]{64}$/.test(text);
+  const [, index] = /^(?:record |#)?(\d{1,15})$/.exec(text) ?? [];
   return [
+    index && later(oneRecord({ index: String(Number(index)) })),
     later(isHash ? byHash(text) : byName(text)),
     card(
-      { title: ['Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`] },
-      recordList(backwards({ text }), { empty: 'No record matches.' }),
+      { title: ['Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`], id: 'records' },
+      recordList(searchRecords({ text }), { empty: 'No record matches.' }),
     ),
   ];
 }
@@ -169,19 +223,19 @@ export async function searchPage(text = '') {
     type: 'search',
     id: 'query',
     value: text,
-    'aria-label': 'Name, person or hash',
-    placeholder: 'Name, person or hash',
+    'aria-label': 'Name, person, hash or record number',
+    placeholder: 'Name, person, hash or record number',
     autofocus: true,
   });
   const submit = (event) => {
     event.preventDefault();
     go(field.value);
   };
-  const shown = h.div(text && results(text));
+  const shown = h.div(text.trim() && results(text.trim().toLowerCase()));
   return [
-    pageHeader('Search', { subtitle: 'Find a model, a data set, a person or a record.' }),
+    pageHeader('Search', { subtitle: 'Search the whole log for a name such as scorer/7, a person, or any text of a record.' }),
     h.form({ class: 'search', onsubmit: submit }, field, h.button({ class: 'primary' }, 'Search')),
-    dropZone(shown),
     shown,
+    dropZone(shown),
   ];
 }

@@ -114,11 +114,7 @@ export function subjectSummary(subject, history, serving, inherited) {
     pageHeader(subjectName(subject), {
       subtitle: KINDS.get(kind) ?? capitalised(kind),
       badges: badges(subject, rows),
-      actions: [
-        kind === 'principal' &&
-          h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
-        registration && decisions(subject, rows),
-      ],
+      actions: registration && decisions(subject, rows),
     }),
     inherited.length > 0 && inheritedCard(inherited),
     registration && card('Details', details(registration, rows)),

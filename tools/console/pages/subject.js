@@ -60,6 +60,8 @@ async function readHistory(subject) {
   return { rows: part ?? (await every({ subject })), abridged: part !== null };
 }
 
+const FINDINGS = ['base_model.status', 'dataset.quarantined', 'dataset.consent_withdrawn'];
+
 const isRegistered = (rows) => rows.some((row) => row.allowed && row.type.endsWith('.registered'));
 
 // The findings against other subjects that a registered data set inherits.
@@ -84,12 +86,16 @@ export async function subjectPage(address) {
     openIncidentsOf(subject, rows, serving),
   ]);
   const [header, ...cards] = parts.flat(Infinity);
+  const impact = hasUsers(subject) && isRegistered(rows) ? impactCards(subject) : [];
+  // After a finding, the first question is what it affects.
+  const affected = rows.some((row) => row.allowed && FINDINGS.includes(row.type)) ? impact.splice(0, 1) : [];
   return [
     header,
+    affected,
     incidents,
     cards,
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
-    hasUsers(subject) && isRegistered(rows) && impactCards(subject),
+    impact,
     card('History', completeness(subject, rows, abridged), recordList(abridged ? backwards({ subject }, 500) : [{ rows, from: 0 }])),
   ];
 }

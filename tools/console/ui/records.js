@@ -1,6 +1,7 @@
 // Lists of records, and lists that go on.
 import { versionsView } from './deployments.js';
 import { h, tableOf } from './dom.js';
+import { grouped } from './mirrored.js';
 import { personLink, subjectAddress, subjectLink } from './names.js';
 import { mark } from '../receipts.js';
 import { capitalised } from './ui.js';
@@ -56,49 +57,64 @@ const line = (row) =>
     h.td({ class: 'when' }, h.a({ class: 'plain quiet', href: `#/record/${row.index}` }, moment(row.time))),
     h.td(capitalised(word(row.type)), ' ', row.subject && subjectLink(row.subject)),
     h.td(versionsLine(row), detail(row), undoneNote(row)),
-    h.td(row.event && personLink(row.actor)),
+    h.td(row.event && personLink(row.actor), row.cosigned && h.div({ class: 'note' }, 'Cosigned by this person')),
     h.td({ class: 'proof' }, rowMark(row)),
   );
 
 const PARTS = 20; // looked through before the reader is asked to go on
 
+const RECORDS = {
+  table: () => tableOf(['Time (UTC)', 'Event', 'Details', 'Actor', 'Proof'], [], { class: 'records' }),
+  line,
+  more: 'Show earlier records',
+};
+
 // Records from the newest on, and a button for earlier ones. `source`: backwards(), or a list like what it yields.
-// `keep`: which ones to show. `wanted`: so many at once.
-export function recordList(source, { keep = () => true, wanted = 40, empty = 'There are no records.' } = {}) {
-  const body = tableOf(['Time (UTC)', 'Event', 'Details', 'Actor', 'Proof'], [], { class: 'records' });
+// `keep`: which ones to show. `wanted`: so many at once. `form`: another table than that of records.
+export function recordList(source, options = {}) {
+  const { keep = () => true, wanted = 40, empty = 'There are no records.', form = RECORDS } = options;
+  const body = form.table();
   const where = h.p({ class: 'quiet', role: 'status' }, 'Loading \u2026');
-  const more = h.button({ type: 'button', onclick: go, hidden: true }, 'Show earlier records');
+  const more = h.button({ type: 'button', onclick: go, hidden: true }, form.more);
   const parts = source[Symbol.asyncIterator]?.() ?? source[Symbol.iterator]();
   const left = []; // found, and not shown yet
   let shown = 0;
-  let ended = false;
+  let from = Infinity; // the records before this one have not been searched
 
   function put(count) {
     const next = left.splice(0, count);
-    body.tBodies[0].append(...next.map(line));
+    body.tBodies[0].append(...next.map(form.line));
     shown += next.length;
     body.hidden = shown === 0;
     return next.length;
   }
 
+  function extent() {
+    if (left.length > 0) return `These are the first ${grouped(shown)}, and there are more.`;
+    if (from === 0) return shown === 0 ? empty : '';
+    return `Found ${grouped(shown)} so far. The records before number ${from} have not been searched yet.`;
+  }
+
   async function go() {
     more.hidden = true;
+    let attached = false;
     try {
       let missing = wanted - put(wanted);
-      for (let looked = 0; missing > 0 && !ended && looked < PARTS; looked++) {
-        const { value, done } = await parts.next();
-        ended = done || value.from === 0;
-        if (done) break;
+      for (let looked = 0; missing > 0 && from > 0 && looked < PARTS; looked++) {
+        if (attached && !body.isConnected) return; // the reader has left
+        attached = body.isConnected;
+        const { value = { rows: [], from: 0 } } = await parts.next();
+        from = value.from;
         left.push(...value.rows.filter(keep));
         missing -= put(missing);
-        where.textContent = ended ? '' : `Searched back to record ${value.from}.`;
+        where.textContent = `Searching the records before number ${from} \u2026`;
       }
     } catch (error) {
-      where.textContent = error.message;
+      where.textContent = `This list is incomplete: ${error.message}`;
       return;
     }
-    more.hidden = ended && left.length === 0;
-    if (more.hidden) where.textContent = shown === 0 ? empty : '';
+    more.hidden = from === 0 && left.length === 0;
+    where.textContent = extent();
   }
   go();
   return h.div({ class: 'list' }, body, where, more);

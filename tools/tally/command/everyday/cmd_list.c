@@ -1,13 +1,32 @@
 /* The command 'tally list', which prints the catalog (client/read/catalog.h) as a table with a
- * column for each environment. */
+ * column for each environment. A pipe gets every row. A terminal gets the totals, and then the
+ * most urgent rows. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text/text.h"
 #include "client/read/catalog_json.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+
+enum { SCREEN_ROWS = 20 }; /* the rows that a terminal gets without --all */
+
+/* The groups of rows, in their order at a terminal. A row is in the first group that fits. */
+enum group { MUST_STOP, MAY_RUN, OTHER, GROUPS };
+
+struct row {
+    json_t *cells; /* printing releases them */
+    enum group group;
+};
+
+struct rows {
+    struct row *items;
+    size_t count;
+};
+
+/* ---- the rows ---- */
 
 /* Names the newest of some versions, as in "version 7 (+2)". */
 static void put_newest(struct text *text, const char *label,
@@ -54,15 +73,39 @@ static int model_order(const void *a, const void *b)
     return strcmp(one->subject, other->subject);
 }
 
-/* Prints the models in the order of their names, and returns their number. */
-static size_t print_models(struct cli *cli, const struct catalog *catalog)
+static enum group model_group(const struct catalog *catalog, const struct catalog_model *model)
 {
-    json_t *table = begin_table(
-        json_pack("[sssss]", "MODEL", "STATE", "TIER", "OWNER", "VERSIONS"), catalog);
+    enum group group = OTHER;
+
+    for (size_t i = 0; i < catalog->environments.count; i++) {
+        if (model->summaries[i].must_stop.count > 0) return MUST_STOP;
+        if (model->summaries[i].approved.count > 0) group = MAY_RUN;
+    }
+    return group;
+}
+
+static enum group version_group(const struct catalog_version *version)
+{
+    enum group group = OTHER;
+
+    for (size_t i = 0; i < version->states_count; i++) {
+        const struct catalog_state *state = &version->states[i];
+
+        for (size_t k = 0; k < state->serving_count; k++)
+            if (!state->serving[k].may_run) return MUST_STOP;
+        if (state->may_run) group = MAY_RUN;
+    }
+    return group;
+}
+
+/* Returns the models in the order of their names. */
+static struct rows model_rows(const struct catalog *catalog, struct region *region)
+{
     struct catalog_model *sorted = NULL;
+    struct rows rows = {.count = 0};
     size_t count = 0;
 
-    MAP_EACH (&catalog->models, model) REGION_APPEND(cli->region, sorted, count, *model);
+    MAP_EACH (&catalog->models, model) REGION_APPEND(region, sorted, count, *model);
     if (count > 1) qsort(sorted, count, sizeof *sorted, model_order);
     for (size_t i = 0; i < count; i++) {
         const struct catalog_model *model = &sorted[i];
@@ -73,17 +116,16 @@ static size_t print_models(struct cli *cli, const struct catalog *catalog)
         out_pushf(cells, "%zu", model->versions_count);
         for (size_t k = 0; k < catalog->environments.count; k++)
             out_push(cells, summary_cell(&model->summaries[k]));
-        out_push(table, cells);
+        REGION_APPEND(region, rows.items, rows.count,
+                      (struct row){cells, model_group(catalog, model)});
     }
-    out_table(cli->output, NULL, table);
-    return count;
+    return rows;
 }
 
-/* Prints the versions, the oldest first, and returns their number. */
-static size_t print_versions(struct cli *cli, const struct catalog *catalog)
+/* Returns the versions, the oldest first. */
+static struct rows version_rows(const struct catalog *catalog, struct region *region)
 {
-    json_t *table = begin_table(json_pack("[ss]", "VERSION", "REGISTERED"), catalog);
-    size_t count = 0;
+    struct rows rows = {.count = 0};
 
     MAP_EACH (&catalog->versions, version) {
         if (version->is_hidden) continue;
@@ -93,26 +135,96 @@ static size_t print_versions(struct cli *cli, const struct catalog *catalog)
         out_pushf(cells, "%.10s", OUT_TIME_MS(version->registered_ms)); /* only the date */
         for (size_t i = 0; i < version->states_count; i++)
             out_push(cells, state_cell(&version->states[i]));
-        out_push(table, cells);
-        count++;
+        REGION_APPEND(region, rows.items, rows.count,
+                      (struct row){cells, version_group(version)});
     }
+    return rows;
+}
+
+/* ---- printing ---- */
+
+/* Prints a line such as "3 versions: 1 serving that must stop, 2 that may run". */
+static void print_counts(struct cli *cli, const struct catalog *catalog, const char *label,
+                         const size_t counts[GROUPS])
+{
+    static const char *const of_models[GROUPS] = {"with a serving version that must stop",
+                                                  "with a version that may run",
+                                                  "without a version that may run"};
+    static const char *const of_versions[GROUPS] = {"serving that must stop", "that may run",
+                                                    "that may not run"};
+    const char *const *words = catalog->of_all_models ? of_models : of_versions;
+    const char *environment = workflow_environment(&cli->context);
+    const size_t total = counts[MUST_STOP] + counts[MAY_RUN] + counts[OTHER];
+
+    cli_line(cli, label, "%zu %s%s%s%s", total, catalog->of_all_models ? "model" : "version",
+             total == 1 ? "" : "s", environment == NULL ? "" : ", judged only in ",
+             environment == NULL ? "" : environment);
+    for (enum group group = MUST_STOP; group < GROUPS; group++)
+        if (counts[group] > 0) cli_line(cli, "", "%zu %s", counts[group], words[group]);
+}
+
+/* Within a group, the models keep their order, and the newest version comes first. */
+static void print_screen(struct cli *cli, const struct catalog *catalog, struct rows rows,
+                         json_t *table)
+{
+    const size_t most = cli_flag(cli, "all") ? SIZE_MAX : SCREEN_ROWS;
+    size_t all[GROUPS] = {0}, omitted[GROUPS] = {0}, seen = 0;
+
+    for (enum group group = MUST_STOP; group < GROUPS; group++) {
+        for (size_t i = 0; i < rows.count; i++) {
+            const struct row row = rows.items[catalog->of_all_models ? i : rows.count - 1 - i];
+
+            if (row.group != group) continue;
+            all[group]++;
+            if (seen++ < most) {
+                out_push(table, row.cells);
+            } else {
+                omitted[group]++;
+                json_decref(row.cells);
+            }
+        }
+    }
+    print_counts(cli, catalog, "total", all);
+    if (!catalog->of_all_models && catalog->versions.map.count > rows.count)
+        cli_line(cli, "retracted", "%zu more, which this list leaves out",
+                 catalog->versions.map.count - rows.count);
+    if (all[MUST_STOP] > 0) cli_line(cli, "next", "'tally status' says why they must stop");
+    cli_printf(cli, "\n");
     out_table(cli->output, NULL, table);
-    return count;
+    if (seen <= most) return;
+    cli_printf(cli, "\n");
+    print_counts(cli, catalog, "not shown", omitted);
+    cli_line(cli, "next", "add --all to list every row");
 }
 
 static void print_list(struct cli *cli, const struct catalog *catalog)
 {
-    const size_t count =
-        catalog->of_all_models ? print_models(cli, catalog) : print_versions(cli, catalog);
+    const bool models = catalog->of_all_models;
+    const struct rows rows =
+        models ? model_rows(catalog, cli->region) : version_rows(catalog, cli->region);
+    json_t *table =
+        begin_table(models ? json_pack("[sssss]", "MODEL", "STATE", "TIER", "OWNER", "VERSIONS")
+                           : json_pack("[ss]", "VERSION", "REGISTERED"),
+                    catalog);
 
+    if (rows.count > 0 && isatty(fileno(cli->output->out)) == 1) {
+        print_screen(cli, catalog, rows, table);
+    } else {
+        for (size_t i = 0; i < rows.count; i++) out_push(table, rows.items[i].cells);
+        out_table(cli->output, NULL, table);
+    }
     (void)fflush(cli->output->out);
-    if (count > 0)
+    if (rows.count > 0)
         cli_note(cli, "this list is unverified; 'tally show MODEL/VERSION' checks one version");
-    else if (catalog->of_all_models)
+    else if (models)
         cli_note(cli, "there is no model; add one with 'tally model create'");
+    else if (catalog->versions.map.count > 0)
+        cli_note(cli, "every version of the model is retracted; add one with 'tally register'");
     else
         cli_note(cli, "the model has no version; add one with 'tally register'");
 }
+
+/* ---- the command ---- */
 
 static enum tally_err run_list(struct cli *cli)
 {
@@ -145,6 +257,7 @@ static enum tally_err run_list(struct cli *cli)
 static const struct cli_option list_options[] = {
     OPTION_TEXT("environment", "NAME",
                 "list only this environment (default: all environments)"),
+    OPTION_FLAG("all", "at a terminal, list every row and not only the first 20"),
     CLI_CLUSTER,
     CLI_CLIENT,
 };
@@ -160,7 +273,9 @@ const struct cli_command command_list = {
         "Each environment has a column. For a model, it names the newest version that may run "
         "there, and how many others may. For a version, it has the state, and only 'approved' "
         "means that the version may run. Retracted versions are left out. The output is an "
-        "unverified response from one node.",
+        "unverified response from one node.\n\n"
+        "At a terminal, the totals come first, and then the rows with a serving version that "
+        "must stop. A pipe gets only the table, with every row.",
     .examples = "tally list\ntally list credit-scorer",
     CLI_EXITS(list_exits),
     .run = run_list,

@@ -8,9 +8,11 @@
 #include <jansson.h>
 #include <string.h>
 #include <tally/status.h>
+#include <unistd.h>
 
 #include "base/pool.h"
 #include "base/text/text.h"
+#include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
@@ -37,6 +39,7 @@ struct record_reader {
     struct pool_group asking; /* the prefetch, which has sole use of the client */
     /* Names the versions of deployment events, unless its `region` is NULL. */
     struct service_reader service;
+    char actor[LIMIT_SUBJECT_SIZE + 1]; /* of --actor, as principal/<id>; or "" */
 };
 
 enum { TEXT_SIZE = 2048 };
@@ -97,10 +100,10 @@ static void print_service(struct record_reader *reader, const struct record *rec
     if (reader->service.region == NULL) return;
     if (!record->event.decision.allowed || !service_is_deployment(event->type)) return;
     const struct history_event item = {record->index, record->time_ms, *event};
+    const bool may_skip = cli_flag(cli, "type") || cli_flag(cli, "actor");
 
     wait_for_prefetch(reader);
-    if (service_reader_change(&reader->service, &item, cli_flag(cli, "type"), &change) ==
-        TALLY_OK) {
+    if (service_reader_change(&reader->service, &item, may_skip, &change) == TALLY_OK) {
         cli_printf(cli, "; %s", service_change_text(&change, sentence));
     } else {
         cli_printf(cli, "; its versions could not be read");
@@ -287,7 +290,8 @@ struct page {
     struct tally_client *client;
     struct tally_log_query query;
     struct tally_log_cursor cursor;
-    uint64_t left; /* records that may still be printed */
+    uint64_t left;  /* records that may still be printed */
+    bool has_actor; /* a node cannot select an actor, so some records are not printed */
     const struct tally_log_result *result;
     enum tally_err err;
     struct tally_diag diag;
@@ -298,7 +302,7 @@ static void ask_page(void *context)
     struct page *page = context;
     struct tally_log_query query = page->query;
 
-    query.limit = page->left < PAGE ? (uint32_t)page->left : PAGE;
+    query.limit = page->left < PAGE && !page->has_actor ? (uint32_t)page->left : PAGE;
     page->err =
         tally_client_follow(page->client, &query, &page->cursor, &page->result, &page->diag);
 }
@@ -308,14 +312,45 @@ static bool is_wanted(const struct page *page)
     return page->left > 0 && (page->query.to == 0 || page->cursor.next < page->query.to);
 }
 
+/* A record that cannot be decoded is selected, so that printing it reports the error. */
+static bool is_selected(struct record_reader *reader, const struct tally_bytes *leaf)
+{
+    struct tally_diag diag = {""};
+    struct record record;
+    struct event event;
+
+    if (reader->actor[0] == '\0') return true;
+    arena_reset(reader->arena);
+    if (record_decode(bytes_of(leaf->data, leaf->size), reader->arena, &record, &diag) !=
+        TALLY_OK)
+        return true;
+    if (record.kind != RECORD_EVENT) return false;
+    return record_event(&record, reader->arena, &event, &diag) != TALLY_OK ||
+           strcmp(event.actor, reader->actor) == 0;
+}
+
+/* Returns how many of the page's records are printed, which is at most `left`. */
+static uint64_t count_selected(struct record_reader *reader,
+                               const struct tally_log_result *result, uint64_t left)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < result->records_count && count < left; i++)
+        count += is_selected(reader, &result->records[i]);
+    return count;
+}
+
+/* Prints the first `count` selected records. */
 static enum tally_err print_page(struct record_reader *reader,
                                  const struct tally_log_result *result, uint64_t count)
 {
     struct cli *cli = reader->cli;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < result->records_count && count > 0; i++) {
         const struct bytes record = bytes_of(result->records[i].data, result->records[i].size);
 
+        if (!is_selected(reader, &result->records[i])) continue;
+        count--;
         arena_reset(reader->arena);
         const enum tally_err err = print_record(reader, record, false);
         if (err != TALLY_OK) return err;
@@ -323,6 +358,26 @@ static enum tally_err print_page(struct record_reader *reader,
     return fflush(cli->output->out) == 0 && ferror(cli->output->out) == 0
                ? TALLY_OK
                : cli_failf(cli, TALLY_E_IO, "cannot write the output");
+}
+
+/* Sets reader->actor. An empty list for a misspelt name would look like an answer. */
+static enum tally_err read_actor(struct record_reader *reader)
+{
+    struct cli *cli = reader->cli;
+    const struct tally_subject_result *result = NULL;
+    struct tally_diag diag = {""};
+
+    if (!cli_flag(cli, "actor")) return TALLY_OK;
+    const enum tally_err err = workflow_subject(&cli->context, "actor", SUBJECT_PRINCIPAL,
+                                                cli_text(cli, "actor"), reader->actor);
+
+    if (err != TALLY_OK) return err;
+    if (cluster_calls->subject(reader->client, reader->actor, &result, &diag) ==
+        TALLY_E_NOT_FOUND)
+        cli_note(cli, "warning: %s is not registered; --actor takes the id of a principal",
+                 reader->actor);
+    cluster_calls->free_result(result);
+    return TALLY_OK;
 }
 
 /* The node reads the next page while one is printed, unless it may wait for new records. */
@@ -341,10 +396,12 @@ static enum tally_err print_log(struct record_reader *reader)
     struct page next = {reader->client,
                         query,
                         {query.from, UINT64_MAX, 0},
-                        .left = cli_number(cli, "limit", UINT64_MAX)};
-    enum tally_err err = TALLY_OK;
+                        .left = cli_number(cli, "limit", UINT64_MAX),
+                        .has_actor = cli_flag(cli, "actor")};
 
     confirm_reads(reader);
+    enum tally_err err = read_actor(reader);
+
     restart_service(reader);
     for (bool more = is_wanted(&next), asked = false, first = true; more && err == TALLY_OK;) {
         if (!asked) ask_page(&next);
@@ -361,7 +418,7 @@ static enum tally_err print_log(struct record_reader *reader)
         }
         if (next.err != TALLY_OK) return cluster_fail(cli->output, next.err, &next.diag);
         const struct tally_log_result *result = next.result;
-        const uint64_t count = min_u64(result->records_count, next.left);
+        const uint64_t count = count_selected(reader, result, next.left);
         const bool end = result->next >= result->size || result->next <= next.query.from;
 
         if (first && next.cursor.first_recovery != 0 &&
@@ -383,6 +440,8 @@ static enum tally_err print_log(struct record_reader *reader)
         if (err != TALLY_OK && asked && next.err == TALLY_OK)
             tally_client_result_free(next.result);
     }
+    if (err == TALLY_OK && next.left == 0 && isatty(fileno(cli->output->out)) == 1)
+        cli_note(cli, "--limit ended this list; later records may match too");
     return err;
 }
 
@@ -484,7 +543,7 @@ static enum tally_err print_complete(struct record_reader *reader)
 
 static enum tally_err run_complete(struct cli *cli)
 {
-    const char *other = cli_first_given(cli, "from", "to", "type", "limit", "follow");
+    const char *other = cli_first_given(cli, "from", "to", "type", "actor", "limit", "follow");
     const char *subject = cli_text(cli, "subject"), *fault = NULL;
 
     if (subject == NULL || !cli_flag(cli, "trust"))
@@ -515,6 +574,7 @@ static const struct cli_option log_options[] = {
     OPTION_TEXT("subject", "S",
                 "list only events about this subject and the subjects below it"),
     OPTION_TEXT("type", "TYPE", "list only events of this type, such as version.registered"),
+    OPTION_TEXT("actor", "NAME", "list only events whose actor is the principal with this id"),
     OPTION_NUMBER("limit", "N", 1, INT64_MAX, "list at most this many records"),
     OPTION_FLAG("follow", "keep listing new records until interrupted"),
     OPTION_FLAG("complete",
@@ -535,8 +595,11 @@ const struct cli_command command_log = {
         "requires feature level 3, exit status 0 proves that no record is missing or "
         "altered.\n\n"
         "If --subject is an endpoint or --type is a deployment event, each line also says what "
-        "happened to which version. --complete and --json omit that.",
+        "happened to which version. --complete and --json omit that.\n\n"
+        "--actor omits the events that the principal only cosigned. A node has no index of "
+        "actors, so the command reads every record that the other options select.",
     .examples = "tally log --subject=model/credit-scorer --follow\n"
+                "tally log --actor=alice --type=approval.granted\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     CLI_EXITS(log_exits),
     .run = run_log,

@@ -13,21 +13,20 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
-#include "client/read/history.h"
 #include "cluster/cluster_view.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
-#include "review/people.h"
 #include "server/api/api_mirror.h"
-#include "server/api/guard.h"
 #include "server/api/reads.h"
 #include "server/console/batches.h"
 #include "server/console/downloads.h"
 #include "server/console/models.h"
+#include "server/console/names.h"
 #include "server/console/operation.h"
 #include "server/console/policy_page.h"
+#include "server/console/search.h"
 #include "server/console/serving.h"
 #include "server/console/verifier_copy.h"
 #include "status/answer.h"
@@ -89,36 +88,6 @@ static enum tally_err answer_nodes(struct call *call)
               : call_fail(call, view->health.err, "%s", health_failed(&view->nodes)->diag.text);
     cluster_view_free(view);
     return err;
-}
-
-static enum tally_err add_naming(void *index, const struct history_event *item)
-{
-    return naming_add(index, item->index, &item->event);
-}
-
-/* Returns an object that maps principal/<id> to its name, for every principal that has one. */
-static enum tally_err answer_names(struct call *call)
-{
-    const struct documents *store = call_documents(call);
-    struct tally_log_query query = {.subject = "principal"};
-    struct naming_index index = {0};
-    json_t *names = json_object();
-    char name[NAMES_SIZE_MAX + 1];
-    enum tally_err err = TALLY_OK;
-
-    for (size_t i = 0; store != NULL && naming_types[i] != 0 && err == TALLY_OK; i++) {
-        query.type = naming_types[i];
-        err = history_scan_query(cluster_of(call->client), &query, add_naming, &index,
-                                 &call->diag);
-    }
-    MAP_EACH (&index.subjects, facts) {
-        const char *principal = map_key(facts);
-
-        if (people_name_read(&index, store, principal, name) == PEOPLE_NAME_PRESENT)
-            out_put(names, principal, json_string(name));
-    }
-    naming_free(&index);
-    return call_result(call, err, names);
 }
 
 static enum tally_err answer_deadlines(struct call *call)
@@ -309,7 +278,7 @@ const struct route console_queries[] = {
     OF_NODES(
         "/api/log", answer_log,
         WITH(FILTERS, MAY("from", API_NUMBER), {"to", API_NUMBER, .optional = true, .min = 1})),
-    OF_NODES("/api/names", answer_names),
+    OF_NODES("/api/names", names_of_people),
     QUERY("/api/nodes", answer_nodes),
     OF_NODES("/api/overview", console_overview),
     QUERY("/api/pack/file", downloads_file, WITH(NEEDS("id", API_TEXT))),
@@ -327,6 +296,12 @@ const struct route console_queries[] = {
                   MAY("to", API_NUMBER))),
     OF_NODES("/api/review", reads_pending,
              WITH(MAY_TEXT("version"), MAY_TEXT("environment"), MAY_TEXT("principal"))),
+    OF_NODES("/api/search", search_records,
+             WITH(FILTERS, MAY_TEXT("text"), MAY_TEXT("person"), MAY_TEXT("only"),
+                  {"limit", API_NUMBER, .optional = true, .min = 1, .max = SEARCH_PAGE_MAX},
+                  MAY("to", API_NUMBER))),
+    OF_NODES("/api/search-names", names_search,
+             WITH(NEEDS("text", API_TEXT), MAY_TEXT("versions"), MAY("to", API_NUMBER))),
     OF_NODES("/api/service-change", operation_change, WITH(NEEDS("index", API_NUMBER))),
     OF_NODES("/api/serving", console_serving, WITH(MAY_TEXT("model"))),
     OF_NODES("/api/states", models_states,
