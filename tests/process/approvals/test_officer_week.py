@@ -141,7 +141,7 @@ def export_the_inventory(person):
     person.visit("inventory", "#download")
     person.browser.ask("[...document.querySelectorAll('button')].find((b) => b.textContent === 'Download CSV').click()")
     person.browser.shows("has started", within="#download")
-    text = person.browser.ask("seen.saved.at(-1).arrayBuffer().then((file) => new TextDecoder('utf-16le').decode(file))")
+    text = person.browser.ask("seen.saved.at(-1).arrayBuffer().then((csv) => new TextDecoder('utf-16le').decode(csv))")
     check(text.startswith("as_of_utc\tmodel\t") and "scorer" in text, "the inventory for Excel lacks the model")
 
 
