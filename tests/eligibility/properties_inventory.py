@@ -39,9 +39,13 @@ def compare_filters(trial: Trial, rows: list[Json], random: Random) -> None:
     if rows != sorted(rows, key=lambda row: (not row["refused_count"], not row["model"], row["model"])):
         raise trial.violation("what must not run is not first", str([row["model"] for row in rows]))
     for row in rows:
-        troubled = any(use["may_run"] is False or use["warnings"] or use["monitoring_overdue"] for use in row["uses"])
-        if (troubled or row["incidents"] or "owner_missing" in row) and not row["attention"]:
+        serving = [use for use in row["uses"] if use["serving"]]
+        troubled = any(use["may_run"] is False or use["warnings"] or use["monitoring_overdue"] for use in serving)
+        unowned = "owner_missing" in row and (serving or not row["archived"])
+        if (troubled or row["incidents"] or unowned) and not row["attention"]:
             raise trial.violation("a model with a problem needs no attention", row["model"])
+        if row["attention"] != bool(row["actions"]):
+            raise trial.violation("attention differs from the actions", row["model"])
     tier = random.choice(TIERS[1:])
     highest = {row["model"]: max((each["tier"] for each in (row, *row["uses"])), key=TIERS.index) for row in rows}
     word = random.choice(["personal", *(use["data_class"] for row in rows for use in row["uses"])])

@@ -75,7 +75,11 @@ function showMe() {
 async function showNumbers(number) {
   const bad = await countRefused().catch(() => null);
   if (number !== shown) return;
-  const count = bad ? [bad, h.span({ class: 'wide-only' }, ' must not run')] : [];
+  const total = bad && bad.models + bad.unregistered;
+  const noun = bad?.unregistered ? 'artifact' : 'model';
+  const what = bad?.unregistered && bad.models ? 'models and artifacts' : `${noun}${total === 1 ? '' : 's'}`;
+  const count = total ? [total, h.span({ class: 'wide-only' }, ' must not run')] : [];
+  at('bad').title = total ? `${total} serving ${what} must not run` : '';
   at('bad').replaceChildren(...(bad === null ? ['unknown'] : count));
 }
 

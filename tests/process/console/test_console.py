@@ -8,17 +8,19 @@ import http.client
 import json
 import os
 import pathlib
+import pty
 import random
 import re
 import shutil
 import socket
+import subprocess
 import sys
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from runner.browser import CHROMIUM, Browser
 from runner.console import console
-from support import SOURCE, Cluster, check, good, model, oversized, run
+from support import BIN, SOURCE, Cluster, check, good, model, oversized, run
 
 PEOPLE = "admin:admin admin2:admin author:author evaluator:evaluator approver:approver deployer:deployer auditor:auditor"
 PORT = 7700
@@ -378,10 +380,34 @@ def order_of_sections(reader: Reader, cluster: Cluster) -> None:
     tally("approver", "quarantine", "--version=scorer/1", "--cause=safety")
     tally("author", "request", "--version=router/1", "--environment=production")
     cluster.wait()
-    reader.open("", "3 serving models must not run", "Live at north in production", "Quarantined:", "version quarantined by approver")
+    reader.open("", "1 of 2 serving models and 1 unregistered artifact must not run", "Live at north in production", "Quarantined:", "version quarantined by approver")
     order = reader.browser.ask("[...document.querySelectorAll('main > section')].map((section) => section.id)")
     check(order[:7] == ["stopped", "mismatches", "deadlines", "mine", "requests", "incidents", "warned"], "the sections are %s" % order)
-    check(reader.texts("#stopped .badge.danger.solid") == ["Must not run"] * 3, "what must not run is not red")
+    check(reader.texts("#stopped .badge.danger.solid") == ["Must not run"] * 2, "what must not run is not red")
+
+
+def folded_replicas(reader: Reader, cluster: Cluster) -> None:
+    """Replicas change no count and add no line, on the pages and in `tally status` at a terminal."""
+    tally = recorder(cluster)
+    for number in range(4):
+        tally("deployer", "observe", "--endpoint=north", "--method=files", "--root=v1", "--replica=pod-%d" % number)
+    extent = "1 model (1 version) and 1 unregistered artifact at 2 places"
+    reader.open("", "1 of 2 serving models and 1 unregistered artifact must not run", extent, "4 replicas")
+    check(len(reader.texts("#stopped .affected-version")) == 2, "the overview repeats a version")
+    reader.browser.wait("document.getElementById('bad').textContent === '2 must not run'")
+    reader.browser.click("#stopped .affected-version > details > summary")
+    reader.browser.shows("tally deploy retire --endpoint=north --version=scorer/1", "tally alias remove --model=scorer")
+    reader.open("live", extent, "4 replicas")
+    check(len(reader.texts("table.serving tbody tr")) == 4, "the page of what runs repeats a place")
+
+    ours, theirs = pty.openpty()
+    done = subprocess.run([BIN + "/tally", "status"], stdout=theirs, stderr=subprocess.DEVNULL, check=False)
+    os.close(theirs)
+    with open(ours, errors="replace") as terminal:
+        head = [terminal.readline().strip() for _ in range(2)]
+    piped = run("tally", "status")
+    check(head[1] == "must stop  " + extent and done.returncode == piped.status != 0, f"at a terminal: {head}")
+    check(piped.out.count("at replica pod-") == 4, "a pipe lacks rows: " + piped.out)
 
 
 def erased_name(reader: Reader, cluster: Cluster) -> None:
@@ -428,7 +454,7 @@ def everything_serving(reader: Reader, cluster: Cluster) -> None:
     tally("deployer", "observe", "--endpoint=north", "--method=files", "--root=base", "--add")
     tally("deployer", "monitor", "--endpoint=north", "--kind=drift", "--outcome=breach", "--from=-1d", "--report=base")
     cluster.wait()
-    reader.open("live", "1 of 4 serving models must not run", "alias champion", "never registered", "Monitoring breach:")
+    reader.open("live", "1 unregistered artifact must not run", "alias champion", "never registered", "Monitoring breach:")
     reader.browser.wait("document.querySelectorAll('main .mark.proven').length === 7")
     reader.open("", "requested a renewal", "Monitoring breach", "Rejected", "Low risk")
     reader.open("model/scorer", "at north", "alias champion", "onitoring breach")
@@ -546,6 +572,7 @@ def main() -> None:
             rolled_back(reader, cluster)
             everything_serving(reader, cluster)
             order_of_sections(reader, cluster)
+            folded_replicas(reader, cluster)
             erased_name(reader, cluster)
             later_visit(reader, cluster)
             removed_member(reader, cluster)

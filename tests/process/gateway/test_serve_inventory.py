@@ -64,8 +64,9 @@ def listed(url, query):
 def deadlines_end_a_selection(url):
     use = ask(url, "name=scorer")[0]["uses"][0]
     end, since = datetime.fromisoformat(use["valid_until"]), datetime.fromisoformat(use["since"])
+    notice = min(timedelta(days=45), (end - datetime.fromisoformat(use["approved"])) / 4)
     for query, change, before, after in (
-        ("attention=true", end - timedelta(days=45), [], ["scorer"]),
+        ("attention=true", end - notice, [], ["scorer"]),
         ("attention=true&max_age=7d", since + timedelta(days=7, milliseconds=1), [], ["scorer"]),
         ("serving=refused", end, [], ["scorer"]),
         ("limit=1", end, ["other"], ["scorer"]),

@@ -243,7 +243,7 @@ def configure(hook, down, smtp):
     private("secret", "\n".join(SECRETS))
     private("chat.url", f"http://{hook}/{TOKEN}")
     Path("notify.yaml").write_text(
-        f"state: state\nconsole: https://tally.example/a\nmetrics: {HOST}:7790\ntargets:\n"
+        f"state: state\nconsole: https://tally.example/a\nmetrics: {HOST}:7790\nnotice: [14d, 1d]\ntargets:\n"
         + mail.replace("mail.example.com", smtp)
         + chat
         + f"  - {{name: down, url: 'http://{down}/down', secret_file: secret,\n"
@@ -402,6 +402,16 @@ def passing_deadline():
     with notifier("soon.yaml"):
         until(lambda: any(m["data"]["passed"] for m in lines("soon.out")), "the deadline passes")
     check([m["data"]["notice"] for m in lines("soon.out")] == ["1h", "0s"], lines("soon.out"))
+
+    # The default reminders wait for the last quarter of a lifetime.
+    Path("usual.yaml").write_text("state: usual\ntargets:\n" + to_file("usual", "subjects: [principal], types: [deadline]"))
+    tally(grant, "--scope=code", "--expires=12h")
+    tally(grant, "--scope=endpoint", "--expires=2s")
+    newest = json.loads(tally("log --fresh --json --type=delegation.granted").out.splitlines()[-1])["index"]
+    with notifier("usual.yaml"):
+        until(lambda: any(m["data"]["index"] == int(newest) for m in lines("usual.out")), "the short delegation")
+    reminded = {m["data"]["index"] for m in lines("usual.out") if not m["data"]["passed"]}
+    check(reminded <= {int(newest)}, f"a fresh delegation causes a reminder: {reminded}")
 
 
 def mismatches() -> None:

@@ -195,8 +195,8 @@ static const struct situation {
      "policy: " VOTE ";" SOURCE "ann: register m/1 --base=b --kind=merge a;" APPROVE("m/1"),
      "register", .folder = "a"},
 
-    {"expiring", SHORT_LIVED APPROVED "wait: 10;", .commands = "request"},
-    {"expiring", BY_RECIPE "wait: 10;", .commands = "request,promote"},
+    {"expiring", SHORT_LIVED APPROVED "wait: 16;", .commands = "request"},
+    {"expiring", BY_RECIPE "wait: 16;", .commands = "request,promote"},
     {"requested", APPROVED "ann: " REQUEST "m/1;", .commands = "approve"},
     {"live", LIVE QUARANTINE, "deploy retire", .then = "quarantined"},
     {"rollout", APPROVED "ops: deploy start m/1 --endpoint=e;" QUARANTINE, "deploy fail",

@@ -1,5 +1,6 @@
-/* Goal: the console and the overdue report list the expiry of a recipe by the notifier's rule.
- * Method: commands on a ledger in memory, under a policy that needs two approvals. */
+/* Goal: the console and the overdue report list the expiry of a recipe by the notifier's rule,
+ * and the console lists a deadline only when it is near. Method: commands on a ledger in
+ * memory. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "output/out.h"
 #include "status/deadlines.h"
 #include "support/check_main.h"
+#include "support/command/cli_evidence.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -44,8 +46,8 @@ static void open_pipeline(void)
                                  "          metrics: [{name: auc, at_least: 0.8}]}]\n");
 }
 
-/* Returns what the console lists about recipe/s in so many days. */
-static const char *console_lists(uint64_t days)
+/* Returns what the console lists about a subject in so many days. */
+static const char *listed_about(const char *subject, uint64_t days)
 {
     static char listed[64];
     json_t *list = NULL, *row;
@@ -53,17 +55,22 @@ static const char *console_lists(uint64_t days)
 
     listed[0] = '\0';
     ledger_cluster.run.chain.time_ms += days * TEAM_DAY_MS;
-    ck_assert_int_eq(deadlines_ask(NULL, clock_wall_ms() + days * TEAM_DAY_MS, &list, NULL), 0);
+    ck_assert_int_eq(deadlines_ask(NULL, ledger_cluster.run.chain.time_ms, &list, NULL), 0);
     ledger_cluster.run.chain.time_ms -= days * TEAM_DAY_MS;
     json_array_foreach(list, i, row)
     {
         const size_t at = strlen(listed);
 
-        if (strcmp(out_text_in(row, "subject"), "recipe/s") == 0)
+        if (strcmp(out_text_in(row, "subject"), subject) == 0)
             (void)snprintf(listed + at, sizeof listed - at, "%s;", out_text_in(row, "what"));
     }
     json_decref(list);
     return listed;
+}
+
+static const char *console_lists(uint64_t days)
+{
+    return listed_about("recipe/s", days);
 }
 
 static bool is_overdue(uint64_t days)
@@ -82,12 +89,14 @@ START_TEST(the_expiry_of_a_recipe_is_listed_once)
 {
     open_pipeline();
     team_do("ann", "recipe propose --recipe=s --file=s.yaml");
-    ck_assert_str_eq(console_lists(0), "proposal;");
+    ck_assert_str_eq(console_lists(8), "proposal;");
+    ck_assert_str_eq(console_lists(7), "");
     ck_assert(!is_overdue(11));
     team_do("val", "recipe approve --recipe=s");
-    ck_assert_str_eq(console_lists(0), "proposal;");
+    ck_assert_str_eq(console_lists(8), "proposal;");
     team_do("eve", "recipe approve --recipe=s");
-    ck_assert_str_eq(console_lists(0), "recipe;");
+    ck_assert_str_eq(console_lists(8), "recipe;");
+    ck_assert_str_eq(console_lists(7), "");
     ck_assert(!is_overdue(9));
     ck_assert_str_eq(console_lists(11), "recipe;");
     ck_assert(is_overdue(11));
@@ -100,12 +109,49 @@ START_TEST(the_expiry_of_a_recipe_is_listed_once)
 }
 END_TEST
 
+#define PASS "evaluate m/1 --result=passed --tests=report "
+
+/* The two maximum ages disagree on whether a deadline in 8 to 20 days is near. */
+START_TEST(a_deadline_is_near_only_for_its_own_period)
+{
+    static const char version[] = "model/m/version/1";
+
+    team_open(LEVEL_NEWEST);
+    evidence_publish_rules("  - {id: 1200, require: gate, events: [stage.transitioned], "
+                           "clauses: [{valid_for: 84d}, "
+                           "{evidence: {kind: quality, max_age: 80d}}, {evidence: {kind: "
+                           "safety, max_age: 30d}}]}");
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_do("eve", PASS "--category=quality --suite=q");
+    team_do("eve", PASS "--category=safety --suite=s");
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_do("eve", "evaluate m/2 --result=passed --tests=report --category=quality --suite=q");
+    team_do("ann", "request m/2 --environment=production --expires=%s",
+            OUT_TIME_MS(ledger_cluster.run.chain.time_ms + 8 * TEAM_DAY_MS));
+    ck_assert_str_eq(listed_about("model/m/version/2", 5), "");
+    ck_assert_str_eq(listed_about("model/m/version/2", 7), "request;");
+    for (uint64_t days = 0; days < 30; days++)
+        ck_assert_str_eq(listed_about(version, days), days < 23 ? "" : "evidence;");
+    team_wait(55 * TEAM_DAY_MS);
+    team_do("eve", PASS "--category=safety --suite=s");
+    ck_assert_str_eq(listed_about(version, 4), "");
+    ck_assert_str_eq(listed_about(version, 6), "evidence;");
+    ck_assert_str_eq(listed_about(version, 9), "evidence;approval;");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("recipe deadlines");
     TCase *tests = tcase_create("recipes");
 
     tcase_add_test(tests, the_expiry_of_a_recipe_is_listed_once);
+    tcase_add_test(tests, a_deadline_is_near_only_for_its_own_period);
     suite_add_tcase(suite, tests);
     return check_main(suite);
 }

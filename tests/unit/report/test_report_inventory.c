@@ -453,8 +453,25 @@ START_TEST(an_approval_that_ends_soon_needs_attention)
     cli_fleet_approve("a/1"); /* for 100 days */
     cli_fleet_export();
     ck_assert_uint_eq(ask("--on=2024-01-01 --attention"), 0);
+    ck_assert_uint_eq(ask("--on=2024-01-26 --attention"), 0);
     ck_assert_uint_eq(ask("--on=2024-02-01 --attention"), 1);
+    expect("0.actions.0.command", "tally request a/1 --environment=production");
     ck_assert_uint_eq(ask("--on=2024-03-01 --attention"), 1);
+    expect("0.actions.0.cause", "ineligible");
+}
+END_TEST
+
+START_TEST(a_replaced_version_needs_no_attention)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1");
+    AS("everyone", 0, "deprecate --version=a/1 --cause=replaced");
+    cli_fleet_wait(60);
+    go_live("a/2", 2, "");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2024-02-15 --attention"), 0);
+    ck_assert_uint_eq(ask("--on=2024-02-15 --model=a"), 1);
+    expect("0.uses.1.warnings.0.type", "deprecated");
 }
 END_TEST
 
@@ -588,6 +605,7 @@ int main(void)
     tcase_add_test(all, what_serves_but_may_not_run_comes_first);
     tcase_add_loop_test(all, a_warning_or_a_missing_owner_needs_attention, 0, 4);
     tcase_add_test(all, an_approval_that_ends_soon_needs_attention);
+    tcase_add_test(all, a_replaced_version_needs_no_attention);
     tcase_add_test(all, overdue_monitoring_needs_attention);
     tcase_add_test(all, the_filter_uses_the_tier_that_applies);
     tcase_add_test(all, the_changes_of_a_model_have_its_incidents);

@@ -11,6 +11,7 @@ import { schemaNow } from '../receipts.js';
  * @property {string} what
  * @property {string} subject
  * @property {string} effect What happens at the deadline, or what is needed before it.
+ * @property {string} [command] What clears it. The reader replaces the words in capitals.
  * @property {string} [environment]
  * @property {string} [address] The page on which to act, if it is not that of the subject.
  */
@@ -28,38 +29,79 @@ export function readStatus(model) {
   return status;
 }
 
-/** Counts the rows that may not run. A page that calls readStatus() before its first `await` saves this query. */
+/**
+ * Counts the models and the unregistered artifacts that serve but must not run. A page that calls readStatus() before its
+ * first `await` saves this query.
+ * @returns {Promise<{models: number, unregistered: number}>}
+ */
 export async function countRefused() {
   status = null;
   await Promise.resolve();
-  return (await (status ?? askJson('serving'))).refused;
+  const { refused_models: models, refused_unregistered: unregistered } = await (status ?? askJson('serving'));
+  return { models, unregistered };
 }
 
 /** @param {{version: string, environment: string}} request */
 export const reviewAddress = ({ version, environment }) =>
   `#/review/${version.replace(/^model\/([^/]+)\/version\//, '$1/')}/${environment}`;
 
+/** For each kind of deadline: its title, its effect with the action that clears it, and the command of that action. */
 const DEADLINES = new Map([
-  ['approval', ['Approval expires', 'It must stop running unless the approval is renewed.']],
+  ['approval', ['Approval expires', 'It must then stop running. Renew the approval:', 'request {version}']],
   [
     'grace_period',
-    ['Grace period for withdrawn data ends', 'It must stop running. Replace it with a version without that data.'],
+    ['Grace period for withdrawn data ends', 'It must then stop running. Deploy a version without those data.'],
   ],
-  ['approval_or_grace_period', ['Approval or grace period ends', 'It must then stop running.']],
-  ['evidence', ['Evidence becomes too old', 'The policy requires a newer evaluation.']],
-  ['request', ['Request expires', 'It must then be made again.']],
-  ['delegation', ['Delegation expires', 'The service can no longer act for its giver.']],
-  ['recipe', ['Recipe expires', 'It then approves no further versions.']],
-  ['proposal', ['Proposed recipe expires', 'It still lacks an approval.']],
-  ['review', ['Emergency review is due', 'A second person must review the use of emergency access.']],
-  ['erasure', ['Erasure is due', 'The documents must be erased.']],
+  [
+    'approval_or_grace_period',
+    ['Approval or grace period ends', 'It must then stop running. List what renews or replaces it:', 'show {version}'],
+  ],
+  [
+    'evidence',
+    [
+      'Evidence becomes too old',
+      'The policy requires a newer result. Repeat the test, and record it:',
+      'evaluate {name} --category=CATEGORY --suite=SUITE --tests=TESTS --result=RESULT',
+    ],
+  ],
+  ['request', ['Request expires', 'It must then be made again. Review it, and promote or withdraw it.']],
+  [
+    'delegation',
+    [
+      'Delegation expires',
+      'The service can then no longer act for its giver. Grant another, or revoke this one:',
+      'delegation grant --principal={name} --scope=SCOPE --events=TYPES --expires=TIME',
+    ],
+  ],
+  [
+    'recipe',
+    [
+      'Recipe expires',
+      'It then approves no further versions. Propose a successor, and withdraw this one:',
+      'recipe withdraw --recipe={name}',
+    ],
+  ],
+  ['proposal', ['Proposed recipe expires', 'It still lacks an approval:', 'recipe approve --recipe={name}']],
+  [
+    'review',
+    [
+      'Emergency review is due',
+      'A second person must review the use of emergency access:',
+      'breakglass review --incident={name} --finding=FINDING --report=FILE',
+    ],
+  ],
+  ['erasure', ['Erasure is due', 'Erase the documents:', 'erase execute --subject={subject} --method=METHOD']],
 ]);
 
 /** @param {Json} row @returns {Deadline} */
 function deadlineOf({ what: kind, subject, environment, due_ms: due }) {
-  const [what, effect] = DEADLINES.get(kind) ?? [`Deadline (${kind})`, ''];
+  const [what, effect, template] = DEADLINES.get(kind) ?? [`Deadline (${kind})`, ''];
   const address = kind === 'request' ? reviewAddress({ version: subject, environment }) : undefined;
-  return { due, what, effect, subject, environment, address };
+  const name = subject.replace(/^[^/]+\//, '').replace('/version/', '/');
+  /** @type {Record<string, string>} */
+  const values = { name, subject, version: `${name} --environment=${environment}` };
+  const command = template && `tally ${template.replace(/\{(\w+)\}/g, (_, key) => values[key])} --key=YOUR-KEY`;
+  return { due, what, effect, command, subject, environment, address };
 }
 
 export const SEVERITIES = ['SEVERITY_SERIOUS', 'SEVERITY_HIGH', 'SEVERITY_MEDIUM', 'SEVERITY_LOW'];
@@ -146,5 +188,5 @@ export async function readAttention(principal) {
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);
-  return { ...concerns, now, horizonDays: due?.horizon_days, serving, inbox, unsigned, recovery, allClear };
+  return { ...concerns, now, serving, inbox, unsigned, recovery, allClear };
 }

@@ -1,4 +1,5 @@
 // The details of one model of the inventory: what it is, its open incidents, and a row for each use of a version.
+import { command } from './causes.js';
 import { longTable } from '../ui/dom.js';
 import { inert } from '../ui/inert.js';
 import { personLink, prose, rootLink, subjectLink } from '../ui/names.js';
@@ -14,7 +15,6 @@ const HEADINGS = ['Version', 'State', 'Approval', 'Inputs and licences', 'Evalua
 const USES_SHOWN = 5;
 const LINES_SHOWN = 5;
 const DAY_MS = 86_400_000;
-const SOON_DAYS = 45;
 const NO_PURPOSE = new Map([
   ['none', 'No purpose is stated.'],
   ['erased', 'The purpose was erased.'],
@@ -39,10 +39,14 @@ const folded = (lines) =>
         h.details(h.summary(`${lines.length - LINES_SHOWN} more`), lines.slice(LINES_SHOWN)),
       ];
 
-/** The days for which a yes still holds, if they are few; otherwise 0. @param {Json} use @param {number} now */
-export function daysLeft({ may_run: yes, valid_until: end }, now) {
-  const days = yes && end ? Math.max(1, Math.ceil((Date.parse(end) - now) / DAY_MS)) : 0;
-  return days <= SOON_DAYS ? days : 0;
+/**
+ * The days for which a yes still holds, if somebody must act before its end; otherwise 0.
+ * @param {Json} use @param {number} now @param {Json[]} actions Those of its model.
+ */
+export function daysLeft({ version, environment, may_run: yes, valid_until: end }, now, actions) {
+  const isAbout = (/** @type {Json} */ one) => one.subject === version && one.command.endsWith(`=${environment}`);
+  const near = yes && end && actions.some((one) => one.cause === 'expiring' && isAbout(one));
+  return near ? Math.max(1, Math.ceil((Date.parse(end) - now) / DAY_MS)) : 0;
 }
 
 /** @param {string} text @param {number} days */
@@ -64,10 +68,10 @@ export function useState(use) {
   return versionState({ may_run: use.may_run, reason: use.reason, warnings }, use);
 }
 
-/** @param {Json} use @param {number} now */
-function stateCell(use, now) {
+/** @param {Json} use @param {number} now @param {Json[]} actions */
+function stateCell(use, now, actions) {
   if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving. Its page shows any findings.');
-  const days = daysLeft(use, now);
+  const days = daysLeft(use, now, actions);
   const { tone, label, variant } = useState(use);
   return h.div(
     { class: 'state' },
@@ -141,8 +145,8 @@ function evidenceCell({ evaluations, monitoring, breaches, serving, monitoring_o
 /** @param {Json} use */
 const mustStop = (use) => use.serving && !use.may_run;
 
-/** @param {Json[]} uses @param {number} omitted @param {number} now */
-function usesTable(uses, omitted, now) {
+/** @param {Json[]} uses @param {number} omitted @param {number} now @param {Json[]} [actions] */
+function usesTable(uses, omitted, now, actions = []) {
   /** @param {Json} use */
   const row = (use) => {
     const inputs = [
@@ -150,7 +154,7 @@ function usesTable(uses, omitted, now) {
       folded(use.inputs.map(inputLine)),
       note(`Data class: ${use.data_class ?? 'unknown'}`),
     ];
-    const cells = [versionCell(use), stateCell(use, now), approvalCell(use, now), inputs, evidenceCell(use)];
+    const cells = [versionCell(use), stateCell(use, now, actions), approvalCell(use, now), inputs, evidenceCell(use)];
     return dataRow(HEADINGS, cells, mustStop(use) && 'danger');
   };
   const [table, more] = longTable(HEADINGS, uses, row, USES_SHOWN);
@@ -173,6 +177,9 @@ const incidentLine = ({ incident, about, severity, opened }) =>
     [about && ['about ', subjectLink(about), ', '], 'since ', day(opened)],
   );
 
+/** @param {Json} action */
+const actionLine = (action) => h.div(`${capitalised(action.purpose)}:`, command(action.command));
+
 /** @param {Json} item @param {number} now The time of the inventory, in milliseconds since 1970. */
 export function modelDetails(item, now) {
   const name = inert(item.name ?? '');
@@ -187,8 +194,9 @@ export function modelDetails(item, now) {
       h.span({ class: 'quiet' }, counts.filter(Boolean).join('; ')),
     ),
     purposeView(item.purpose),
+    item.actions.length > 0 && h.div({ class: 'actions' }, h.b('What to do'), folded(item.actions.map(actionLine))),
     item.incidents.length > 0 && h.ul({ class: 'places incidents' }, item.incidents.map(incidentLine)),
-    item.uses.length > 0 && usesTable(item.uses, item.uses_omitted, now),
+    item.uses.length > 0 && usesTable(item.uses, item.uses_omitted, now, item.actions),
   ];
 }
 
@@ -197,5 +205,6 @@ export const unregisteredEntry = ({ unregistered, unregistered_omitted: omitted,
   unregistered.length > 0 &&
   card(
     { title: 'Serving, but not registered as any model', tone: 'danger', id: 'unregistered' },
+    h.p('Stop these servers. ', h.a({ href: '#/' }, 'The overview'), ' has the commands that record it.'),
     usesTable(unregistered, omitted, Date.parse(time)),
   );

@@ -21,12 +21,12 @@ const NOT_SERVING = new Map([
 function servingLine(uses) {
   const [{ version, manifest_root: root }] = uses;
   const { tone, label, variant } = useState(uses[0]);
-  const places = [...new Set(uses.map(placeName))];
+  const places = [...new Set(uses.map((use) => use.endpoint || `${use.alias} ${use.environment}`))];
   return h.div(
     { class: 'row' },
     h.span(
       version ? h.a({ href: `#/${version}` }, `Version ${version.split('/').at(-1)}`) : rootLink(root),
-      h.span({ class: 'quiet' }, ' at ', places.length === 1 ? places[0] : counted(places.length, 'place')),
+      h.span({ class: 'quiet' }, ' at ', places.length === 1 ? placeName(uses[0]) : counted(places.length, 'place')),
     ),
     badge(tone, label, { variant }),
   );
@@ -44,25 +44,26 @@ function servingCell({ uses, status, serving_count: count }) {
   const rank = (/** @type {Json[]} */ [use]) => TONES.indexOf(useState(use).tone);
   const shown = [...groups.values()].sort((a, b) => rank(a) - rank(b)).slice(0, VERSIONS_SHOWN);
   const others = count - shown.flat().length;
-  return [shown.map(servingLine), others > 0 && h.div({ class: 'quiet' }, `and ${others} more`)];
+  return [shown.map(servingLine), others > 0 && h.div({ class: 'quiet' }, `and ${counted(others, 'more use')}`)];
 }
 
-/** @param {Json} item @param {number} now */
+/** A badge for each cause of the model's actions. @param {Json} item @param {number} now */
 function concernsCell(item, now) {
   /** @type {Json[]} */
-  const uses = item.uses;
-  const days = uses.map((use) => daysLeft(use, now)).filter(Boolean);
+  const [uses, actions] = [item.uses, item.actions];
+  const has = (/** @type {string} */ cause) => actions.some((action) => action.cause === cause);
+  const days = uses.map((use) => daysLeft(use, now, actions)).filter(Boolean);
   const concerns = [
     item.refused_count > 0 && badge('danger', 'Serving, but must not run'),
-    uses.some((use) => use.differs) && badge('danger', DIFFERS),
+    has('differs') && badge('danger', DIFFERS),
     item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
     days.length > 0 && endBadge('Expires', Math.min(...days)),
-    uses.some((use) => use.monitoring_overdue) && badge('warning', 'Monitoring overdue'),
-    item.owner_missing && badge('warning', 'Owner missing'),
-    uses.some((use) => !use.serving && use.may_run === false) && badge('warning', 'An idle version may not run'),
-  ].filter(Boolean);
-  if (concerns.length > 0) return h.div({ class: 'row' }, concerns);
-  return item.attention && badge('warning', 'A version has a warning');
+    has('monitoring_overdue') && badge('warning', 'Monitoring overdue'),
+    has('owner_missing') && badge('warning', 'Owner missing'),
+    has('ineligible') && badge('warning', 'Its newest approved version may not run'),
+    has('warning') && badge('warning', 'A version has a warning'),
+  ];
+  return item.attention && h.div({ class: 'row' }, concerns);
 }
 
 /** @param {Json} item */
@@ -93,7 +94,8 @@ function modelEntry(item, now, open) {
   const id = item.model.replace('model/', '');
   const cells = [riskCell(item), personLink(item.owner), servingCell(item), concernsCell(item, now)];
   const details = h.tr({ class: 'model-details' }, h.td({ colspan: HEADINGS.length + 1 }, modelDetails(item, now)));
-  const toggle = h.button({ type: 'button', class: 'link unfold', 'aria-label': `Details of ${id}` }, 'Details');
+  const label = item.attention ? 'Actions' : 'Details';
+  const toggle = h.button({ type: 'button', class: 'link unfold', 'aria-label': `${label}: ${id}` }, label);
   const entry = h.tbody(
     { class: `entry ${flagOf(item)}`, 'data-model': id },
     h.tr(

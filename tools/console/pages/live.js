@@ -1,5 +1,6 @@
 // What is serving in each environment, and whether it may run: the answers of `tally status`. Every no comes first.
 import { askJson } from '../api.js';
+import { extentOf, extentText, shareText } from './affected.js';
 import { h } from '../ui/dom.js';
 import { readServing, servingCard } from './serving.js';
 import { callout, pageHeader } from '../ui/ui.js';
@@ -8,18 +9,15 @@ import { counted } from '../ui/words.js';
 // What needs attention. Only the overview, which reads more, can say that all is clear.
 function summary(status, due) {
   const { serving } = status;
-  const bad = serving.filter((row) => !row.may_run).length;
-  const warned = serving.filter((row) => row.warnings.length > 0).length;
+  const bad = serving.filter((row) => !row.may_run);
+  const warned = serving.filter((row) => row.warnings.length > 0);
   const mismatched = new Set(serving.filter((row) => row.differs).map((row) => row.endpoint)).size;
   const deadlines = due?.deadlines.length;
-  if (bad > 0)
+  if (bad.length > 0)
     return callout(
       'danger',
-      `${bad} of ${serving.length} serving models must not run`,
-      h.p(
-        ['A deployer can stop a deployment with ', h.code('tally deploy rollback'), ' or '],
-        [h.code('tally deploy retire'), ', and move an alias with ', h.code('tally alias set'), '.'],
-      ),
+      `${shareText(bad, serving)} must not run`,
+      h.p(`This affects ${extentText(bad)}. `, h.a({ href: '#/' }, 'The overview'), ' lists the causes, and what to do.'),
     );
   if (mismatched > 0)
     return callout(
@@ -30,7 +28,7 @@ function summary(status, due) {
   const concerns = [
     !due && 'The deadlines could not be read',
     deadlines > 0 && `${counted(deadlines, 'deadline needs', 'deadlines need')} attention`,
-    warned > 0 && `${warned} of ${serving.length} serving models ${warned === 1 ? 'has' : 'have'} warnings`,
+    warned.length > 0 && `${shareText(warned, serving)} ${extentOf(warned).models === 1 ? 'has' : 'have'} warnings`,
   ].filter(Boolean);
   if (concerns.length > 0)
     return callout('warning', concerns.join(', and '), h.p(h.a({ href: '#/' }, 'The overview'), ' has the details.'));

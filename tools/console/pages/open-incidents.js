@@ -2,7 +2,7 @@
 import { every } from '../api.js';
 import { openIncidents } from './attention.js';
 import { incidentFilter } from './incident-links.js';
-import { subjectLink } from '../ui/names.js';
+import { subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { callout, h } from '../ui/ui.js';
 import { ago, word } from '../ui/words.js';
@@ -18,6 +18,7 @@ const line = ({ row, severity, status, update }, subject) =>
     row.payload.about && row.payload.about !== subject && [', about ', subjectLink(row.payload.about)],
     [', opened ', ago(row.time), '. ', rowMark(row)],
     update && [' Updated ', ago(update.time), '. ', rowMark(update)],
+    [' ', h.a({ href: subjectAddress(row.subject) }, 'Update or close it'), '.'],
   );
 
 /** @param {string} subject @param {Row[]} rows @param {any[]} serving */
@@ -39,7 +40,7 @@ export async function openIncidentsOf(subject, history, serving) {
   try {
     const lines = (await readOpen(subject, history.filter((row) => row.allowed), serving)).map((one) => line(one, subject));
     if (lines.length === 0) return null;
-    const rest = lines.length > UNFOLDED && h.details(h.summary('Show the others'), lines.slice(UNFOLDED));
+    const rest = lines.length > UNFOLDED && h.details(h.summary(`Show the other ${lines.length - UNFOLDED}`), lines.slice(UNFOLDED));
     const title = lines.length === 1 ? 'An incident is open' : `${lines.length} incidents are open`;
     return h.div({ id: 'open-incidents' }, callout('warning', title, lines.slice(0, UNFOLDED), rest));
   } catch (error) {

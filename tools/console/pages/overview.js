@@ -1,27 +1,26 @@
 // The start page: what must not run, then deadlines, then the requests that wait for the reader, then the rest.
 // A section without entries is omitted. The page is all clear only if attention.js found nothing and no query failed.
-import { askJson, every, people, rowOf } from '../api.js';
+import { askJson, every, people } from '../api.js';
 import { readAttention, reviewAddress } from './attention.js';
-import { copyButton } from '../ui/dom.js';
+import { extentText, groupsOf, mentionsOfWarnings, refusalOf, shareText } from './affected.js';
+import { causeList, command } from './causes.js';
+import { longList } from '../ui/long-list.js';
 import { me, remember } from '../sign/identity.js';
 import { person, personLink, prose, subjectAddress, subjectLink, subjectName } from '../ui/names.js';
 import { mark } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
-import { lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
+import { lazy } from './serving.js';
 import { cosignAddress } from '../sign/signing.js';
 import { actOf } from '../sign/statement.js';
-import { reasonLabel, severityBadge, stateBadge } from '../ui/state.js';
-import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
+import { severityBadge, stateBadge } from '../ui/state.js';
+import { badge, button, callout, capitalised, card, h, pageHeader, riskBadge } from '../ui/ui.js';
 import { ago, counted, moment, shortfalls, word } from '../ui/words.js';
 
 /** @typedef {import('./attention.js').Json} Json */
 
-const SHOWN = 10; // entries of a section before "Show all"; what must not run is always listed in full
+const SHOWN = 5; // entries of a section before "Show more"
 
 const reload = () => dispatchEvent(new Event('hashchange'));
-
-/** @param {number | string} time */
-const dated = (time) => [moment(time), ' (', ago(time), ')'];
 
 /** @param {unknown} title @param {unknown} content @param {unknown} [aside] */
 const item = (title, content, aside) => h.li(h.div(h.div({ class: 'row' }, title), content), aside);
@@ -30,78 +29,51 @@ const item = (title, content, aside) => h.li(h.div(h.div({ class: 'row' }, title
  * @template Entry
  * @param {{id: string, title: string, tone?: import('../ui/ui.js').Tone}} heading
  * @param {Entry[]} entries
- * @param {(entry: Entry) => HTMLElement} show
+ * @param {(entry: Entry) => HTMLElement} view
+ * @param {unknown} [summary] It precedes the entries.
  */
-function section(heading, entries, show) {
+function section(heading, entries, view, summary) {
   if (entries.length === 0) return false;
-  const list = h.ul({ class: 'items' }, entries.slice(0, SHOWN).map(show));
-  const more = h.footer(button(`Show all ${entries.length}`, showAll, 'link'));
-  function showAll() {
-    list.append(...entries.slice(SHOWN).map(show));
-    more.remove();
-  }
-  return card({ ...heading, aside: h.span({ class: 'count' }, entries.length) }, list, entries.length > SHOWN && more);
-}
-
-// ---- what must not run ----
-
-/**
- * When the answer became no. The node's explanation names either that time or the record that caused it.
- * @param {Json} row
- */
-async function stoppedSince(row) {
-  const [, day, time] = row.why.match(/(?:expired|ended) at (\S+) (\S+) UTC$/) ?? [];
-  if (day) return dated(`${day}T${time}Z`);
-  const [, index] = row.why.match(/\(record (\d+)[,)]/) ?? [];
-  // The record of retracted evidence is the evaluation, not its retraction.
-  if (!index || row.reason === 'evidence_retracted')
-    return row.reason === 'unknown' ? 'It was never allowed to run.' : 'The history of the version has the date.';
-  const record = /** @type {Json} */ (rowOf(await askJson('record', { index })));
-  const since = Math.max(record.time, record.payload?.effective_ms ?? 0);
-  return [dated(since), `, ${word(record.type)} by `, personLink(record.actor), ' ', rowMark(record)];
-}
-
-/** @param {Json} row */
-function stoppedItem(row) {
-  const servingSince = async () => {
-    const found = await servingRecord(row);
-    return [moment(found.record.time), ' ', found.mark];
-  };
-  return item(
-    [h.h3(servedName(row)), stateBadge(row, { serving: true })],
-    fields([
-      ['Where', [servedPlace(row), ' in ', h.b(row.environment), '; serving since ', lazy(servingSince)]],
-      ['Why', [h.b({ class: 'no' }, reasonLabel(row), ':'), ' ', prose(row.why), warningsOf(row)]],
-      ['Since', lazy(() => stoppedSince(row))],
-    ]),
+  const textOf = (/** @type {Entry} */ entry) => namesIn(entry).join(' ').replaceAll('/version/', '/');
+  return card(
+    { ...heading, aside: h.span({ class: 'count' }, entries.length) },
+    summary,
+    longList(entries, { list: h.ul({ class: 'items' }), view, size: SHOWN, noun: 'entries', textOf }),
   );
 }
 
-/** @param {Json[]} rows */
-const stoppedSection = (rows) =>
+/** What a filter finds an entry by. @param {Json} entry @returns {string[]} */
+const namesIn = (entry) =>
+  [entry, entry.row, entry.row?.payload, entry.event]
+    .flatMap((part) => Object.values(part instanceof Object ? part : {}))
+    .filter((value) => typeof value === 'string' && !/^[0-9a-f]{64}$/.test(value));
+
+// ---- what serves ----
+
+/** @param {Json[]} rows @param {Json[]} serving */
+const stoppedSection = (rows, serving) =>
   rows.length > 0 &&
   card(
-    { id: 'stopped', tone: 'danger', title: `${counted(rows.length, 'serving model')} must not run` },
-    h.ul({ class: 'items' }, rows.map(stoppedItem)),
-    h.footer(
-      'The ledger does not stop a server. Ask a deployer to roll back or retire the deployment, or to move the alias.',
-    ),
+    { id: 'stopped', tone: 'danger', title: `${shareText(rows, serving)} must not run` },
+    causeList(rows.map(refusalOf)),
+    h.footer(`In all, ${extentText(rows)}. The ledger does not stop a server that does not keep checking.`),
   );
 
-// ---- what is not deployed where it serves ----
-
-/** @param {Json[]} rows */
-const mismatchSection = (rows) =>
-  section(
-    { id: 'mismatches', tone: 'danger', title: 'Serving something other than what was deployed' },
-    rows,
-    warnedItem,
+/**
+ * @param {{id: string, title: string, tone?: import('../ui/ui.js').Tone}} heading
+ * @param {import('./affected.js').Mention[]} mentions
+ */
+const warningSection = (heading, mentions) =>
+  mentions.length > 0 &&
+  card(
+    { ...heading, aside: h.span(extentText(mentions.map(({ row }) => row))) },
+    causeList(mentions),
   );
 
 // ---- deadlines ----
 
 /** @param {import('./attention.js').Deadline} deadline @param {number} now */
-function deadlineItem({ due, what, effect, subject, environment, address }, now) {
+function deadlineItem({ due, what, effect, command: action, subject, environment, address }, now) {
   const days = Math.round((due - now) / 86_400_000);
   const left = days >= 2 ? `in ${days} days` : ago(due);
   return item(
@@ -111,12 +83,20 @@ function deadlineItem({ due, what, effect, subject, environment, address }, now)
       h.a({ href: address ?? subjectAddress(subject) }, subjectName(subject)),
       environment && ` in ${environment}`,
     ),
-    h.p({ class: 'quiet' }, moment(due), ' \u00b7 ', effect),
+    [h.p({ class: 'quiet' }, moment(due), ' \u00b7 ', effect), action && command(action)],
     due < now
       ? badge('danger', ['Overdue, due ', ago(due)], { icon: 'clock', variant: 'solid' })
       : badge('warning', left, { icon: 'clock' }),
   );
 }
+
+/** A list of several pages begins with the number of each kind. @param {import('./attention.js').Deadline[]} deadlines */
+const deadlineTotals = (deadlines) =>
+  deadlines.length > SHOWN &&
+  h.ul(
+    { class: 'by-type' },
+    groupsOf(deadlines, ({ what }) => what).map((group) => h.li(`${group[0].what}: ${group.length}`)),
+  );
 
 // ---- requests and tasks ----
 
@@ -165,9 +145,6 @@ function requestItem(request, mine) {
     h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review ${title}` }, 'Review'),
   );
 }
-
-/** @param {string} text */
-const command = (text) => h.p({ class: 'command' }, h.code(text), copyButton(text));
 
 /** @param {Json} request */
 const stuckItem = (request) =>
@@ -287,15 +264,9 @@ function incidentItem({ row, severity, status, update }, serving) {
         status && [` \u00b7 ${word(status)} `, ago(update.time), ' ', rowMark(update)],
       ),
     ],
+    h.a({ class: 'button', href: subjectAddress(row.subject) }, 'Update or close'),
   );
 }
-
-/** @param {Json} row */
-const warnedItem = (row) =>
-  item(
-    [h.h3(servedName(row)), stateBadge(row, { serving: true })],
-    [h.p({ class: 'quiet' }, servedPlace(row), ` in ${row.environment}`), warningsOf(row)],
-  );
 
 const LAPSES = new Map([
   ['giver_suspended', 'was suspended'],
@@ -305,10 +276,11 @@ const LAPSES = new Map([
 
 /** @param {Json} delegation */
 const suspendedItem = ({ principal, giver, status }) =>
-  item(
-    h.h3(subjectLink(principal)),
+  item(h.h3(subjectLink(principal)), [
     h.p('Its delegation does not count, because ', personLink(giver), ` ${LAPSES.get(status) ?? 'cannot grant it'}.`),
-  );
+    h.p('Somebody else can grant another. To end this one:'),
+    command(`tally delegation revoke --principal=${principal.replace('principal/', '')} --key=YOUR-KEY`),
+  ]);
 
 // ---- the page ----
 
@@ -332,44 +304,74 @@ const recovered = (recovery) =>
       h.a({ href: `#/event/${recovery.event_hash}` }, 'recovery'),
       ' was at ',
       moment(recovery.time),
-      '. An administrator must record them again, and then acknowledge it.',
+      '. An administrator must record them again, and then run ',
+      h.code('tally cluster acknowledge'),
+      '.',
     ),
   );
 
-/** @param {number} count The number of serving entries. @param {number} days */
-const allClear = (count, days) =>
+/** @param {number} count The number of serving entries. */
+const allClear = (count) =>
   callout(
     'success',
     'All clear',
     h.p(
       count === 0 ? 'No model is being served. ' : 'Every serving model may run and has no warning. ',
-      `No incident is open, and no deadline of a serving model, request or review falls in the next ${days} days.`,
+      'No incident is open, and no deadline is near.',
     ),
   );
 
+/** Names every section above the first, so that a long one hides no other. @param {HTMLElement[]} sections */
+function contents(sections) {
+  /** @param {HTMLElement} one */
+  const link = (one) => {
+    const [title, count] = ['h2', 'header > :not(h2)'].map((selector) => one.querySelector(selector)?.textContent);
+    return button([title, count && ` (${count.replace(/ \(\d+ versions?\)| at .*/g, '')})`], () => one.scrollIntoView(), 'link');
+  };
+  return sections.length > 1 && h.nav({ class: 'row contents', 'aria-label': 'Also on this page' }, 'Further below:', sections.slice(1).map(link));
+}
+
 export async function overviewPage() {
   const found = await readAttention(me());
-  const { inbox, now, serving } = found;
+  const { inbox, now, serving, deadlines } = found;
+  const warnings = serving.flatMap(mentionsOfWarnings);
+  const isMismatch = (/** @type {{type: string}} */ { type }) => type === 'not_deployed';
+  const urgent = [
+    stoppedSection(found.stopped, serving),
+    warningSection(
+      { id: 'mismatches', tone: 'danger', title: 'Serving something other than what was deployed' },
+      warnings.filter(isMismatch),
+    ),
+  ];
+  const others = [
+    section(
+      { id: 'deadlines', tone: 'warning', title: 'Expires or is due soon' },
+      deadlines,
+      (one) => deadlineItem(one, now),
+      deadlineTotals(deadlines),
+    ),
+    unsignedSections(found.unsigned),
+    inbox && requestSections(inbox.requests),
+    section({ id: 'incidents', title: 'Open incidents' }, found.incidents, (one) => incidentItem(one, serving)),
+    warningSection(
+      { id: 'warned', title: 'Serving with warnings' },
+      warnings.filter((one) => !isMismatch(one)),
+    ),
+    section({ id: 'tasks', title: 'Other tasks' }, inbox?.others ?? [], taskItem),
+    section({ id: 'stuck', title: 'Requests that cannot be completed' }, inbox?.stuck ?? [], stuckItem),
+    section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),
+  ];
   return [
     pageHeader('Overview', {
       subtitle: ['As of ', moment(now), '. All times are in UTC.'],
       actions: !me() && chooser(),
     }),
-    stoppedSection(found.stopped),
-    mismatchSection(found.mismatches),
     incomplete(found.failures),
     found.recovery && recovered(found.recovery),
-    found.allClear && allClear(serving.length, found.horizonDays),
-    section({ id: 'deadlines', tone: 'warning', title: 'Expires or is due soon' }, found.deadlines, (one) =>
-      deadlineItem(one, now),
-    ),
-    unsignedSections(found.unsigned),
-    inbox && requestSections(inbox.requests),
-    section({ id: 'incidents', title: 'Open incidents' }, found.incidents, (one) => incidentItem(one, serving)),
-    section({ id: 'warned', title: 'Serving with warnings' }, found.warned, warnedItem),
-    section({ id: 'tasks', title: 'Other tasks' }, inbox?.others ?? [], taskItem),
-    section({ id: 'stuck', title: 'Requests that cannot be completed' }, inbox?.stuck ?? [], stuckItem),
-    section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),
+    contents([urgent, others].flat(2).filter((one) => one && one.querySelector('.items'))),
+    urgent,
+    found.allClear && allClear(serving.length),
+    others,
     h.p(
       { class: 'note' },
       'Your browser cannot check the current state or whether a list is complete. Both are shown as the ledger reports them.',

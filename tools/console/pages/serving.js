@@ -1,16 +1,18 @@
 // Parts of the rows of `tally status`, for the overview, the Live page and the pages of subjects.
 import { askJson, every, newest } from '../api.js';
 import { readStatus } from './attention.js';
-import { longTable } from '../ui/dom.js';
+import { extentText, foldReplicas, leadOf, replicasOf } from './affected.js';
+import { tableOf } from '../ui/dom.js';
+import { longList } from '../ui/long-list.js';
 import { prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { mark, whenSeen } from '../receipts.js';
 import { stateBadge } from '../ui/state.js';
 import { capitalised, card, h } from '../ui/ui.js';
-import { moment, placeName, word } from '../ui/words.js';
+import { counted, moment, placeName, word } from '../ui/words.js';
 
 /** @typedef {any} Row */
 
-const PAGE = 50; // the rows of a table before "Show more"
+const PAGE = 20; // the rows of a table before "Show more"
 
 /**
  * For each way of serving: its description, and the types of the records that start it.
@@ -56,6 +58,26 @@ export const servedPlace = (row) => [
   `${WAYS[row.how]?.text ?? row.how} `,
   h.a({ href: subjectAddress(subjectOf(row)) }, placeName(row)),
 ];
+
+/**
+ * "Live at north", with the replicas that were observed there folded.
+ * @param {Row[]} rows Those of one artifact at one place. @param {string} [suffix] It follows the name of the place.
+ */
+export function foldedPlace(rows, suffix = '') {
+  if (rows.length === 1) return [servedPlace(rows[0]), suffix];
+  const replicas = replicasOf(rows);
+  return [
+    servedPlace({ ...leadOf(rows), replica: '' }),
+    suffix,
+    replicas.length > 0 && [' ', h.details({ class: 'replicas' }, h.summary(counted(replicas.length, 'replica')), replicas.join(', '))],
+  ];
+}
+
+/** The names by which a filter finds these rows. @param {Row[]} rows */
+export const searchText = (rows) =>
+  rows
+    .flatMap((row) => [row.version.replace('/version/', '/') || row.manifest_root, placeName(row), row.environment])
+    .join(' ');
 
 /**
  * The warnings of an answer as a list, or false if there is none.
@@ -124,10 +146,11 @@ async function proofs(row) {
   ];
 }
 
-/** @param {Row} row */
-const tableRow = (row) =>
-  h.tr(
-    h.th({ scope: 'row' }, servedName(row), h.div({ class: 'note' }, servedPlace(row))),
+/** @param {Row[]} rows They have one artifact, one place and one answer. */
+function tableRow(rows) {
+  const row = leadOf(rows);
+  return h.tr(
+    h.th({ scope: 'row' }, servedName(row), h.div({ class: 'note' }, foldedPlace(rows))),
     h.td(
       stateBadge(row, { serving: true, rolledBack: row.rolledBack }),
       row.valid_until && h.span({ class: 'note' }, ' until ', moment(row.valid_until)),
@@ -139,14 +162,19 @@ const tableRow = (row) =>
       lazy(() => proofs(row)),
     ),
   );
+}
 
 /**
- * A card with a table of these rows.
+ * A card with a table of these rows, in which replicas are folded. What must not run comes first, and then warnings.
  * @param {string} title
  * @param {Row[]} rows
  */
 export function servingCard(title, rows) {
-  const [table, more] = longTable(['Version', 'State', 'Records (UTC)'], rows, tableRow, PAGE);
-  table.className = 'stacked serving';
-  return card({ title, aside: h.span({ class: 'count' }, rows.length) }, table, more);
+  const table = tableOf(['Version', 'State', 'Records (UTC)'], [], { class: 'stacked serving' });
+  const rank = (/** @type {Row[]} */ [row]) => (row.may_run ? 1 + Number(row.warnings.length === 0) : 0);
+  const folded = foldReplicas(rows).sort((a, b) => rank(a) - rank(b));
+  return card(
+    { title, aside: h.span({ class: 'quiet' }, extentText(rows)) },
+    longList(folded, { list: table, body: table.tBodies[0], view: tableRow, size: PAGE, noun: 'rows', textOf: searchText }),
+  );
 }

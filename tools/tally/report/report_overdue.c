@@ -25,6 +25,7 @@
 #include "report/needs.h"
 #include "report/report.h"
 #include "report/serving.h"
+#include "status/nearness.h"
 
 enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
@@ -592,14 +593,13 @@ static enum tally_err check_target(struct report *report, const struct report_ta
 
 /* ---- deadlines ---- */
 
-/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry, or at once after a lapse. */
+/* A renewal is due when the expiry is near, or at once after a lapse. */
 static void describe_delegation(const struct replay_item *item, const struct deadline *deadline,
                                 uint64_t moment_ms, struct duty *duty, char note[NOTE_SIZE])
 {
-    const uint64_t expires_ms = deadline->latest_ms,
-                   due_ms = expires_ms - DELEGATIONS_NOTICE_MS;
+    const uint64_t expires_ms = deadline->latest_ms;
 
-    duty->due_ms = due_ms > item->record.time_ms ? due_ms : item->record.time_ms;
+    duty->due_ms = nearness_begins_ms(item->record.time_ms, expires_ms, DELEGATIONS_NOTICE_MS);
     if (deadline->kind == DEADLINE_LAPSE) {
         (void)snprintf(note, NOTE_SIZE, "the delegation has lapsed, because %s %s",
                        item->event.actor, deadline->lapse);

@@ -9,13 +9,10 @@
 
 struct json_t;
 
-/* It is longer than the grace period of 30 days in the built-in policies. */
-enum { DEADLINES_HORIZON_DAYS = 45 };
-
 /* Returns a new JSON list of {what, subject, environment, due_ms}, the earliest first, with the
- * deadlines that have passed or lie within the horizon. It has the approvals of serving
- * versions only, and a delegation from DELEGATIONS_NOTICE_MS before its expiry. Errors: those
- * of the client, and TALLY_E_NO_MEMORY. */
+ * deadlines that have passed or are near (nearness.h). It has the approvals of serving versions
+ * only. A grace period, a review and an erasure need action from their start, so they have the
+ * longest notice. Errors: those of the client, and TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err deadlines_ask(struct tally_client *client, uint64_t now_ms,
                                              struct json_t **ret_list, struct tally_diag *diag);
 

@@ -18,10 +18,10 @@
 #include "formats/event/level.h"
 #include "governance/policy/policy_words.h"
 #include "output/out.h"
-#include "status/deadlines.h"
+#include "status/nearness.h"
 #include "status/remedies.h"
 
-enum { COMMAND_SIZE = 2048, VALUES_MAX = 32, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { COMMAND_SIZE = 2048, VALUES_MAX = 32 };
 
 struct plan {
     const struct next_steps_query *query;
@@ -400,7 +400,8 @@ static enum tally_err add_expiry(struct plan *plan)
     struct validity_list approvals = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    if (end_ms == 0 || end_ms > query->now_ms + (uint64_t)DEADLINES_HORIZON_DAYS * DAY_MS)
+    if (end_ms == 0 || query->now_ms < nearness_begins_ms(plan->answer->check.time_ms, end_ms,
+                                                          NEARNESS_MS_MAX))
         return TALLY_OK;
     if (has_cause(plan->steps, "data_withdrawal"))
         err = validity_read(query->cluster, EVENT_STAGE_TRANSITIONED, query->version,

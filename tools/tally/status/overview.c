@@ -13,6 +13,7 @@
 #include "governance/eligibility/mismatch.h"
 #include "ledger/views/serving.h"
 #include "log/cluster.h"
+#include "status/nearness.h"
 #include "status/serving_list.h"
 
 /* ---- what serves, with its mismatches (mismatch.h) ---- */
@@ -231,7 +232,8 @@ static bool needs_renewal(const struct validity_item *item, uint64_t now_ms)
     if (item->delegation.renewed) return false;
     if (delegation_lacks_giver(status)) return true;
     if (status != DELEGATION_ACTIVE && status != DELEGATION_UNKNOWN) return false;
-    return item->deadline.due_ms <= now_ms + DELEGATIONS_NOTICE_MS;
+    return now_ms >= nearness_begins_ms(item->record.time_ms, item->deadline.due_ms,
+                                        DELEGATIONS_NOTICE_MS);
 }
 
 static void add_delegations(struct cluster cluster, struct region *region,

@@ -46,8 +46,8 @@ struct overview_notices {
     uint32_t duties_count;
     struct recovery_notice recovery;         /* that nobody has acknowledged */
     const struct newer_policy *newer_policy; /* that is installed but not published, or NULL */
-    /* The delegations that no other renews, and that expire within DELEGATIONS_NOTICE_MS or
-     * whose giver could no longer grant them. */
+    /* The delegations that no other renews, and whose expiry is near (nearness.h) or whose
+     * giver could no longer grant them. */
     struct validity_list delegations;
     struct arena *delegations_arena; /* holds their records, whose size the node decides */
 };
@@ -84,8 +84,23 @@ struct json_t *overview_json(const struct overview_serving *serving,
 
 /* Prints the entries as the command's result. */
 void overview_print(struct output *output, const struct overview_serving *serving);
-/* Prints the notices, and what to do about the entries, on standard error. */
-void overview_print_notes(struct output *output, const struct overview_serving *serving,
-                          const struct overview_notices *notices);
+/* Print the notices, and what to do about the entries, on standard error. */
+void overview_print_notices(struct output *output, const struct overview_serving *serving,
+                            const struct overview_notices *notices);
+void overview_print_remedies(struct output *output, const struct overview_serving *serving);
+
+/* ---- overview_summary.c ---- */
+
+/* What the entries that may not run belong to, each counted once. */
+struct overview_refused {
+    size_t models, unregistered_artifacts;
+};
+
+/* Both functions use the region as scratch space. */
+struct overview_refused overview_count_refused(const struct overview_serving *serving,
+                                               struct region *region);
+/* Prints the totals and the problems with their remedies, in place of the entries. */
+void overview_print_summary(struct output *output, const struct overview_serving *serving,
+                            uint64_t now_ms, struct region *region);
 
 #endif

@@ -42,8 +42,10 @@ static void note_delegation(struct output *output, const struct validity_item *i
     const enum delegation_status status = item->delegation.status;
 
     if (delegation_lacks_giver(status))
-        output_note(output, "a delegation to %s does not count, because %s %s", grant->subject,
-                    grant->actor, delegation_lapse_text(status));
+        output_note(output,
+                    "a delegation to %s does not count, because %s %s; replace it with "
+                    "'tally delegation grant', or end it with 'tally delegation revoke'",
+                    grant->subject, grant->actor, delegation_lapse_text(status));
     else
         output_note(
             output,
@@ -112,8 +114,8 @@ static void note_refusals(struct output *output, const struct overview_serving *
                     only_warned, total);
 }
 
-void overview_print_notes(struct output *output, const struct overview_serving *serving,
-                          const struct overview_notices *notices)
+void overview_print_notices(struct output *output, const struct overview_serving *serving,
+                            const struct overview_notices *notices)
 {
     for (uint32_t i = 0; i < notices->duties_count; i++) note_duty(output, &notices->duties[i]);
     recovery_notice_print(output, &notices->recovery);
@@ -127,6 +129,10 @@ void overview_print_notes(struct output *output, const struct overview_serving *
                     (unsigned long long)notices->open_requests);
 
     if (serving->count == 0) output_note(output, "nothing is live");
+}
+
+void overview_print_remedies(struct output *output, const struct overview_serving *serving)
+{
     note_mismatches(output, serving);
     note_refusals(output, serving);
 }

@@ -34,6 +34,13 @@ const char *serving_version(const struct tally_serving *item)
     return item->version[0] != '\0' ? item->version : answer->check.version;
 }
 
+bool serving_has_grace_period(const struct tally_answer *answer)
+{
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        if (strcmp(answer->warnings[i].type, "data_withdrawal") == 0) return true;
+    return false;
+}
+
 /* Where and how an item serves, in words. Those that do not apply are "". */
 struct place_words {
     const char *how, *endpoint, *deployment, *replica, *alias, *environment, *version;

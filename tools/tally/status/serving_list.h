@@ -22,6 +22,9 @@ TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_
  * version that the answer is about, or "". */
 const char *serving_version(const struct tally_serving *item);
 
+/* Can a grace period for withdrawn data end this yes before its approval expires? */
+bool serving_has_grace_period(const struct tally_answer *answer);
+
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */
 struct json_t *serving_answer_json(const struct tally_answer *answer);
 /* Returns where and how an item with at least one answer is serving; NULL if memory runs

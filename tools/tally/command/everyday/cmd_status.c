@@ -1,7 +1,9 @@
 /* The command 'tally status', which lists the serving artifacts and whether each may run. */
 #include <string.h>
+#include <unistd.h>
 
 #include "artifact/weights.h"
+#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/everyday/question.h"
@@ -37,6 +39,7 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
 static enum tally_err show(struct cli *cli, struct tally_serving_query query, const char *me)
 {
     struct tally_client *client = cli->cluster.client;
+    const bool summarise = !cli_flag(cli, "json") && isatty(fileno(cli->output->out)) == 1;
     struct overview_serving serving;
     struct overview_notices notices;
     enum tally_err err =
@@ -46,9 +49,12 @@ static enum tally_err show(struct cli *cli, struct tally_serving_query query, co
     overview_read_notices(cli->output, client, me, cli->region, &notices);
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, overview_json(&serving, &notices));
+    else if (summarise)
+        overview_print_summary(cli->output, &serving, clock_wall_ms(), cli->region);
     else
         overview_print(cli->output, &serving);
-    if (err == TALLY_OK) overview_print_notes(cli->output, &serving, &notices);
+    if (err == TALLY_OK) overview_print_notices(cli->output, &serving, &notices);
+    if (err == TALLY_OK && !summarise) overview_print_remedies(cli->output, &serving);
     overview_close_notices(&notices);
 
     if (err != TALLY_OK) return err;
@@ -112,6 +118,9 @@ const struct cli_command command_status = {
         "one that 'tally check' gives for the first entry, so 0 means that every entry may "
         "run. The output is an unverified response from one node; 'tally report live' proves "
         "the same facts for any point in time.\n\n"
+        "At a terminal, the command prints a summary instead: the numbers of models, versions "
+        "and places, and then each problem by its cause, with the action that clears it. To "
+        "see every entry, pipe the output, as in 'tally status | less'.\n\n"
         "An artifact that was observed at an endpoint where it is neither live nor being "
         "rolled out has the warning not_deployed, which fails --strict. An endpoint at which "
         "no deployment was ever started has no such warning.\n\n"
@@ -119,7 +128,7 @@ const struct cli_command command_status = {
         "must be reviewed and the erasures that are due. If a newer edition of the policy in "
         "force is installed with this program, it lists the differences. It warns about a "
         "disaster recovery until an administrator has acknowledged it, and about a delegation "
-        "that expires within 14 days or whose giver could no longer grant it.",
+        "whose expiry is near or whose giver could no longer grant it.",
     .examples = "tally status --environment=production",
     CLI_EXITS(exits),
     .run = run,

@@ -388,10 +388,9 @@ static const struct cli_option inventory_options[] = {
            "the models that serve (yes), do not (no), or serve something that may not run "
            "(refused)"),
     FILTER("incidents", "WORD", "the models with (open) or without (none) an open incident"),
-    OPTION_FLAG("attention",
-                "include only the models with a use that may not run, differs, has a warning "
-                "or ends within 45 days, with overdue monitoring, with an open incident, or "
-                "with a missing owner"),
+    OPTION_FLAG(
+        "attention",
+        "include only the models about which somebody must act; each names its actions"),
     OPTION_TEXT("max-age", "DURATION",
                 "maximum age of a monitoring report (default " MONITORING_MAX_AGE ")"),
     COMMON_OPTIONS};
@@ -620,8 +619,9 @@ REPORT(command_report_overdue, "overdue", overdue_options,
        "or if it exceeds --max-age. "
        "Stale results are also listed for approved versions that have never served. "
        "Then lists expired approvals, and emergency reviews and erasures that "
-       "are past their due date. A delegation that has not been renewed is listed from 14 "
-       "days before until 14 days after its expiry, and an approved recipe for 14 days after "
+       "are past their due date. A delegation that has not been renewed is listed from the "
+       "last quarter of its lifetime, but at most 14 days before its expiry, until 14 days "
+       "after it. An approved recipe is listed for 14 days after "
        "its expiry.",
        " --max-age=30d");
 REPORT(

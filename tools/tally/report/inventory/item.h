@@ -155,6 +155,18 @@ struct model_person {
     const char *name;             /* NULL unless it is present */
 };
 
+/* Something that somebody must do. */
+struct model_action {
+    const char *cause; /* one of the words of InventoryAction in docs/reference/openapi.json */
+    const char *subject; /* the version, endpoint, incident or model that it concerns */
+    const char *command; /* the user replaces the words in capitals */
+    const char *purpose; /* what the command achieves */
+};
+struct model_actions {
+    uint32_t count;
+    struct model_action *items;
+};
+
 /* A model, or the artifacts that serve but belong to no model. */
 struct model_item {
     /* These are NULL or zero for the artifacts of no model. */
@@ -169,11 +181,12 @@ struct model_item {
     uint32_t versions_count;            /* including those that have ended */
 
     enum model_status status; /* a summary of all its uses */
-    bool attention;           /* the filter of that name selects it */
     uint32_t serving_count;   /* the uses that serve, including omitted ones */
     uint32_t refused_count;   /* those of them that may not run */
     uint32_t older_approvals; /* superseded approvals that may not run, which are no uses */
     uint32_t uses_omitted;    /* the uses beyond the limit of the page */
+
+    struct model_actions actions; /* it needs attention if it has any */
 
     struct model_use *uses; /* those that serve but may not run come first */
     uint32_t uses_count;

@@ -189,6 +189,23 @@ static json_t *person_json(const struct model_person *person)
     return json;
 }
 
+static json_t *actions_json(const struct model_actions *actions)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < actions->count; i++) {
+        const struct model_action *action = &actions->items[i];
+        json_t *json = json_object();
+
+        put_text(&json, "cause", action->cause);
+        put_text(&json, "subject", action->subject);
+        put_text(&json, "command", action->command);
+        put_text(&json, "purpose", action->purpose);
+        list = out_extended(list, json);
+    }
+    return list;
+}
+
 json_t *model_item_json(const struct model_item *item)
 {
     static const char *const statuses[] = {
@@ -209,7 +226,8 @@ json_t *model_item_json(const struct model_item *item)
     put_text(&json, "model", item->model);
     put_text(&json, "name", item->name);
     put_text(&json, "status", statuses[item->status]);
-    put(&json, "attention", json_boolean(item->attention));
+    put(&json, "attention", json_boolean(item->actions.count > 0));
+    put(&json, "actions", actions_json(&item->actions));
     put_text(&json, "owner", item->owner);
     put_text(&json, "tier", is_model ? policy_word_text(POLICY_WORD_TIER, item->tier) : "");
     put(&json, "created", is_model ? out_json_time(item->created_ms) : json_null());

@@ -222,6 +222,9 @@ void model_item_print(struct output *output, const struct model_item *item)
 
     out_line(output, NULL, "%s%s%s", title, archived, refused);
     if (item->model != NULL) print_model(output, item);
+    for (uint32_t i = 0; i < item->actions.count; i++)
+        out_line(output, "  action", "%s: %s", item->actions.items[i].purpose,
+                 item->actions.items[i].command);
     for (uint32_t i = 0; i < item->incidents_count; i++)
         print_incident(output, &item->incidents[i]);
     for (uint32_t i = 0; i < item->uses_count; i++) print_use(output, item, &item->uses[i]);

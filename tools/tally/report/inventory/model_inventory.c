@@ -17,9 +17,6 @@
 #include "ledger/views/keys.h"
 #include "report/inventory/survey.h"
 
-/* A yes that ends within this time needs attention. */
-static const uint64_t notice_ms = UINT64_C(45) * 24 * 60 * 60 * 1000;
-
 /* ---- facts about a model ---- */
 
 /* The artifacts of no model are examined like a model, but have no name and no owner. */
@@ -36,26 +33,6 @@ static uint32_t count_refused(struct survey *survey, struct model_uses *model)
     for (uint32_t i = 0; i < model->serving_count; i++)
         count += use_is_refused(survey, &model->uses.items[i]);
     return count;
-}
-
-/* Lists the open incidents. A superseded approval is judged only if it would add one. */
-static struct names incidents_of(struct survey *survey, struct model_uses *model)
-{
-    const struct incident_query query = {.model = model->model};
-    struct names found = {.count = 0};
-
-    if (survey->incidents.all.map.count == 0) return found;
-    uses_complete(survey, model);
-    (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
-                                           region_arena(survey->of_model), &found));
-    for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
-        const uint32_t count = found.count;
-
-        use_incidents(survey, &model->uses.items[i], &found);
-        if (found.count > count && !use_is_listed(survey, &model->uses.items[i]))
-            found.count = count;
-    }
-    return found;
 }
 
 /* Is `tier` the highest one that applies to the model or to any of its uses? */
@@ -85,45 +62,6 @@ static bool has_class(struct survey *survey, struct model_uses *model, uint8_t d
             return true;
     }
     return false;
-}
-
-static enum model_owner_state owner_state(struct survey *survey, const char *principal)
-{
-    struct principal owner;
-    bool found = false;
-    const enum tally_err err = principal_get(survey_entries(survey), principal, &found, &owner);
-
-    if (!survey_ok(survey, err) || !found) return MODEL_OWNER_UNREGISTERED;
-    if (owner.suspended) return MODEL_OWNER_SUSPENDED;
-    if (owner.had_key && owner.keys_count == 0) return MODEL_OWNER_KEYS_REVOKED;
-    return MODEL_OWNER_ACTIVE;
-}
-
-static bool ends_soon(struct survey *survey, const struct tally_answer *answer)
-{
-    if (answer->valid_until_ms == 0) return false;
-    if (answer->valid_until_ms <= report_moment(survey->report) + notice_ms) return true;
-    survey->changes_ms = time_earlier(survey->changes_ms, answer->valid_until_ms - notice_ms);
-    return false;
-}
-
-static bool use_needs_attention(struct survey *survey, struct use *use)
-{
-    const struct tally_answer *answer = use_answer(survey, use);
-
-    if (answer == NULL || !use_is_listed(survey, use)) return false;
-    if (answer->check.answer != TALLY_OK || answer->warnings_count > 0) return true;
-    if (use->differs) return true;
-    return ends_soon(survey, answer) || use_monitoring_is_overdue(survey, use);
-}
-
-static bool needs_attention(struct survey *survey, struct model_uses *model)
-{
-    if (is_model(model) && owner_state(survey, model->owner) != MODEL_OWNER_ACTIVE) return true;
-    uses_complete(survey, model);
-    for (uint32_t i = 0; i < model->uses.count; i++)
-        if (use_needs_attention(survey, &model->uses.items[i])) return true;
-    return incidents_of(survey, model).count > 0;
 }
 
 /* ---- selecting ---- */
@@ -178,11 +116,11 @@ static bool matches(struct survey *survey, struct model_uses *model, bool refuse
     }
     if (filter->tier != 0 && !has_tier(survey, model, filter->tier)) return false;
     if (filter->has_data_class && !has_class(survey, model, filter->data_class)) return false;
-    if (filter->incidents == INCIDENTS_OPEN && incidents_of(survey, model).count == 0)
+    if (filter->incidents == INCIDENTS_OPEN && uses_incidents(survey, model).count == 0)
         return false;
-    if (filter->incidents == INCIDENTS_NONE && incidents_of(survey, model).count > 0)
+    if (filter->incidents == INCIDENTS_NONE && uses_incidents(survey, model).count > 0)
         return false;
-    return !filter->attention || needs_attention(survey, model);
+    return !filter->attention || actions_find(survey, model, 1).count > 0;
 }
 
 /* Applies all conditions, and reads the model's owner and tier if it gets that far. */
@@ -245,7 +183,7 @@ static void add_uses(struct survey *survey, struct model_uses *model, uint32_t u
 static void add_incidents(struct survey *survey, struct model_uses *model,
                           struct model_item *item)
 {
-    const struct names found = incidents_of(survey, model);
+    const struct names found = uses_incidents(survey, model);
 
     for (uint32_t i = 0; i < found.count; i++) {
         const struct incident *open = MAP_GET(&survey->incidents.all, found.items[i]);
@@ -289,7 +227,7 @@ static void add_own_facts(struct survey *survey, const struct model_uses *model,
 
     item->model = model->model;
     item->owner = model->owner;
-    item->owner_state = owner_state(survey, model->owner);
+    item->owner_state = survey_owner_state(survey, model->owner);
     item->tier = model->tier;
     if (!survey_ok(survey, subject_state_of(survey_entries(survey), model->model, &state)))
         return;
@@ -320,7 +258,7 @@ static struct model_item describe(struct survey *survey, struct model_uses *mode
     struct model_item item = {.older_approvals = drop_unlisted(survey, model)};
 
     item.status = status_of(survey, model);
-    item.attention = needs_attention(survey, model);
+    item.actions = actions_find(survey, model, uses_max);
     item.versions_count = model->versions_count;
     item.serving_count = model->serving_count;
     item.refused_count = count_refused(survey, model);

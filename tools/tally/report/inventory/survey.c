@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "formats/event/event_values.h"
+#include "governance/state/subject.h"
+#include "ledger/views/keys.h"
 #include "review/document_view.h"
 
 /* ---- survey ---------------------------------------------------------------------------- */
@@ -77,6 +79,18 @@ const char *survey_field(struct survey *survey, const struct replay_item *item,
     const char *text = event_value_text(item->record.event.event, name, survey->entries.arena);
 
     return survey_has(survey, text) ? text : "";
+}
+
+enum model_owner_state survey_owner_state(struct survey *survey, const char *principal)
+{
+    struct principal owner;
+    bool found = false;
+    const enum tally_err err = principal_get(survey_entries(survey), principal, &found, &owner);
+
+    if (!survey_ok(survey, err) || !found) return MODEL_OWNER_UNREGISTERED;
+    if (owner.suspended) return MODEL_OWNER_SUSPENDED;
+    if (owner.had_key && owner.keys_count == 0) return MODEL_OWNER_KEYS_REVOKED;
+    return MODEL_OWNER_ACTIVE;
 }
 
 static void learn_incident(struct survey *survey, const struct replay_item *item)

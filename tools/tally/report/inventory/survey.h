@@ -77,6 +77,8 @@ const struct replay_item *survey_event(struct survey *survey, const struct tally
 /* Returns a required text field of an allowed event's payload, in the scratch region. */
 const char *survey_field(struct survey *survey, const struct replay_item *item,
                          const char *name);
+/* Returns whether this principal can act as an owner. */
+enum model_owner_state survey_owner_state(struct survey *survey, const char *principal);
 /* Fills survey->incidents. */
 void survey_read_incidents(struct survey *survey);
 
@@ -88,6 +90,8 @@ void uses_read_serving(struct survey *survey);
 struct model_uses uses_of_model(const struct survey *survey, const char *model);
 /* Adds the other uses, in survey->of_model. */
 void uses_complete(struct survey *survey, struct model_uses *model);
+/* Lists the open incidents of a model, in survey->of_model. */
+struct names uses_incidents(struct survey *survey, struct model_uses *model);
 /* Returns the answer of `tally check`, which is asked once and lives as long as the use. NULL
  * if the version is only registered, and after an error. */
 const struct tally_answer *use_answer(struct survey *survey, struct use *use);
@@ -105,6 +109,12 @@ bool use_monitoring_is_overdue(struct survey *survey, struct use *use);
 void use_incidents(struct survey *survey, const struct use *use, struct names *found);
 /* Describes it in survey->of_model. */
 struct model_use use_describe(struct survey *survey, struct use *use);
+
+/* ---- actions.c ---- */
+
+/* Lists what somebody must do about a model, in survey->of_model. A `limit` of 0 is none. */
+struct model_actions actions_find(struct survey *survey, struct model_uses *model,
+                                  uint32_t limit);
 
 /* ---- survey.c: texts ---- */
 

@@ -423,6 +423,26 @@ void uses_complete(struct survey *survey, struct model_uses *model)
         add_newest(survey, model, versions.registered);
 }
 
+/* A superseded approval is judged only if it would add one. */
+struct names uses_incidents(struct survey *survey, struct model_uses *model)
+{
+    const struct incident_query query = {.model = model->model};
+    struct names found = {.count = 0};
+
+    if (survey->incidents.all.map.count == 0) return found;
+    uses_complete(survey, model);
+    (void)survey_ok(survey, incidents_find(&survey->incidents, survey_entries(survey), &query,
+                                           region_arena(survey->of_model), &found));
+    for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++) {
+        const uint32_t count = found.count;
+
+        use_incidents(survey, &model->uses.items[i], &found);
+        if (found.count > count && !use_is_listed(survey, &model->uses.items[i]))
+            found.count = count;
+    }
+    return found;
+}
+
 /* ---- the description of a use ---- */
 
 /* Copies a text from the scratch region for the item. */

@@ -84,12 +84,21 @@ SCHEMA(incident_schema, "InventoryIncident", "An open incident.",
        TIME("opened", "The time at which it was opened."), INDEX);
 SCHEMA(person_schema, "InventoryPerson", "The name of a principal.",
        TEXT("principal", "The principal."), STATE, TEXT("name", "The name, if it is present."));
+SCHEMA(action_schema, "InventoryAction", "Something that somebody must do about a model.",
+       TEXT("cause", "This is refused, ineligible, differs, warning, expiring, "
+                     "monitoring_overdue, owner_missing or incident."),
+       TEXT("subject", "The version, endpoint, incident or model that it concerns."),
+       TEXT("command", "The command to run. Replace the words in capitals."),
+       TEXT("purpose", "What the command achieves."));
 SCHEMA(model_schema, "InventoryModel", "A row of `tally report inventory --json`.",
        TEXT("model", "Its subject."), TEXT("name", "Its display name."),
        TEXT("status",
             "This is refused, serving, approved, ineligible, registered or empty. A model is "
             "ineligible if it has approvals, but nothing serves and none of its uses may run."),
-       FLAG("attention", "The filter `attention` selects it."), TEXT("owner", "Its owner."),
+       FLAG("attention", "It has an action, so the filter `attention` selects it."),
+       LIST("actions", &action_schema,
+            "What somebody must do about it; at most 100 in a page."),
+       TEXT("owner", "Its owner."),
        TEXT("owner_missing",
             "Why nobody can act as its owner: unregistered, suspended or keys_revoked.", MAYBE),
        TEXT("tier", "Its risk tier. A higher one can apply to a use."),
@@ -138,10 +147,7 @@ SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&
              "The maximum age of a monitoring report. The default is " MONITORING_MAX_AGE ".", \
              MAYBE),                                                                           \
         FLAG("attention",                                                                      \
-             "Only models with a use that may not run, differs, has a warning or ends "        \
-             "within 45 days, with overdue monitoring, with an open incident, or with a "      \
-             "missing owner.",                                                                 \
-             MAYBE)
+             "Only models about which somebody must act. Their `actions` say how.", MAYBE)
 
 /* ---- remembered selections ---- */
 

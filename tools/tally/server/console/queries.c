@@ -31,6 +31,7 @@
 #include "server/console/verifier_copy.h"
 #include "status/answer.h"
 #include "status/deadlines.h"
+#include "status/nearness.h"
 
 enum {
     LOG_RECORDS_MAX = 500,
@@ -96,8 +97,8 @@ static enum tally_err answer_deadlines(struct call *call)
     const enum tally_err err = deadlines_ask(call->client, clock_wall_ms(), &list, &call->diag);
 
     if (err != TALLY_OK) return err;
-    return call_json(call, json_pack("{s:i, s:o}", "horizon_days", DEADLINES_HORIZON_DAYS,
-                                     "deadlines", list));
+    return call_json(
+        call, json_pack("{s:i, s:o}", "horizon_days", NEARNESS_DAYS_MAX, "deadlines", list));
 }
 
 /* Returns {ledger, records, documents, feature_level}. It must be fast, because every list

@@ -14,6 +14,7 @@ static enum tally_err read_serving(struct call *call, struct overview_serving *r
 }
 
 static enum tally_err send_brief(struct call *call, struct overview_serving *serving,
+                                 struct overview_refused refused,
                                  const struct overview_notices *notices)
 {
     struct tally_answer *answers = region_zalloc(call->region, serving->count, sizeof *answers);
@@ -30,6 +31,8 @@ static enum tally_err send_brief(struct call *call, struct overview_serving *ser
         (void)json_object_del(json_array_get(json_object_get(json, "serving"), i), "inputs");
     (void)json_object_del(json, "live");
     out_put(json, "refused", out_json_number(serving->refused_count));
+    out_put(json, "refused_models", out_json_number(refused.models));
+    out_put(json, "refused_unregistered", out_json_number(refused.unregistered_artifacts));
     return call_json(call, json);
 }
 
@@ -41,11 +44,13 @@ enum tally_err console_serving(struct call *call)
     uint32_t kept = 0;
 
     if (err != TALLY_OK) return err;
+    const struct overview_refused refused = overview_count_refused(&serving, call->region);
+
     for (uint32_t i = 0; model != NULL && i < serving.count; i++)
         if (text_is_below(serving_version(&serving.entries[i].item), model))
             serving.entries[kept++] = serving.entries[i];
     serving.count = kept;
-    return send_brief(call, &serving, NULL);
+    return send_brief(call, &serving, refused, NULL);
 }
 
 enum tally_err console_overview(struct call *call)
@@ -56,7 +61,7 @@ enum tally_err console_overview(struct call *call)
 
     if (err != TALLY_OK) return err;
     overview_read_notices(&call->output, call->client, "", call->region, &notices);
-    err = send_brief(call, &serving, &notices);
+    err = send_brief(call, &serving, overview_count_refused(&serving, call->region), &notices);
     overview_close_notices(&notices);
     return err;
 }

@@ -1,7 +1,8 @@
 /* serving - The parts of 'tally status' that pages show.
  *
  * A row has no `inputs`, which no page shows and which grow with a model's lineage. `refused`
- * always counts the rows of the whole ledger that may not run. */
+ * always counts the rows of the whole ledger that may not run, and `refused_models` and
+ * `refused_unregistered` count the models and the unregistered artifacts of those rows. */
 #ifndef CONSOLE_SERVING_H
 #define CONSOLE_SERVING_H
 

@@ -12,6 +12,7 @@
 #include "ledger/views/deadlines.h"
 #include "program/allocated.h"
 #include "server/runtime/plain.h"
+#include "status/nearness.h"
 
 static const uint64_t kept_ms = UINT64_C(1000) * 60 * 60 * 24 * DEADLINES_KEPT_DAYS;
 
@@ -120,6 +121,19 @@ static uint64_t notice_of(const struct scan *scan, uint64_t due_ms)
     return shortest_ms;
 }
 
+/* The default reminders about an expiry wait until it is near, so that a short lifetime causes
+ * none at its start. The other deadlines need action from their start. */
+static bool is_premature(const struct scan *scan, const struct deadline *deadline,
+                         uint64_t recorded_ms)
+{
+    const bool is_expiry = deadline->kind == DEADLINE_APPROVAL ||
+                           deadline->kind == DEADLINE_DELEGATION ||
+                           deadline->kind == DEADLINE_RECIPE;
+
+    return is_expiry && scan->log->settings->has_default_notices &&
+           scan->now_ms < nearness_begins_ms(recorded_ms, deadline->due_ms, NEARNESS_MS_MAX);
+}
+
 static enum tally_err announce(const struct scan *scan, const struct replay_item *item,
                                const struct deadline *deadline, uint64_t notice_ms)
 {
@@ -170,6 +184,7 @@ static enum tally_err scan_record(const struct scan *scan, const struct deadline
     if (err != TALLY_OK) return err;
     *ret_over = deadline.over;
     if (*ret_over || deadline.kind == DEADLINE_NONE) return TALLY_OK;
+    if (is_premature(scan, &deadline, item.record.time_ms)) return TALLY_OK;
     const uint64_t notice_ms = notice_of(scan, deadline.due_ms);
 
     return notice_ms == UINT64_MAX ? TALLY_OK : announce(scan, &item, &deadline, notice_ms);

@@ -190,7 +190,8 @@ void notify_settings_check(struct config *config, struct notify_settings *settin
     for (uint32_t i = 0; i < settings->notice.count; i++)
         read_duration(config, settings->notice.items[i],
                       &settings->notices_ms[settings->notices_count++]);
-    if (settings->notices_count == 0) {
+    settings->has_default_notices = settings->notices_count == 0;
+    if (settings->has_default_notices) {
         settings->notices_ms[settings->notices_count++] = DELEGATIONS_NOTICE_MS;
         settings->notices_ms[settings->notices_count++] = DAY_MS;
     }

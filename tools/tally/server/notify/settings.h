@@ -49,6 +49,7 @@ struct notify_settings {
     struct config_maps targets; /* of struct notify_target */
     uint64_t notices_ms[NOTIFY_NOTICES_MAX];
     uint32_t notices_count;
+    bool has_default_notices; /* `notice` is not configured */
     uint64_t monitoring_max_age_ms;
     struct config *config; /* of a file; it owns the strings above */
 };

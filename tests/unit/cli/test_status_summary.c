@@ -1,0 +1,179 @@
+/* Goal: the summary of 'tally status' has true counts, names every kind of problem, and stays
+ * short; nothing is near at the start of its period. Method: seeded lists of entries, whose
+ * counts are compared with a plain scan. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "status/nearness.h"
+#include "status/overview.h"
+#include "support/check_main.h"
+
+enum { SEEDS = 60, MODELS = 40, VERSIONS = 3, ENDPOINTS = 30, ENTRIES_MAX = 400 };
+enum { LINES_MAX = 200 };
+
+static const char *const reasons[] = {"input_revoked", "quarantined", "approval_expired"};
+static const struct tally_warning incident = {"incident", "incident/a is open", 7};
+
+/* What a plain scan has seen. The last model stands for unregistered artifacts. */
+struct seen {
+    bool versions[MODELS + 1][VERSIONS];
+    bool places[ENDPOINTS + MODELS];
+};
+
+static unsigned below(unsigned *seed, unsigned bound)
+{
+    return (unsigned)rand_r(seed) % bound;
+}
+
+static size_t count_true(const bool *flags, size_t count)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < count; i++) found += flags[i];
+    return found;
+}
+
+static size_t count_models(const struct seen *seen)
+{
+    size_t models = 0;
+
+    for (size_t i = 0; i < MODELS; i++) models += count_true(seen->versions[i], VERSIONS) > 0;
+    return models;
+}
+
+/* Returns the number before a noun in the line with this label, or 0 without either. */
+static size_t stated(const char *text, const char *label, const char *noun)
+{
+    const char *line = strstr(text, label);
+    const char *at = line == NULL ? NULL : strstr(line + strlen(label), noun);
+
+    if (at == NULL || at > strchr(line + 1, '\n')) return 0;
+    while (at[-1] >= '0' && at[-1] <= '9') at--;
+    return strtoul(at, NULL, 10);
+}
+
+static void expect_total(const char *text, const char *label, const struct seen *seen)
+{
+    size_t versions = 0;
+
+    for (size_t i = 0; i < MODELS; i++) versions += count_true(seen->versions[i], VERSIONS);
+    ck_assert_uint_eq(stated(text, label, " model"), count_models(seen));
+    ck_assert_uint_eq(stated(text, label, " version"), versions);
+    ck_assert_uint_eq(stated(text, label, " unregistered"),
+                      count_true(seen->versions[MODELS], VERSIONS));
+    ck_assert_uint_eq(stated(text, label, " place"),
+                      count_true(seen->places, COUNT(seen->places)));
+}
+
+struct story {
+    unsigned seed;
+    struct region *region;
+    struct overview_serving serving;
+    struct seen all, refused, warned;
+};
+
+static void add_entry(struct story *story, bool refused)
+{
+    struct region *region = story->region;
+    const unsigned model = below(&story->seed, MODELS + refused);
+    const unsigned version = below(&story->seed, VERSIONS);
+    const unsigned how = model == MODELS ? TALLY_SERVING_OBSERVED : below(&story->seed, 4);
+    const bool is_alias = how == TALLY_SERVING_ALIAS;
+    const unsigned place = is_alias ? ENDPOINTS + model : below(&story->seed, ENDPOINTS);
+    const char *name =
+        model == MODELS ? "" : region_printf(region, "model/m%u/version/%u", model, version);
+    struct tally_answer *answer = region_alloc(region, sizeof *answer);
+    struct overview_entry entry = {
+        .item = {
+            .how = (enum tally_serving_how)how,
+            .subject = region_printf(region, is_alias ? "model/m%u" : "endpoint/e%u",
+                                     is_alias ? model : place),
+            .name =
+                is_alias ? "champion" : region_printf(region, "pod-%u", below(&story->seed, 9)),
+            .environment = "production",
+            .version = how == TALLY_SERVING_OBSERVED ? "" : name,
+            .manifest_root = {(uint8_t)model, (uint8_t)version},
+            .answer = answer,
+        }};
+
+    *answer =
+        (struct tally_answer){.check = {.version = name, .why = "approved"}, .reason = ""};
+    if (refused) {
+        answer->check.answer = TALLY_E_BLOCKED;
+        answer->reason = reasons[below(&story->seed, COUNT(reasons))];
+        answer->check.why =
+            region_printf(region, "it is stopped (record %u)", below(&story->seed, 30));
+    } else if (below(&story->seed, 4) == 0) {
+        answer->warnings = &incident;
+        answer->warnings_count = 1;
+    }
+    struct seen *part = refused                      ? &story->refused
+                        : answer->warnings_count > 0 ? &story->warned
+                                                     : &story->all;
+
+    story->all.versions[model][version] = part->versions[model][version] = true;
+    story->all.places[place] = part->places[place] = true;
+    REGION_APPEND(region, story->serving.entries, story->serving.count, entry);
+}
+
+START_TEST(the_totals_equal_a_plain_scan)
+{
+    struct story story = {.seed = (unsigned)_i, .region = region_open()};
+    const unsigned count = 1 + below(&story.seed, _i % 2 == 0 ? ENTRIES_MAX : 6);
+    char *text = NULL;
+    size_t size = 0, lines = 0;
+    struct output output = {.out = open_memstream(&text, &size)};
+
+    story.serving.refused_count = _i % 3 == 0 ? 0 : below(&story.seed, count + 1);
+    for (unsigned i = 0; i < count; i++) add_entry(&story, i < story.serving.refused_count);
+    ck_assert_int_eq(fputc('\n', output.out), '\n');
+    overview_print_summary(&output, &story.serving, 1, story.region);
+    ck_assert_int_eq(fclose(output.out), 0);
+
+    expect_total(text, "\nserving ", &story.all);
+    expect_total(text, "\nmust stop ", &story.refused);
+    expect_total(text, "\nwarnings ", &story.warned);
+    const struct overview_refused badge = overview_count_refused(&story.serving, story.region);
+
+    ck_assert_uint_eq(badge.models, count_models(&story.refused));
+    ck_assert_uint_eq(badge.unregistered_artifacts,
+                      count_true(story.refused.versions[MODELS], VERSIONS));
+    for (uint32_t i = 0; i < story.serving.refused_count; i++)
+        ck_assert_ptr_nonnull(strstr(text, story.serving.entries[i].item.answer->reason));
+    ck_assert_uint_eq(stated(text, "\nThis is a summary", " row"), count);
+    for (size_t i = 0; i < size; i++) lines += text[i] == '\n';
+    ck_assert_uint_le(lines, LINES_MAX);
+    free(text);
+    region_close(story.region);
+}
+END_TEST
+
+START_TEST(a_deadline_is_near_only_at_the_end_of_its_period)
+{
+    const uint64_t start_ms = UINT64_C(1700000000000);
+
+    for (uint64_t period_ms = 1000; period_ms < start_ms; period_ms *= 3) {
+        const uint64_t due_ms = start_ms + period_ms;
+        const uint64_t near_ms = nearness_begins_ms(start_ms, due_ms, NEARNESS_MS_MAX);
+
+        ck_assert_uint_gt(near_ms, start_ms + period_ms / 2);
+        ck_assert_uint_lt(near_ms, due_ms);
+        ck_assert_uint_le(due_ms - near_ms, NEARNESS_MS_MAX);
+    }
+    ck_assert_uint_eq(nearness_begins_ms(0, start_ms, 5), start_ms - 5);
+    ck_assert_uint_eq(nearness_begins_ms(start_ms, 0, 5), 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("status summary");
+    TCase *tests = tcase_create("summary");
+
+    tcase_add_loop_test(tests, the_totals_equal_a_plain_scan, 0, SEEDS);
+    tcase_add_test(tests, a_deadline_is_near_only_at_the_end_of_its_period);
+    suite_add_tcase(suite, tests);
+    return check_main(suite);
+}
