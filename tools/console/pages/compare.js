@@ -140,8 +140,8 @@ export async function comparePage(name, first = '', second = '') {
   return [
     header,
     stateCard(model, a, b, environments, serving),
+    metricsCard(a, b),
     diffCard(comparison),
     inputsCard(comparison, b.facts),
-    metricsCard(a, b),
   ];
 }

@@ -82,11 +82,26 @@ export function resultsOf(rows, type) {
     .filter((row) => row.judged?.blocks || !retracted.includes(row.hash));
 }
 
+/**
+ * Divides risk assessments and attestations into the newest of each kind with those that failed or decide, and the rest.
+ * @param {Row[]} rows Newest first. @returns {[Row[], Row[]]}
+ */
+export function currentAndEarlier(rows) {
+  const kindOf = (/** @type {Row} */ { type, payload }) => `${type} ${payload.kind}`;
+  const newest = new Map([...rows].reverse().map((row) => [kindOf(row), row]));
+  const isCurrent = (/** @type {Row} */ row) =>
+    newest.get(kindOf(row)) === row || row.judged?.deciding || row.judged?.blocks || /_FAILED$/.test(row.payload.verdict);
+  return [rows.filter(isCurrent), rows.filter((row) => !isCurrent(row))];
+}
+
 /** @param {Row} a @param {Row} b */
 const sameSuite = (a, b) => a.payload.category === b.payload.category && a.payload.suite === b.payload.suite;
 
 /** @param {{name: string, group?: string}} metric */
 const keyOf = ({ name, group = '' }) => `${name}\n${group}`;
+
+/** @param {string} name */
+const synonymOf = (name) => (name.endsWith(',none') ? name.slice(0, -',none'.length) : `${name},none`);
 
 /** @param {Row} row @returns {Metric[]} */
 const recorded = ({ payload }) =>
@@ -114,8 +129,21 @@ function gapOf(metrics, name) {
     : subtract(values[values.length - 1], values[0]);
 }
 
+/**
+ * The value of a metric in a record, or its gap if the threshold is max_gap. As in the rules, acc also finds acc,none.
+ * @param {Row} row @param {{name: string, group?: string, threshold?: string}} wanted @returns {string | undefined}
+ */
+export function valueIn(row, { name, group = '', threshold }) {
+  /** @type {any[]} */
+  const all = row.payload.metrics ?? [];
+  const found = all.some((metric) => metric.name === name) ? name : synonymOf(name);
+  if (threshold === 'max_gap') return gapOf(recorded(row), found);
+  const metric = all.find((one) => one.name === found && (one.group ?? '') === group);
+  return metric && decimalText(metric.value);
+}
+
 /** Returns whether the values of the metric exceed its limit. @param {Metric} metric */
-function exceeds({ threshold, limit = '', value, value_in_use: before }) {
+export function exceeds({ threshold, limit = '', value, value_in_use: before }) {
   if (value === undefined) return false;
   if (threshold === 'at_least' || threshold === 'min_samples') return compare(value, limit) < 0;
   if (threshold === 'at_most' || threshold === 'max_gap') return compare(value, limit) > 0;
@@ -129,7 +157,7 @@ function exceeds({ threshold, limit = '', value, value_in_use: before }) {
  * @param {Metric[]} earlier @param {string} name
  */
 function renamed(earlier, name) {
-  const synonym = name.endsWith(',none') ? name.slice(0, -',none'.length) : `${name},none`;
+  const synonym = synonymOf(name);
   const exact = new Set(earlier.filter((metric) => metric.name === name).map(({ baseline }) => baseline));
   return earlier.map((one) => (one.name === synonym && !exact.has(one.baseline) ? { ...one, name } : one));
 }

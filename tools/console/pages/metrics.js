@@ -4,14 +4,18 @@
 import { subtract } from '../ui/decimals.js';
 import { isUnmet, outcomeOf } from './evaluations.js';
 import { groupCharts } from './fairness.js';
+import { fold } from '../ui/folds.js';
 import { decodedName, inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { badge, callout, capitalised, dataTable, h } from '../ui/ui.js';
-import { ago, word } from '../ui/words.js';
+import { ago, counted, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Metric} Metric */
 /** @typedef {{own: string, other?: string}} Labels The names of the two versions; without `other`, nothing is compared. */
+
+const UNLIMITED_MAX = 6; // metrics without a threshold that a brief section still shows in full
+const UNLIMITED_FIRST = 2; // and those that it shows if there are more
 
 const LIMITS = new Map([
   ['at_least', 'at least'],
@@ -122,11 +126,14 @@ export function judgement({ judged, subject }) {
 /**
  * An evaluation with its table, its charts by group, and the marks of the records that the values come from.
  * @param {import('./evaluations.js').Evaluation} evaluation @param {Labels} labels @param {unknown} [footer]
+ * @param {{brief?: boolean}} [options] `brief` folds a long list of metrics without a threshold.
  */
-export function evaluationSection({ row, metrics, otherTests }, labels, footer) {
+export function evaluationSection({ row, metrics, otherTests }, labels, footer, { brief = false } = {}) {
   const { category, suite, result, tool, samples, measured_model: measured } = row.payload;
   const { charts, charted } = groupCharts(metrics, labels, (groups) => metricTable(groups, labels));
   const listed = metrics.filter((metric) => metric.threshold || !charted.has(metric));
+  const unlimited = listed.filter(({ threshold }) => !threshold);
+  const folded = brief && unlimited.length > UNLIMITED_MAX ? unlimited.slice(UNLIMITED_FIRST) : [];
   const baselines = [...new Set(metrics.map(({ baseline }) => baseline).filter(Boolean))];
   const faults = metrics.filter(({ fault }) => fault).map((metric) => h.p(metricName(metric), `: ${metric.fault}.`));
   return h.section(
@@ -144,7 +151,8 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
     judgement(row),
     measured && h.p({ class: 'judgement' }, 'Measured model: ', h.bdi(inert(decodedName(measured)))),
     faults.length > 0 && callout('danger', 'Verification failed', faults),
-    listed.length > 0 && metricTable(listed, labels),
+    listed.length > 0 && metricTable(listed.filter((metric) => !folded.includes(metric)), labels),
+    folded.length > 0 && fold(`${counted(folded.length, 'more metric')} without a threshold`, () => metricTable(folded, labels)),
     charts,
     otherTests &&
       h.p({ class: 'note' }, `${labels.other} was evaluated with different tests, so no value is compared.`),

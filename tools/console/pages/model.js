@@ -1,6 +1,7 @@
 // The page of a model: its purpose and owner, and tabs for its versions, incidents, monitoring and history.
 import { compareForm } from './compare.js';
 import { filteredHistory } from './history.js';
+import { stepwise } from '../ui/folds.js';
 import { inputsCard } from './impact.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
@@ -14,7 +15,7 @@ import { valueWord, versionLink } from './sentences.js';
 import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { badge, capitalised, card, fields, h, pageHeader, riskBadge, tabs } from '../ui/ui.js';
 import { versionPage } from './version.js';
-import { placeText, readStates, stateView, versionBadge } from './version-state.js';
+import { placesText, readStates, stateView, versionBadge } from './version-state.js';
 import { moment, word } from '../ui/words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
@@ -28,7 +29,7 @@ import { moment, word } from '../ui/words.js';
  */
 
 const PAGE = 20;
-const PLACES = 5; // under "Serving now"
+const PLACES = 5; // under "Serving now", unless more have a stop or a warning
 const DRAWN = 5; // versions in the lineage graph
 
 /** @param {Row} row A record with a risk tier. */
@@ -41,17 +42,26 @@ const tierText = (row) => capitalised(word(row.payload.risk_tier));
 function servingList(model, serving, setbacks) {
   const places = serving.filter((row) => row.version && registry.modelOf(row.version) === model);
   if (places.length === 0) return h.span({ class: 'quiet' }, 'No version is serving.');
-  /** @param {any} place */
-  const line = (place) =>
-    h.li(
+  /** The places of one version with the same answer share a line. @type {Map<string, any[]>} */
+  const groups = new Map();
+  for (const place of places) {
+    const types = place.warnings.map((/** @type {any} */ { type }) => type);
+    const key = JSON.stringify([place.version, place.environment, place.reason, types]);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)?.push(place);
+  }
+  /** @param {any[]} same */
+  function line(same) {
+    const [place] = same;
+    return h.li(
       h.div({ class: 'row' }, versionLink(place.version), versionBadge(place, place.version, setbacks, true)),
-      h.div({ class: 'note' }, `${placeText(place)} in ${place.environment}`),
+      h.div({ class: 'note' }, `${placesText(same)} in ${place.environment}`),
     );
-  return h.ul(
-    { class: 'places' },
-    places.slice(0, PLACES).map(line),
-    places.length > PLACES && h.li(h.a({ href: '#/live' }, `${places.length - PLACES} more`)),
-  );
+  }
+  const isQuiet = (/** @type {any[]} */ [place]) => Number(place.approved && place.warnings.length === 0);
+  const lines = [...groups.values()].sort((a, b) => isQuiet(a) - isQuiet(b));
+  const list = h.ul({ class: 'places' });
+  return [list, stepwise(list, lines, line, Math.max(PLACES, lines.filter((same) => !isQuiet(same)).length))];
 }
 
 /** @param {Context} context */

@@ -104,11 +104,11 @@ const reportRow = (report) =>
 
 // ---- the card ----
 
-/** @param {Report[]} reports Of one endpoint and kind, the latest period first. */
-function trend(reports) {
+/** @param {Report[]} reports Of one endpoint and kind, the latest period first. @param {boolean} cut There may be more. */
+function trend(reports, cut) {
   const [{ subject, payload }] = reports;
   const breaches = reports.filter(({ breach }) => breach).length;
-  const totals = `${counted(reports.length, 'report')}, ${counted(breaches, 'breach', 'breaches')}`;
+  const totals = `${cut ? 'the newest ' : ''}${counted(reports.length, 'report')}, ${counted(breaches, 'breach', 'breaches')}`;
   const [table, more] = longTable(HEADINGS, reports, reportRow, ROWS);
   table.className = 'stacked';
   return h.section(
@@ -124,7 +124,7 @@ function trends({ items, next }) {
   const reports = [...items].sort((a, b) => endOf(b) - endOf(a) || b.index - a.index);
   return [
     next > 0 && h.p({ class: 'quiet' }, `This covers only the ${counted(items.length, 'report')} recorded last.`),
-    groupsOf(reports, ({ subject, payload }) => [subject, payload.kind]).map(trend),
+    groupsOf(reports, ({ subject, payload }) => [subject, payload.kind]).map((some) => trend(some, next > 0)),
     unverifiedNote(
       'The server selected these reports, and says which were breaches under the policy of their time. ',
       'A value has a proof only in the table.',

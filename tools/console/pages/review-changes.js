@@ -4,11 +4,12 @@ import { decimalText } from '../ui/decimals.js';
 import { changeLabel, unverified } from './diff-files.js';
 import { trainingView } from './diff-training.js';
 import { later } from '../ui/dom.js';
+import { fold, stepwiseTable } from '../ui/folds.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { allowedRecords } from './review-data.js';
-import { badge, capitalised, card, dataTable, fields, h } from '../ui/ui.js';
+import { badge, capitalised, card, fields, h } from '../ui/ui.js';
 import { artifactOf } from './version-facts.js';
 import { counted, hash, moment, word } from '../ui/words.js';
 
@@ -18,6 +19,8 @@ import { counted, hash, moment, word } from '../ui/words.js';
 
 /** @type {Record<string, string>} */
 const KINDS = { base: 'Base model', dataset: 'Training data', model: 'Source version' };
+const UNFOLDED_MAX = 12; // inputs that neither changed nor have a finding
+const ROWS_FIRST = 25;
 
 /** @param {Input[]} inputs @param {number} end @returns {Promise<Licensed[]>} */
 async function withLicences(inputs, end) {
@@ -74,6 +77,23 @@ function changeOf({ change = '', reason }) {
   return [badge('warning', 'Cannot tell'), h.div({ class: 'note' }, `${capitalised(inert(String(reason)))}.`)];
 }
 
+/** @param {Input} input */
+const hasFinding = ({ state = 'fine' }) => state !== 'fine' && state !== 'retired';
+
+/** The label of the folded inputs names their licences, and what their rows would warn of. @param {Licensed[]} inputs @param {string} adjective */
+function foldLabel(inputs, adjective) {
+  const licences = [...new Set(inputs.flatMap(({ stated }) => stated?.payload.licence ?? []))].sort();
+  const unlicensed = inputs.filter(({ subject, stated }) => !stated && !subject.startsWith('model/')).length;
+  const retired = inputs.filter(({ state }) => state === 'retired').length;
+  return [
+    `${counted(inputs.length, `${adjective} input`)} without findings`,
+    `, from ${subjectName(inputs[0].subject)} to ${subjectName(inputs[inputs.length - 1].subject)}`,
+    retired > 0 && `, ${retired} of them retired`,
+    licences.length > 0 && ['. Licences: ', h.bdi(inert(licences.join(', ')))],
+    unlicensed > 0 && [' ', badge('warning', `${unlicensed} with no recorded licence`)],
+  ];
+}
+
 /** @param {Licensed[]} inputs @param {boolean} compared @param {any} facts */
 function inputTable(inputs, compared, facts) {
   const kindOf = (/** @type {Input} */ { subject }) => subject.split('/')[0];
@@ -95,11 +115,19 @@ function inputTable(inputs, compared, facts) {
     ];
   }
   const hasData = inputs.some((input) => kindOf(input) === 'dataset' && input.change !== 'removed');
+  const sorted = [...inputs].sort(
+    (a, b) => Number(hasFinding(b)) - Number(hasFinding(a)) || kindOf(a).localeCompare(kindOf(b)),
+  );
+  const quiet = inputs.filter((input) => !hasFinding(input) && (compared ? input.change === 'kept' : input.inherited));
+  const folded = new Set(quiet.length > UNFOLDED_MAX ? quiet : []);
+  const shown = sorted.filter((input) => !folded.has(input));
+  const headings = ['Input', 'Kind', 'Licence', ...(compared ? ['Change'] : [])];
+  const findings = shown.filter(hasFinding).length;
   return [
-    dataTable(
-      ['Input', 'Kind', 'Licence', ...(compared ? ['Change'] : [])],
-      [...inputs].sort((a, b) => kindOf(a).localeCompare(kindOf(b))).map(line),
-    ),
+    findings > ROWS_FIRST && h.p(badge('danger', `${findings} inputs have findings`)),
+    shown.length > 0 && stepwiseTable(headings, shown, line, ROWS_FIRST),
+    folded.size > 0 &&
+      fold(foldLabel(quiet, compared ? 'unchanged' : 'inherited'), () => stepwiseTable(headings, quiet, line, ROWS_FIRST)),
     !hasData && h.p({ class: 'quiet' }, 'No training data is declared.'),
     facts?.data_class && h.p('The data class of this version is ', h.b(inert(facts.data_class)), '. ', unverified()),
   ];

@@ -9,6 +9,7 @@ import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { checkLong, readAbridged } from './long-history.js';
 import { me } from '../sign/identity.js';
 import { findPurpose } from './purpose.js';
+import { NO_FURTHER_RUNS, readRuns } from './runs.js';
 import { checkComplete, checkRow, receiptsAtOnce } from '../receipts.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
@@ -26,6 +27,7 @@ import { checkComplete, checkRow, receiptsAtOnce } from '../receipts.js';
  * @property {Row[]} incidentRows The allowed records about all incidents.
  * @property {Row[]} evidence `rows`, and the results that the version shares with other versions.
  * @property {Row[]} related The other runs and setbacks of the same weights, as a node lists them.
+ * @property {import('./runs.js').Runs} runs The evaluations that an abridged history lacks. Only their marks verify them.
  * @property {any} [facts] A node's dossier of the version (tools/tally/review/dossier.h).
  * @property {Row[]} modelRows The allowed records that create or update the model.
  * @property {Promise<import('./purpose.js').Purpose>} purpose The page does not wait for it.
@@ -67,6 +69,13 @@ export async function recordsOf(hashes) {
   return markUndone((await Promise.all([...new Set(hashes)].map(find))).filter((found) => found?.allowed));
 }
 
+/** Like recordsOf(), but asks only for the records that `read` lacks. @param {string[]} hashes @param {Row[]} read */
+async function findRecords(hashes, read) {
+  const missing = new Set(hashes);
+  const found = read.filter(({ hash }) => missing.delete(hash));
+  return [...found, ...(await recordsOf([...missing]))];
+}
+
 /** The allowed records that a record refers to in one way. @param {Row | undefined} row @param {string} rel */
 const referred = (row, rel) =>
   recordsOf((row?.event.refs ?? []).flatMap((/** @type {any} */ ref) => (ref.rel === rel ? ref.event_hash : [])));
@@ -82,12 +91,12 @@ async function withEvidence(rows, facts, asked = rows.find((row) => row.type ===
   return markJudged([...rows, ...shared], facts).sort((a, b) => b.index - a.index);
 }
 
-/** @param {Row[]} evidence @param {any} facts */
-function relatedTo(evidence, facts) {
+/** @param {Row[]} evidence @param {any} facts @param {Row[]} read Records that need no further request. */
+async function relatedTo(evidence, facts, read) {
   const known = new Set(evidence.map(({ hash }) => hash));
   const setbacks = (facts?.setbacks ?? []).flatMap((/** @type {any} */ one) => (one.released ? [one, one.released] : one));
   const told = [...(facts?.runs ?? []).flatMap((/** @type {any} */ { runs }) => runs), ...setbacks];
-  return recordsOf(told.map(({ event }) => event).filter((hash) => !known.has(hash)));
+  return findRecords(told.map(({ event }) => event).filter((hash) => !known.has(hash)), read);
 }
 
 /** @param {Row[]} rows @param {string | undefined} environment */
@@ -267,7 +276,8 @@ export async function readReview(name, number, environment, record) {
   const purpose = findPurpose(model, ended?.index);
   purpose.catch(() => {}); // its readers report a failure
   const facts = told || ended ? told?.facts : await askJson('version', { version }).catch(() => undefined);
-  const [evidence, other, causes, answer, last, later] = await Promise.all([
+  const [runs, evidence, other, causes, answer, last, later] = await Promise.all([
+    part ? readRuns(version, end) : NO_FURTHER_RUNS,
     withEvidence(rows, facts, request.asked),
     otherOf(request),
     referred(request.asked, 'REL_CAUSED_BY'),
@@ -275,7 +285,7 @@ export async function readReview(name, number, environment, record) {
     lastApproval(rows, request),
     ended ? recordsAfter(ended, request.decided?.since.records ?? [], allowed) : [],
   ]);
-  const related = await relatedTo(evidence, facts);
+  const related = await relatedTo(evidence, facts, runs.rows);
   if (ended) markUndoneThen([...rows, ...related, ...(last?.since ?? [])], facts?.setbacks ?? []);
   return /** @type {Review} */ ({
     ...request,
@@ -284,6 +294,7 @@ export async function readReview(name, number, environment, record) {
     rows,
     evidence,
     related,
+    runs,
     facts,
     registered: rows.find((row) => row.type === 'version.registered'),
     modelRows: others

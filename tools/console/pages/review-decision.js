@@ -8,7 +8,7 @@ import { promoteButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { stateBadge } from '../ui/state.js';
 import { badge, capitalised, card, h, icon } from '../ui/ui.js';
-import { ago, counted, moment, policyText, said, word } from '../ui/words.js';
+import { ago, counted, moment, policyText, said, shortfalls, word } from '../ui/words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('../ui/ui.js').Tone} Tone */
@@ -72,6 +72,17 @@ function approvals(review) {
 
 /** @param {string} text */
 const requirement = (text) => phrase(policyText(text));
+
+/** One sentence about what an open request lacks. The card has the details. @param {Review} review */
+export function stillNeeded({ open }) {
+  const others = shortfalls(open).length;
+  const parts = [
+    open.approvals_missing > 0 && `needs ${counted(open.approvals_missing, 'more approval')}`,
+    others > 0 && `fails ${counted(others, 'requirement')} that no vote can meet`,
+  ].filter(Boolean);
+  if (parts.length > 0) return h.b({ class: others > 0 && 'no' }, `This request ${parts.join(', and ')}.`);
+  return h.b(open.policy_lacks.some(Boolean) ? 'This request does not meet the policy.' : 'This request meets the policy.');
+}
 
 /** @param {{text: string, lacks: string}} unmet */
 function unmetItem({ text, lacks }) {

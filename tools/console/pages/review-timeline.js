@@ -99,7 +99,7 @@ export function timeline(review) {
       ),
     );
   }
-  const omitted = entries.length > ENTRIES_MAX || review.rejections.length > EARLIER_REJECTIONS_MAX;
+  const omitted = review.abridged || entries.length > ENTRIES_MAX || review.rejections.length > EARLIER_REJECTIONS_MAX;
   return [
     omitted &&
       h.p(

@@ -4,7 +4,8 @@ import { Refused, hex, sha256 } from '../verify/bytes.js';
 import { compare, diffCard, diffConcerns, verifyComparison } from './diff.js';
 import { documentOf, documentView, loadDocument, reportsOf, showDocument } from '../ui/documents.js';
 import { later } from '../ui/dom.js';
-import { evaluationsOf, isUnmet, outcomeOf, resultsOf } from './evaluations.js';
+import { currentAndEarlier, evaluationsOf, isUnmet, outcomeOf, resultsOf } from './evaluations.js';
+import { fold, stepwiseList } from '../ui/folds.js';
 import { inert } from '../ui/inert.js';
 import { listedFiles } from '../verify/manifest.js';
 import { evaluationSection, judgement, limitText, metricName } from './metrics.js';
@@ -17,14 +18,16 @@ import { numberOf } from './registry.js';
 import { inputsCard } from './review-changes.js';
 import { abridgedNote } from './long-history.js';
 import { contradictions, readReview, verifyReview } from './review-data.js';
-import { decisionCard, requestBadge } from './review-decision.js';
+import { decisionCard, requestBadge, stillNeeded } from './review-decision.js';
 import { discussion, unansweredCallout } from './review-discussion.js';
-import { missesCallout, runsView, setbacksCallout } from './review-history.js';
+import { missesCallout, setbacksCallout } from './review-history.js';
 import { incidentsCallout, incidentsOf, warnsOf } from './review-incidents.js';
 import { retractionCallouts } from './retractions.js';
 import { renewalCard } from './review-renewal.js';
 import { decidedNotice, sinceCard } from './review-since.js';
 import { timeline } from './review-timeline.js';
+import { suitesOf } from './runs.js';
+import { runsCard, runsSummary } from './runs-view.js';
 import { warningList } from '../ui/state.js';
 import { recoveryWarnings } from './subject.js';
 import { failPage, reportFailure } from '../ui/trust.js';
@@ -36,6 +39,9 @@ import { ago, counted, moment, word } from '../ui/words.js';
 /** @typedef {import('./evaluations.js').Evaluation} Evaluation */
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {Promise<import('../ui/documents.js').Loaded> | undefined} Card The model card, if the version has one. */
+
+const WARNINGS_MAX = 4;
+const RESULTS_FIRST = 10;
 
 /** The newest value of a field of the model. @param {Review} review @param {string} field */
 const modelField = ({ modelRows }, field) => modelRows.find((row) => row.payload[field])?.payload[field];
@@ -59,6 +65,37 @@ function header(review) {
     ],
     actions: packButton(version),
   });
+}
+
+/** What the request lacks, and how its scores compare with the limits. @param {Review} review @param {Evaluation[]} evaluations */
+function answerLine(review, evaluations) {
+  const limited = evaluations.flatMap(({ metrics }) => metrics.filter(({ threshold }) => threshold));
+  const count = (/** @type {string} */ wanted) => limited.filter(({ outcome }) => outcome === wanted).length;
+  const unmet = limited.filter(isUnmet).length;
+  const parts = [
+    `${count('met')} met`,
+    unmet > 0 && `${unmet} not met`,
+    count('not_judged') > 0 && `${count('not_judged')} with nothing to compare`,
+  ].filter(Boolean);
+  const label = review.told?.metrics_omitted ? 'Listed thresholds' : 'Thresholds';
+  const scores = limited.length > 0 && ` ${label}: ${parts.join(', ')}.`;
+  return review.open && h.p({ id: 'review-answer' }, stillNeeded(review), scores);
+}
+
+/** The first warning of each type is never folded. @param {Review['warnings']} warnings */
+function warningsCallout(warnings) {
+  if (warnings.length <= WARNINGS_MAX)
+    return warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings));
+  const types = [...new Set(warnings.map(({ type }) => type))];
+  const groups = types.map((type) => warnings.filter((warning) => warning.type === type));
+  return callout(
+    'warning',
+    counted(warnings.length, 'warning'),
+    groups.map(([first, ...rest]) => [
+      warningList([first]),
+      rest.length > 0 && fold(`${rest.length} more of the type "${word(first.type)}"`, () => warningList(rest)),
+    ]),
+  );
 }
 
 /** What argues against the version, at the top of the page. @param {Review} review @param {Evaluation[]} evaluations */
@@ -92,7 +129,7 @@ function concerns(review, evaluations) {
     shared.length > 0 && callout('danger', `A version with the same weights, or a source, failed ${suites(shared)}`),
     registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
     doubted.length > 0 && callout('warning', `The result of ${suites(doubted)} may be about another model`),
-    warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings)),
+    warningsCallout(warnings),
   ];
 }
 
@@ -138,9 +175,10 @@ function summary({ model, asked, change }) {
   );
 }
 
-/** The address names the page, so buttons take the place of links to its sections. @param {Review} review */
-function contents({ ended, unavailable }) {
+/** The address names the page, so buttons take the place of links to its sections. @param {Review} review @param {boolean} hasRuns */
+function contents({ ended, unavailable }, hasRuns) {
   const sections = {
+    ...(hasRuns && { 'Test runs': 'other-results' }),
     ...(!unavailable && { Files: 'diff', 'Inputs and training': 'changes' }),
     Discussion: 'discussion',
     'Model card': 'model-card',
@@ -170,8 +208,8 @@ function baselineText({ other, ended, unavailable, environment }) {
   return ['Compared with ', subjectLink(other.version), `, which ${relation}`];
 }
 
-/** @param {Review} review @param {Evaluation[]} evaluations */
-function results(review, evaluations) {
+/** @param {Review} review @param {Evaluation[]} evaluations @param {import('./runs.js').Suite[]} suites */
+function results(review, evaluations, suites) {
   const { version, other, told, ended } = review;
   const labels = {
     own: `Version ${numberOf(version)}`,
@@ -187,11 +225,9 @@ function results(review, evaluations) {
     },
     [...evaluations]
       .sort((a, b) => rank(a) - rank(b))
-      .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row))),
-    runsView(
-      review,
-      evaluations.map(({ row }) => row),
-    ),
+      .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row), { brief: true })),
+    runsSummary(suites),
+    (review.facts?.limits ?? []).map((/** @type {string} */ text) => h.p({ class: 'note' }, capitalised(inert(text)))),
     evaluations.length === 0 && callout('warning', `No evaluation of this version ${ended ? 'was' : 'is'} recorded`),
     told?.metrics_omitted &&
       h.p(
@@ -202,9 +238,9 @@ function results(review, evaluations) {
 }
 
 /** Risk assessments and attestations; only the newest assessment counts. @param {Review} review */
-function assessments({ evidence: rows }) {
+function assessments({ evidence: rows, abridged }) {
   const assessed = resultsOf(rows, 'risk.assessed').filter((row, i) => i === 0 || row.judged?.deciding);
-  const all = [...assessed, ...resultsOf(rows, 'attestation.attached')];
+  const [current, earlier] = currentAndEarlier([...assessed, ...resultsOf(rows, 'attestation.attached')]);
   /** @param {Row} row */
   function section(row) {
     const { tier, kind = '', verdict = '', substantial_modification: substantial } = row.payload;
@@ -227,7 +263,15 @@ function assessments({ evidence: rows }) {
       reportsOf(row),
     );
   }
-  return all.length > 0 && card({ title: 'Assessments and attestations', id: 'assessments' }, all.map(section));
+  const label = counted(earlier.length, `${abridged ? 'selected ' : ''}earlier attestation`);
+  return (
+    current.length > 0 &&
+    card(
+      { title: 'Assessments and attestations', id: 'assessments' },
+      current.map(section),
+      earlier.length > 0 && fold(label, () => stepwiseList(earlier, section, RESULTS_FIRST)),
+    )
+  );
 }
 
 /** A registration can name any card. Its list of files proves that the card is the artifact's README.md. @param {Row} registered @param {Uint8Array} bytes */
@@ -253,14 +297,14 @@ function cardSection({ registered, told }, modelCard) {
     );
   });
   // Only the server says that the card is a template, so the reader can still open it.
-  const fold = (/** @type {HTMLElement} */ view) =>
+  const foldTemplate = (/** @type {HTMLElement} */ view) =>
     told?.model_card?.template && view.dataset.state === 'text'
       ? h.details({ class: 'folded' }, h.summary('The model card is a template with unfilled sections.'), view)
       : view;
   return card(
     { title: 'Model card', id: 'model-card', aside: origin },
     named && modelCard
-      ? later(modelCard.then((loaded) => fold(showDocument(named, loaded))))
+      ? later(modelCard.then((loaded) => foldTemplate(showDocument(named, loaded))))
       : h.p({ class: 'quiet' }, 'The version was registered without a README.md.'),
   );
 }
@@ -372,25 +416,39 @@ export async function reviewPage(model = '', number = '', environment = '', reco
     if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
     return verifyReview(review, verifyComparison(comparison));
   };
+  const suites = suitesOf({
+    version: review.version,
+    rows: [...review.evidence, ...review.related, ...review.runs.rows],
+    from: review.runs.from,
+    facts: review.facts,
+    metrics: review.told?.metrics ?? [],
+  });
+  const runs = runsCard(
+    suites,
+    evaluations.map(({ row }) => row),
+    { abridged: review.abridged, limits: 'Each run is compared with the limits of this request' },
+  );
   const layout = h.div(
     { class: 'review-layout' },
     h.div(
       { class: 'review-concerns' },
       decidedNotice(review),
+      answerLine(review, evaluations),
       disagreement(misreported),
       incidentsCallout(review),
       !review.unavailable && diffConcerns(comparison),
       concerns(review, evaluations),
-      missesCallout(review),
+      missesCallout(review, suites),
       setbacksCallout(review),
       retractionCallouts(review.facts),
       unansweredCallout(review),
     ),
     h.div(
       { class: 'review-evidence' },
-      contents(review),
-      results(review, evaluations),
+      contents(review, Boolean(runs)),
+      results(review, evaluations, suites),
       summary(review),
+      runs,
       !review.unavailable && [renewalCard(review), !review.unchanged && diffCard(comparison, true)],
       modelSection(review),
       !review.unavailable && inputsCard(comparison, review.facts, review.end),

@@ -1,4 +1,5 @@
 // The incidents and rollbacks of a model or a version, with their reasons.
+import { stepwise, stepwiseList } from '../ui/folds.js';
 import { historyItem } from './history.js';
 import { subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
@@ -9,6 +10,8 @@ import { ago } from '../ui/words.js';
 
 /** @typedef {import('./registry.js').Incident} Incident */
 /** @typedef {import('./registry.js').Setbacks} Setbacks */
+
+const FIRST = 5; // closed incidents, and rollbacks
 
 /** The newest severity, as in "severity: serious". @param {Incident} incident */
 const severityOf = ({ opened, later }) =>
@@ -33,11 +36,16 @@ function incidentCard(incident) {
   );
 }
 
-/** Open incidents come first. @param {Setbacks} setbacks */
-export const setbackCards = ({ incidents, rollbacks }) => [
-  [...incidents].sort((a, b) => Number(Boolean(a.closed)) - Number(Boolean(b.closed))).map(incidentCard),
-  rollbacks.length > 0 && card('Rollbacks', listOf(rollbacks)),
-];
+/** Every open incident, and then the newest closed ones and rollbacks. @param {Setbacks} setbacks */
+export function setbackCards({ incidents, rollbacks }) {
+  const closed = incidents.filter((incident) => incident.closed);
+  const list = h.ol({ class: 'history' });
+  return [
+    incidents.filter((incident) => !incident.closed).map(incidentCard),
+    closed.length > 0 && stepwiseList(closed, incidentCard, FIRST),
+    rollbacks.length > 0 && card('Rollbacks', list, stepwise(list, rollbacks, historyItem, FIRST)),
+  ];
+}
 
 /** A notice if the server could not find all incidents. @param {Setbacks} setbacks */
 export const missingIncidents = ({ partial }) =>

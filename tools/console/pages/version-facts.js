@@ -1,6 +1,7 @@
 // What a version was made of, for the version page.
 import { askJson } from '../api.js';
 import { judgedIn, markJudged } from './evaluations.js';
+import { fold, stepwiseList } from '../ui/folds.js';
 import { inert } from '../ui/inert.js';
 import { readAbridged } from './long-history.js';
 import { personLink, subjectLink } from '../ui/names.js';
@@ -21,6 +22,9 @@ import { counted, decimal, moment, word } from '../ui/words.js';
  * @property {any} facts As in `tally pending --json`.
  */
 /** @typedef {{label: string, view: unknown}} Fact */
+
+const INPUTS_FIRST = 5; // of one kind
+const FOLDED_FIRST = 25;
 
 /** Returns null if there is no such version. @param {string} subject @returns {Promise<Version | null>} */
 export async function readVersion(subject) {
@@ -43,13 +47,28 @@ export async function readVersion(subject) {
 /** @param {string} label @param {string | undefined} text @returns {Fact} */
 const textFact = (label, text = '') => ({ label, view: text && h.bdi(inert(text)) });
 
-/** @param {string} label @param {{subject: string, state?: string}[]} inputs @returns {Fact} */
+/** A retired input is no finding. @param {string} state */
+const toneOf = (state) => (state === 'retired' ? 'neutral' : 'danger');
+
+/**
+ * A long list shows the nearest input of each state, those with findings first, and folds the others with their number.
+ * @param {string} label @param {{subject: string, state?: string}[]} inputs @returns {Fact}
+ */
 function inputFact(label, inputs) {
-  const sorted = [...inputs].sort((a, b) => a.subject.localeCompare(b.subject));
-  const lines = sorted.map(({ subject, state }) =>
-    h.div({ 'data-key': subject }, subjectLink(subject), state && state !== 'fine' && [' ', badge('danger', state)]),
-  );
-  return { label, view: lines.length > 0 && lines };
+  /** @param {{subject: string, state?: string}} input */
+  const line = ({ subject, state = 'fine' }) =>
+    h.div({ 'data-key': subject }, subjectLink(subject), state !== 'fine' && [' ', badge(toneOf(state), state)]);
+  if (inputs.length <= INPUTS_FIRST)
+    return { label, view: inputs.length > 0 && [...inputs].sort((a, b) => a.subject.localeCompare(b.subject)).map(line) };
+  const states = [...new Set(inputs.map(({ state = 'fine' }) => state))];
+  /** @param {string} wanted */
+  function group(wanted) {
+    const same = inputs.filter(({ state = 'fine' }) => state === wanted);
+    const [first, ...rest] = same;
+    const summary = wanted === 'fine' ? `${rest.length} more without findings` : badge(toneOf(wanted), `${rest.length} more: ${wanted}`);
+    return [line(first), rest.length > 0 && fold(summary, () => stepwiseList(rest, line, FOLDED_FIRST))];
+  }
+  return { label, view: states.sort((a, b) => Number(a === 'fine') - Number(b === 'fine')).map(group) };
 }
 
 /** @param {{input: string, licence?: string}[]} licences @returns {Fact} */
@@ -58,10 +77,13 @@ function licenceFact(licences) {
   const names = [...new Set(licences.map(nameOf))].sort();
   /** @param {string} name */
   const line = (name) => {
-    const inputs = licences
-      .filter((one) => nameOf(one) === name)
-      .map(({ input }, i) => [i > 0 && ', ', subjectLink(input)]);
-    return h.div({ 'data-key': name }, h.bdi(name), ' ', h.span({ class: 'note' }, '(', inputs, ')'));
+    const inputs = licences.filter((one) => nameOf(one) === name).map(({ input }) => input);
+    if (inputs.length > INPUTS_FIRST) {
+      const list = () => stepwiseList(inputs, (input) => h.div(subjectLink(input)), FOLDED_FIRST);
+      return h.div({ 'data-key': name }, fold([h.bdi(name), ` (${inputs.length} inputs)`], list));
+    }
+    const links = inputs.map((input, i) => [i > 0 && ', ', subjectLink(input)]);
+    return h.div({ 'data-key': name }, h.bdi(name), ' ', h.span({ class: 'note' }, '(', links, ')'));
   };
   return { label: 'Licences', view: names.length > 0 && names.map(line) };
 }

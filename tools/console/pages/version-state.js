@@ -18,13 +18,30 @@ import { counted, moment, placeName, word } from '../ui/words.js';
  * @property {Setbacks} setbacks
  * @property {{approvals_missing: number, unmet: boolean, stuck: string}} [request]
  * @property {{by: string, cause: string}} [rejection]
+ * @property {import('./evaluations.js').Metric[]} [thresholds] Those of the policy in force, if they were asked for.
  */
 
 /** @type {Record<string, string>} */
 const SERVING = { live: 'Live at ', rollout: 'Rolling out to ', observed: 'Observed at ', alias: 'Target of ' };
 
-/** @param {any} place A row of `tally status`. */
-export const placeText = (place) => SERVING[place.how] + placeName(place);
+const PLACES_MAX = 3;
+
+/** "Live at north (12 replicas), and in 2 more places" @param {any[]} places Rows of `tally status`. */
+export function placesText(places) {
+  /** @type {Map<string, any[]>} */
+  const groups = new Map();
+  for (const place of places) {
+    const text = SERVING[place.how] + placeName({ ...place, replica: undefined });
+    if (!groups.has(text)) groups.set(text, []);
+    groups.get(text)?.push(place);
+  }
+  const texts = [...groups].map(([text, same]) => {
+    const replicas = new Set(same.map(({ replica }) => replica).filter(Boolean)).size;
+    return replicas > 1 ? `${text} (${replicas} replicas)` : SERVING[same[0].how] + placeName(same[0]);
+  });
+  const more = texts.length - PLACES_MAX;
+  return texts.slice(0, PLACES_MAX).join(', ') + (more > 0 ? `, and in ${counted(more, 'more place')}` : '');
+}
 
 /**
  * The shared badge for an answer. The ledger stops warning about an incident when it is closed, and about a rollback
@@ -45,12 +62,12 @@ export function versionBadge(answer, version, { incidents, rollbacks }, serving)
 
 /**
  * @param {string} version @param {string[]} environments
- * @param {Promise<any[]>} serving @param {Promise<Setbacks>} setbacks
+ * @param {Promise<any[]>} serving @param {Promise<Setbacks>} setbacks @param {{thresholds?: 1}} [options]
  * @returns {Promise<State[]>} One state for each environment.
  */
-export async function readStates(version, environments, serving, setbacks) {
+export async function readStates(version, environments, serving, setbacks, options = {}) {
   const [states, rows, found] = await Promise.all([
-    askJson('states', { version, environments: environments.join(',') }),
+    askJson('states', { version, environments: environments.join(','), ...options }),
     serving,
     setbacks,
   ]);
@@ -87,7 +104,7 @@ export function stateView(state, { detailed = false } = {}) {
   return h.div(
     { class: 'state', 'data-environment': state.environment },
     rejected ? badge('danger', 'Rejected') : versionBadge(answer, version, setbacks, places.length > 0),
-    places.length > 0 && h.b(places.map(placeText).join(', ')),
+    places.length > 0 && h.b(placesText(places)),
     requestLine(state),
     answer.approved &&
       h.div({ class: 'note' }, answer.valid_until ? ['until ', moment(answer.valid_until)] : 'with no end date'),

@@ -4,7 +4,8 @@ import { askJson } from '../api.js';
 import { assessButton, releaseButton } from '../sign/assessments.js';
 import { compareForm } from './compare.js';
 import { documentOf, foldedDocument, reportsOf } from '../ui/documents.js';
-import { evaluationsOf, resultsOf } from './evaluations.js';
+import { currentAndEarlier, evaluationsOf, resultsOf } from './evaluations.js';
+import { fold, stepwiseList } from '../ui/folds.js';
 import { historyAddress, historyList } from './history.js';
 import { impactCards } from './impact.js';
 import { me } from '../sign/identity.js';
@@ -18,18 +19,22 @@ import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
 import { retractionCallouts } from './retractions.js';
+import { NO_FURTHER_RUNS, readRuns, suitesOf } from './runs.js';
+import { runsCard, runsSummary } from './runs-view.js';
 import { valueWord } from './sentences.js';
 import { missingIncidents, openIncidents, setbackCards } from './setbacks.js';
 import { reasonLabel } from '../ui/state.js';
 import { completeness } from './subject.js';
 import { callout, card, dataTable, fields, h, pageHeader, withSidebar } from '../ui/ui.js';
 import { factsOf, readVersion, registration } from './version-facts.js';
-import { placeText, readStates, stateView } from './version-state.js';
+import { placesText, readStates, stateView } from './version-state.js';
+import { counted } from '../ui/words.js';
 
 /** @typedef {import('./version-facts.js').Version} Version */
 /** @typedef {import('./version-state.js').State} State */
 
 const SUGGESTED = 50; // versions to compare with
+const RESULTS_FIRST = 10;
 
 /** @param {State[]} states */
 const mustStop = (states) =>
@@ -39,7 +44,7 @@ const mustStop = (states) =>
       callout(
         'danger',
         `This version is serving in ${environment}, but must not run`,
-        h.p(`${reasonLabel(answer)}. ${places.map(placeText).join(', ')}.`),
+        h.p(`${reasonLabel(answer)}. ${placesText(places)}.`),
       ),
     );
 
@@ -72,10 +77,28 @@ function stateCard(states) {
   );
 }
 
+/**
+ * The version's own runs, with the limits of the first environment that has any.
+ * @param {Version} version @param {import('./runs.js').Runs} runs @param {State[]} states
+ */
+function testCards({ subject, rows, facts, abridged }, runs, states) {
+  const { thresholds: metrics = [], environment } = states.find(({ thresholds }) => thresholds?.length) ?? {};
+  const all = [...rows.filter(({ allowed }) => allowed), ...runs.rows];
+  const suites = suitesOf({ version: subject, rows: all, from: runs.from, facts, metrics });
+  const shown = evaluationsOf(rows).map(({ row }) => row);
+  const summary = runsSummary(suites);
+  return {
+    summary: summary && card({ title: 'Tests', id: 'tests' }, summary),
+    details: runsCard(suites, shown, { abridged, limits: `Each run is compared with today's limits for ${environment}` }),
+  };
+}
+
 /** @param {Version} version */
-function evidenceCard({ rows, subject }) {
+function evidenceCard({ rows, subject, abridged }) {
   const evaluations = evaluationsOf(rows);
-  const others = [...resultsOf(rows, 'risk.assessed'), ...resultsOf(rows, 'attestation.attached')].map((row) => {
+  const [current, earlier] = currentAndEarlier([...resultsOf(rows, 'risk.assessed'), ...resultsOf(rows, 'attestation.attached')]);
+  /** @param {import('./registry.js').Row} row */
+  function section(row) {
     const { tier, kind, verdict } = row.payload;
     const result = tier ? `${valueWord(tier)} risk` : valueWord(verdict);
     return h.section(
@@ -89,14 +112,16 @@ function evidenceCard({ rows, subject }) {
       ]),
       reportsOf(row),
     );
-  });
+  }
+  const label = counted(earlier.length, `${abridged ? 'selected ' : ''}earlier record`);
   return card(
     { title: 'Evidence', id: 'evidence', aside: assessButton(subject) },
     evaluations.map((one) =>
-      evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` }, reportsOf(one.row)),
+      evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` }, reportsOf(one.row), { brief: true }),
     ),
-    others,
-    evaluations.length + others.length === 0 && h.p({ class: 'quiet' }, 'No result has been recorded.'),
+    current.map(section),
+    earlier.length > 0 && fold(`${label} of assessments and attestations`, () => stepwiseList(earlier, section, RESULTS_FIRST)),
+    evaluations.length + current.length === 0 && h.p({ class: 'quiet' }, 'No result has been recorded.'),
   );
 }
 
@@ -139,7 +164,11 @@ export async function versionPage(subject) {
   ]);
   const title = `${name} ${number}`;
   if (!version) return [pageHeader(title, { breadcrumbs }), h.p('The ledger has no such version.')];
-  const states = await readStates(subject, environments, Promise.resolve(serving), Promise.resolve(setbacks));
+  const [states, runs] = await Promise.all([
+    readStates(subject, environments, Promise.resolve(serving), Promise.resolve(setbacks), { thresholds: 1 }),
+    version.abridged ? readRuns(subject) : NO_FURTHER_RUNS,
+  ]);
+  const tests = testCards(version, runs, states);
   const isRevoked = states.some(({ answer }) => answer.reason === 'revoked');
   const others = newest.map((row) => row.subject).filter((other) => other !== subject);
   const live = serving.find(
@@ -164,7 +193,7 @@ export async function versionPage(subject) {
     openIncidents(setbacks, `#/${model}/incidents`),
     withSidebar(
       [
-        [stateCard(states), setbackCards(setbacks), evidenceCard(version), modelCard(version)],
+        [stateCard(states), tests.summary, tests.details, setbackCards(setbacks), evidenceCard(version), modelCard(version)],
         [periodsCard({ version: subject }), impactCards(subject), historyCard(version)],
       ],
       [

@@ -80,7 +80,7 @@ static void put_demands(json_t *object, const struct review_request *request)
     out_put(object, "policy_lacks", lacks);
 }
 
-static json_t *metric_json(const struct tally_metric *metric)
+json_t *review_metric_json(const struct tally_metric *metric)
 {
     json_t *object = json_object();
 
@@ -100,7 +100,8 @@ static void put_metrics(json_t *object, const struct review_metrics *metrics)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < metrics->count; i++) out_push(list, metric_json(&metrics->items[i]));
+    for (size_t i = 0; i < metrics->count; i++)
+        out_push(list, review_metric_json(&metrics->items[i]));
     out_put(object, "metrics", list);
     out_set_text(object, "version_in_use", metrics->version_in_use);
     if (metrics->omitted > 0)

@@ -12,5 +12,7 @@ TALLY_NODISCARD enum tally_err review_json(const struct review *review,
 /* The same for `tally pending --decided --json` and /v1/decided-review. */
 TALLY_NODISCARD enum tally_err decided_json(const struct decided_review *decided,
                                             struct json_t **ret_json, struct tally_diag *diag);
+/* Return a new element of a request's `metrics`. */
+struct json_t *review_metric_json(const struct tally_metric *metric);
 
 #endif

@@ -20,6 +20,7 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier_json.h"
+#include "review/review_json.h"
 #include "server/console/model_scope.h"
 #include "status/answer.h"
 #include "status/live_reader.h"
@@ -309,6 +310,28 @@ static enum tally_err add_state(struct call *call, const char *version,
     return TALLY_OK;
 }
 
+static enum tally_err add_thresholds(struct call *call, const char *version,
+                                     const char *environment, json_t *state)
+{
+    const struct tally_approvals_query query = {.version = version, .environment = environment};
+    const struct tally_approvals_result *result = NULL;
+    const enum tally_err err =
+        cluster_calls->approvals(call->client, &query, &result, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    /* The last entry describes the version in that environment, without a request. */
+    if (result->metrics != NULL && result->approvals_count > 0) {
+        const struct tally_approval_metrics *all =
+            &result->metrics[result->approvals_count - 1];
+
+        for (size_t i = 0; i < all->count; i++)
+            if (all->items[i].threshold[0] != '\0')
+                out_append(state, "thresholds", review_metric_json(&all->items[i]));
+    }
+    cluster_calls->free_result(result);
+    return TALLY_OK;
+}
+
 static void add_environment(struct catalog_version *version, const char *name,
                             struct region *region)
 {
@@ -330,8 +353,14 @@ enum tally_err models_states(struct call *call)
     while (text_part(&names, name, sizeof name)) add_environment(&version, name, call->region);
     if (err == TALLY_OK)
         err = catalog_add_reviews(cluster_of(call->client), &version, call->arena, &call->diag);
-    for (size_t i = 0; i < version.states_count && err == TALLY_OK; i++)
+    for (size_t i = 0; i < version.states_count && err == TALLY_OK; i++) {
+        const char *environment = version.states[i].environment;
+
         err = add_state(call, version.subject, &version.states[i], states);
+        if (err == TALLY_OK && call_number(call, "thresholds", 0) != 0)
+            err = add_thresholds(call, version.subject, environment,
+                                 json_object_get(states, environment));
+    }
     return call_result(call, err, states);
 }
 

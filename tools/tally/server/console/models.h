@@ -29,7 +29,9 @@ enum tally_err models_records(struct call *call);
  * bound may be absent or 0. A rollback's target is omitted if it was never rolled out there. */
 enum tally_err models_live_then(struct call *call);
 /* {ENVIRONMENT: {answer, request, rejection}} for `version` and the names in `environments`,
- * which are separated by commas. `answer` is the output of `tally check --json`. */
+ * which are separated by commas. `answer` is the output of `tally check --json`. If the
+ * parameter `thresholds` is not 0, a member of that name has the `metrics` with a threshold,
+ * as in `tally pending --json`. */
 enum tally_err models_states(struct call *call);
 /* The `facts` of `version`, as in `tally pending --json`. */
 enum tally_err models_version(struct call *call);
