@@ -43,6 +43,9 @@ struct printer {
     size_t rows, rows_max; /* those printed so far, and where the current part is cut */
     size_t run_rows;       /* unless 0, the limit of each run; unchanged lines are left out */
     bool cut;              /* something of the current part was left out */
+    bool folds;            /* the form DIFF_REVIEW stands for DIFF_FOLDED */
+    bool folds_nulls;      /* and the current file is a new configuration */
+    size_t nulls;          /* settings of the current file that were left out */
 };
 
 /* Returns the second text of the row whose first is `word`, or else `word`. */
@@ -209,6 +212,19 @@ static void say_unknown(struct printer *printer, const char *label, const char *
     json_decref(why);
 }
 
+/* Is the line exactly one member of a JSON object, with a plain name and the value null? */
+static bool is_null_setting(const char *line, size_t size)
+{
+    const char *name = line + strspn(line, " ");
+
+    if (name[0] != '"') return false;
+    const char *rest = name + 1 + strspn(name + 1, "abcdefghijklmnopqrstuvwxyz0123456789_");
+
+    if (!text_begins(rest, "\": null")) return false;
+    rest += strlen("\": null");
+    return rest + (rest[0] == ',') == line + size;
+}
+
 /* Returns the number of lines in `text`. Without `ends`, a final newline is not expected. */
 static long long put_text(struct printer *printer, long long number, char op, const char *text,
                           bool ends)
@@ -223,7 +239,9 @@ static long long put_text(struct printer *printer, long long number, char op, co
     for (; text[0] != '\0'; count++) {
         const size_t size = strcspn(text, "\n");
 
-        if (!printer->cut && (op != ' ' || printer->run_rows == 0)) {
+        if (printer->folds_nulls && op == '+' && is_null_setting(text, size)) {
+            printer->nulls++;
+        } else if (!printer->cut && (op != ' ' || printer->run_rows == 0)) {
             /* A number of 0 is left out. */
             (void)snprintf(first, sizeof first, "%8.0lld %c | ", number + count, op);
             (void)snprintf(next, sizeof next, "%8s %c : ", "", op);
@@ -450,11 +468,22 @@ static void print_hunks(struct printer *printer, const json_t *hunks)
     }
 }
 
+/* Does the key only appear or disappear, with the value null? */
+static bool is_null_key(const json_t *key)
+{
+    return (out_is(key, "change", "added") && out_is(key, "to", "null")) ||
+           (out_is(key, "change", "removed") && out_is(key, "from", "null"));
+}
+
 static void print_keys(struct printer *printer, const json_t *keys)
 {
     JSON_EACH (keys, key) {
         char was[48] = "";
 
+        if (printer->folds && is_null_key(key)) {
+            printer->nulls++;
+            continue;
+        }
         if (out_is(key, "change", "moved"))
             (void)snprintf(was, sizeof was, " from index %lld",
                            out_number_in(key, "from_index"));
@@ -582,6 +611,7 @@ static void print_file(struct printer *printer, const json_t *file, size_t rows)
     const char *renamed = out_text_or_null(content, "from_path");
     const bool is_new = from == NULL && renamed == NULL;
 
+    printer->folds_nulls = printer->folds && is_new && strstr(path, "config.json") != NULL;
     if (renamed != NULL)
         say(printer, "renamed", "%s -> %s (%lld bytes)", renamed, path,
             out_number_in(to, "size"));
@@ -607,6 +637,10 @@ static void print_file(struct printer *printer, const json_t *file, size_t rows)
         put_command(printer, "", "this is the model card; to see its lines", "");
     else
         print_changes(printer, content, json_object_get(file, "metadata"), rows);
+    if (printer->nulls > 0)
+        say(printer, "", "not shown: %zu %s null", printer->nulls,
+            printer->nulls == 1 ? "setting that is" : "settings that are");
+    printer->nulls = 0;
 }
 
 /* If a review cannot name all files, it prefers edited texts (0) and other prompts (1). */
@@ -696,6 +730,7 @@ static void print_tensors(struct printer *printer, const json_t *tensors)
     say(printer, "tensors", "%s; %lld in all",
         line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
         out_number_in(tensors, "to_count"));
+    if (printer->folds) return;
     start_part(printer, TENSOR_ROWS_MAX);
     JSON_EACH (changes, tensor) {
         char forms[4096];
@@ -713,7 +748,12 @@ static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool o
 {
     const json_t *tensors = json_object_get(json_object_get(diff, "weights"), "tensors");
     const json_t *files = json_object_get(json_object_get(diff, "files"), "changes");
-    struct printer printer = {out, diff, form, WIDTH_MAX, .rows_max = SIZE_MAX};
+    struct printer printer = {out,
+                              diff,
+                              form == DIFF_FOLDED ? DIFF_REVIEW : form,
+                              WIDTH_MAX,
+                              .rows_max = SIZE_MAX,
+                              .folds = form == DIFF_FOLDED};
     struct winsize window = {0};
 
     if (ioctl(fileno(out), TIOCGWINSZ, &window) == 0 && window.ws_col > 0 &&

@@ -14,6 +14,7 @@ struct output;
 
 enum diff_form {
     DIFF_REVIEW, /* cut long parts, and name the command that shows them */
+    DIFF_FOLDED, /* the same, and only count the tensors and the settings that are null */
     DIFF_WHOLE,
     DIFF_LINES, /* the same, but show JSON files by line */
 };

@@ -226,7 +226,10 @@ enum tally_err dossier_read_query(struct records records, const struct dossier_q
                                   struct region *region, struct dossier **ret_dossier)
 {
     struct dossier *dossier = region_zalloc(region, 1, sizeof *dossier);
-    struct dossier_work work = {.records = records, .region = region, .dossier = dossier};
+    struct dossier_work work = {.records = records,
+                                .region = region,
+                                .dossier = dossier,
+                                .counts_runs = query->counts_runs};
     enum tally_err err =
         records_of_subject(records, query->version, &work.own.history, &work.own.registered);
 

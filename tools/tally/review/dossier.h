@@ -228,7 +228,8 @@ TALLY_NODISCARD enum tally_err dossier_read(struct records records, const char *
 struct dossier_query {
     const char *version, *environment;
     bool with_history;
-    bool only_base; /* leave `sources` and `data` empty, which take requests for each input */
+    bool only_base;   /* leave `sources` and `data` empty, which take requests for each input */
+    bool counts_runs; /* examine thousands of the version's runs, instead of hundreds */
     /* The node's response for this version and environment, if the caller has it; or NULL. */
     const struct tally_approvals_result *known;
 };
@@ -245,6 +246,8 @@ TALLY_NODISCARD enum tally_err dossier_read_query(struct records records,
 /* Return the act of a record. */
 struct dossier_act dossier_act_of(const struct history_event *item, struct region *region);
 
+/* Return a text such as "quality nightly: 370 runs, 5 misses". */
+const char *dossier_suite_counts(const struct dossier_suite *suite, struct region *region);
 /* Return the warning about a suite that has `passed_after_misses`. */
 const char *dossier_suite_warning(const struct dossier_suite *suite, struct region *region);
 

@@ -24,6 +24,11 @@ void dossier_print_documents(struct output *output, const char *label,
 
 /* ---- inputs ------------------------------------------------------------------------------ */
 
+bool dossier_input_has_finding(const struct dossier_input *input)
+{
+    return !text_same(input->state, SUBJECT_FINE) && !text_same(input->state, SUBJECT_RETIRED);
+}
+
 static void print_input(struct output *output, const char *label,
                         const struct dossier_input *input)
 {
@@ -61,8 +66,7 @@ static const char *chain_name(const struct dossier_input *input, struct region *
     size_t size = strcspn(subject, "0123456789");
 
     if (input->link == DOSSIER_LINK_DIRECT) return NULL;
-    if (!text_same(input->state, SUBJECT_FINE) && !text_same(input->state, SUBJECT_RETIRED))
-        return NULL;
+    if (dossier_input_has_finding(input)) return NULL;
     if (text_begins(subject, "model/")) size = (size_t)(text_last_segment(subject) - subject);
     return region_printf(region, "%s %.*s", input->state, (int)size, subject);
 }
@@ -356,16 +360,13 @@ static bool repeats_result(const struct dossier *dossier, const struct dossier_s
 static void print_suite(struct output *output, const struct dossier_suite *suite)
 {
     const struct dossier_run *newest = &suite->runs[suite->runs_count - 1];
-    const size_t total = suite->runs_count + suite->omitted;
-    char line[LINE_SIZE];
-    struct text text = text_begin(line, sizeof line);
+    struct region *region = region_open();
 
-    text_put(&text, "%zu %s", total, total == 1 ? "run" : "runs");
-    text_put(&text, ", %zu %s", suite->misses, suite->misses == 1 ? "miss" : "misses");
-    if (suite->is_partial) text_put(&text, ", apart from older runs that were not searched");
-    out_line(output, "  history", "%s %s: %s", suite->kind, suite->name, line);
+    out_line(output, "  history", "%s", dossier_suite_counts(suite, region));
+    region_close(region);
     if (suite->omitted > 0)
-        out_line(output, "", "%zu older %s not shown; see 'tally log'", suite->omitted,
+        out_line(output, "", "%s%zu older %s not shown; see 'tally log'",
+                 suite->is_partial ? "at least " : "", suite->omitted,
                  suite->omitted == 1 ? "run is" : "runs are");
     for (size_t i = 0; i < suite->runs_count; i++) print_run(output, &suite->runs[i], newest);
 }
@@ -400,6 +401,13 @@ static bool is_own_rejection(const struct dossier_setback *setback)
     return setback->type == DOSSIER_REJECTED && setback->version == NULL;
 }
 
+static void print_setbacks(struct output *output, const struct dossier_history *history)
+{
+    for (size_t i = 0; i < history->setbacks_count; i++)
+        if (!is_own_rejection(&history->setbacks[i]))
+            print_setback(output, &history->setbacks[i]);
+}
+
 void dossier_print_history(struct output *output, const struct dossier *dossier)
 {
     const struct dossier_history *history = &dossier->history;
@@ -407,9 +415,7 @@ void dossier_print_history(struct output *output, const struct dossier *dossier)
     for (size_t i = 0; i < history->suites_count; i++)
         if (!repeats_result(dossier, &history->suites[i]))
             print_suite(output, &history->suites[i]);
-    for (size_t i = 0; i < history->setbacks_count; i++)
-        if (!is_own_rejection(&history->setbacks[i]))
-            print_setback(output, &history->setbacks[i]);
+    print_setbacks(output, history);
     dossier_print_limits(output, dossier);
 }
 
@@ -417,4 +423,84 @@ void dossier_print_limits(struct output *output, const struct dossier *dossier)
 {
     for (size_t i = 0; i < dossier->limits.count; i++)
         out_line(output, "  note", "%s", dossier->limits.items[i]);
+}
+
+/* ---- the folded form --------------------------------------------------------------------- */
+
+/* Prints the nearest inputs with findings and the first direct ones, and counts the others. */
+static void print_folded_inputs(struct output *output, const char *label,
+                                const struct dossier_inputs *inputs)
+{
+    enum { FINDINGS_MAX = 8, DIRECT_MAX = 3 };
+    size_t findings = 0, direct = 0, folded = 0;
+
+    for (size_t i = 0; i < inputs->count; i++) {
+        const struct dossier_input *input = &inputs->items[i];
+
+        if (dossier_input_has_finding(input)) {
+            if (++findings <= FINDINGS_MAX) print_input(output, label, input);
+        } else if (input->link == DOSSIER_LINK_DIRECT && ++direct <= DIRECT_MAX) {
+            print_input(output, label, input);
+        } else {
+            folded++;
+        }
+    }
+    if (findings > FINDINGS_MAX)
+        out_line(output, label, "%zu more with findings", findings - FINDINGS_MAX);
+    if (folded > 0) out_line(output, label, "%zu more without findings", folded);
+}
+
+/* Prints one line for each licence, with its first input. */
+static void print_folded_licences(struct output *output, const struct dossier *dossier)
+{
+    struct region *scratch = region_open();
+    MAP_OF(size_t) counts = {0};
+
+    for (int prints = 0; prints < 2; prints++) {
+        for (size_t i = 0; i < dossier->licences_count; i++) {
+            const struct dossier_statement *item = &dossier->licences[i];
+            const char *licence = item->value == NULL ? "none is recorded" : item->value;
+            size_t *count = REGION_MAP_PUT(scratch, &counts, licence);
+
+            if (prints && *count == 1)
+                out_line(output, "  licence", "%s: %s", item->input, licence);
+            else if (prints && *count > 1)
+                out_line(output, "  licence", "%s and %zu more: %s", item->input, *count - 1,
+                         licence);
+            *count = prints ? 0 : *count + 1;
+        }
+    }
+    region_close(scratch);
+}
+
+static void print_folded_result(struct output *output, struct dossier_result result,
+                                bool with_metrics)
+{
+    result.documents.count = 0;
+    print_result(output, result.blocks ? "  failure" : "  result", &result, with_metrics);
+}
+
+void dossier_print_folded(struct output *output, const struct dossier *dossier, bool has_table)
+{
+    print_artifact(output, dossier);
+    print_authors(output, dossier);
+    if (dossier->base != NULL) print_input(output, "  base", dossier->base);
+    print_folded_inputs(output, "  source", &dossier->sources);
+    if (dossier->data.count == 0) out_line(output, "  data", "the version names no data set");
+    print_folded_inputs(output, "  data", &dossier->data);
+    if (dossier->inputs_incomplete != NULL)
+        out_line(output, "  note", "%s", dossier->inputs_incomplete);
+    out_line(output, "  class", "the data class is %s", dossier->data_class);
+    for (size_t i = 0; i < dossier->retractions_count; i++)
+        print_retraction(output, dossier->version, &dossier->retractions[i]);
+    print_folded_licences(output, dossier);
+
+    if (dossier->results.count == 0) out_line(output, "  result", "no result is recorded");
+    for (size_t i = 0; i < dossier->results.count; i++)
+        print_folded_result(output, dossier->results.items[i], !has_table);
+    for (size_t i = 0; i < dossier->other_results.count; i++)
+        if (dossier->other_results.items[i].blocks)
+            print_folded_result(output, dossier->other_results.items[i], true);
+    print_setbacks(output, &dossier->history);
+    dossier_print_limits(output, dossier);
 }

@@ -18,5 +18,10 @@ void dossier_print_results(struct output *output, const struct dossier *dossier,
 void dossier_print_history(struct output *output, const struct dossier *dossier);
 /* Print only the limits, which say what the dossier may lack. */
 void dossier_print_limits(struct output *output, const struct dossier *dossier);
+/* Print the origin, the licences, the results and the setbacks in few lines. Inputs without
+ * findings are mostly counted, and the runs and the results' documents are left out. */
+void dossier_print_folded(struct output *output, const struct dossier *dossier, bool has_table);
+/* Is its state any other than fine or retired? */
+bool dossier_input_has_finding(const struct dossier_input *input);
 
 #endif

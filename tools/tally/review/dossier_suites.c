@@ -15,10 +15,11 @@
 #define RECORDED_AS_FAILED "the result was recorded as failed"
 
 enum {
-    OWN_RUNS_MAX = 256,  /* that are examined under the version's name */
-    OTHER_RUNS_MAX = 64, /* that are examined under each other name */
-    RUNS_MAX = 32,       /* that are listed for one suite */
-    SUITES_MAX = 64,     /* twice as many are listed if the further ones have misses */
+    OWN_RUNS_MAX = 256,      /* that are examined under the version's name */
+    COUNTED_RUNS_MAX = 3000, /* the same, with `counts_runs` */
+    OTHER_RUNS_MAX = 64,     /* that are examined under each other name */
+    RUNS_MAX = 32,           /* that are listed for one suite */
+    SUITES_MAX = 64,         /* twice as many are listed if the further ones have misses */
     RECIPES_MAX = 16,
 };
 
@@ -316,6 +317,17 @@ static struct dossier_suite suite_of(struct runs *runs, const struct dossier_rec
     return suite;
 }
 
+const char *dossier_suite_counts(const struct dossier_suite *suite, struct region *region)
+{
+    const size_t total = suite->runs_count + suite->omitted;
+
+    return region_printf(
+        region, "%s %s: %s%zu %s, %zu %s%s", suite->kind, suite->name,
+        suite->is_partial ? "at least " : "", total, total == 1 ? "run" : "runs", suite->misses,
+        suite->misses == 1 ? "miss" : "misses",
+        suite->is_partial ? ", apart from older runs that were not searched" : "");
+}
+
 const char *dossier_suite_warning(const struct dossier_suite *suite, struct region *region)
 {
     const char *warning = region_printf(
@@ -392,14 +404,14 @@ enum tally_err dossier_suites_add(struct dossier_work *work, const struct dossie
                                   size_t names_count)
 {
     struct runs runs = {.work = work, .names_count = names_count};
+    const uint32_t own_max = work->counts_runs ? COUNTED_RUNS_MAX : OWN_RUNS_MAX;
     enum tally_err err = TALLY_OK;
     bool cut = false;
 
     runs.recent = arena_zalloc(work->records.arena, names_count, sizeof *runs.recent);
     if (runs.recent == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < names_count; i++) {
-        err = read_runs(&runs, &names[i], i == 0 ? OWN_RUNS_MAX : OTHER_RUNS_MAX,
-                        &runs.recent[i]);
+        err = read_runs(&runs, &names[i], i == 0 ? own_max : OTHER_RUNS_MAX, &runs.recent[i]);
         if (err != TALLY_OK) return err;
         cut |= runs.recent[i].cut;
     }

@@ -27,6 +27,7 @@ struct dossier_work {
     struct dossier_name own;    /* the dossier's version */
     const struct event *source; /* the version that its prompts are for, or NULL */
     const struct tally_approvals_result *known; /* what the node's views know of the version */
+    bool counts_runs;                           /* as in struct dossier_query */
 };
 
 /* ---- the parts of a dossier, in the order in which they are filled ---- */

@@ -27,10 +27,18 @@ static enum tally_err choose_store(struct review_work *work)
                              &work->store, work->records.diag);
 }
 
+static bool is_list(const struct review_query *query, const struct review *review)
+{
+    return query->brief && query->version == NULL && review->requests_count > 1;
+}
+
 static bool is_brief(const struct review_query *query, const struct review *review)
 {
+    enum { SUMMARISED_MAX = 200 }; /* requests of a list whose histories are searched */
+
     if (query->without_facts) return true;
-    return query->brief && query->version == NULL && review->requests_count > 1;
+    return is_list(query, review) &&
+           (!query->summarised || review->requests_count > SUMMARISED_MAX);
 }
 
 typedef enum tally_err review_step(const struct review_work *work,
@@ -73,8 +81,10 @@ static enum tally_err add_facts(struct review_work *work, struct review *review)
 /* The caller has set the query, the client and the source of the records. */
 static enum tally_err read_passes(struct review_work work, struct review **ret_review)
 {
-    const struct review_query *query = work.query;
+    struct review_query own = *work.query;
+    const struct review_query *query = &own;
 
+    work.query = query;
     work.region = region_open();
     work.me = query->person == NULL ? "" : query->person;
     struct review *review = region_zalloc(work.region, 1, sizeof *review);
@@ -84,6 +94,7 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
     enum tally_err err = arena_open(RECORDS_ARENA_SIZE_MAX, &work.records.arena);
 
     if (err == TALLY_OK) err = review_list(&work, review);
+    own.only_concerns |= query->summarised && is_list(query, review);
     if (err == TALLY_OK) err = choose_store(&work);
     if (err == TALLY_OK && !is_brief(query, review)) err = add_facts(&work, review);
     if (err == TALLY_OK && query->with_documents) {

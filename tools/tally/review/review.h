@@ -208,6 +208,9 @@ struct review_query {
     bool only_concerns;
     bool without_facts; /* always make a brief review */
     bool brief;         /* make one if several requests are listed, and no version is given */
+    /* The review is for a summary. A page then examines more runs, so that it can count them. A
+     * list has `only_concerns` instead of being brief, unless it is very long. */
+    bool summarised;
     /* Add documents and names. Do not set it for a reader who may not read the document
      * store. */
     bool with_documents;

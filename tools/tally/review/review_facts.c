@@ -228,6 +228,7 @@ enum tally_err review_add_facts(const struct review_work *work, struct review_re
         .with_history = true,
         /* The node warns of findings against inputs, but not of compromised records. */
         .only_base = work->query->only_concerns && work->authorities == NULL,
+        .counts_runs = work->query->summarised && !work->query->only_concerns,
         .known = work->known,
     };
     enum tally_err err =

@@ -15,6 +15,7 @@
 #include "output/out.h"
 #include "review/concerns.h"
 #include "review/dossier_print.h"
+#include "review/review_answer.h"
 #include "review/review_names.h"
 
 enum { LINE_SIZE = 4096, TEXT_LINES_MAX = 40 };
@@ -104,7 +105,8 @@ static void print_since(struct output *output, const struct later_records *later
         out_line(output, "  since", "%s, by %s at %s", entry->text, out_actor(entry->act.by),
                  OUT_TIME_MS(entry->act.time_ms));
         if (entry->count > 1)
-            out_line(output, "", "the newest of %zu such records", entry->count);
+            out_line(output, "", "the newest of %s%zu such records",
+                     later->limits.count > 0 ? "at least " : "", entry->count);
     }
     for (size_t i = 0; i < later->limits.count; i++)
         out_line(output, "  note", "%s", later->limits.items[i]);
@@ -146,18 +148,22 @@ static void print_changes(struct output *output, const struct dossier_texts *cha
     json_decref(summary);
 }
 
-static void print_comparison(struct output *output, const struct review_request *request)
+static void print_in_use(struct output *output, const struct review_active *active)
 {
-    const struct review_active *active = request->active;
-
     if (active == NULL)
         out_line(output, "  in use", "no other version");
     else if (active->endpoint == NULL)
         out_line(output, "  in use", "%s", active->facts->version);
     else
         out_line(output, "  in use", "%s at %s", active->facts->version, active->endpoint);
-    if (active != NULL) print_changes(output, &active->changes, request->diff);
-    diff_print(output->out, request->diff, DIFF_REVIEW);
+}
+
+static void print_comparison(struct output *output, const struct review_request *request,
+                             enum diff_form form)
+{
+    if (request->active != NULL)
+        print_changes(output, &request->active->changes, request->diff);
+    diff_print(output->out, request->diff, form);
     diff_print_origins(output, request->diff);
 }
 
@@ -168,7 +174,8 @@ static bool is_missing(const struct document_view *view)
     return view != NULL && view->state == DOCUMENT_VIEW_MISSING;
 }
 
-static void print_card(struct output *output, const struct review_request *request)
+/* With `folded`, the text of a verified card is left out. */
+static void print_card(struct output *output, const struct review_request *request, bool folded)
 {
     const struct review_card *card = &request->documents->card;
 
@@ -184,7 +191,7 @@ static void print_card(struct output *output, const struct review_request *reque
         out_line(output, "  card", "README.md is a template with unfilled sections");
     } else {
         out_line(output, "  card", "README.md, verified as a file of the artifact");
-        print_below(output, card->view);
+        if (!folded) print_below(output, card->view);
     }
     if (is_missing(request->reason) || is_missing(card->view))
         out_line(output, "  note",
@@ -266,6 +273,39 @@ static void print_metrics(struct output *output, const struct review_metrics *me
                  metrics->omitted);
     if (metrics->version_in_use != NULL)
         out_line(output, "", "the values in use are those of %s", metrics->version_in_use);
+}
+
+/* Returns 0 for a threshold that is not met, 1 for any other threshold, and 2 without one. */
+static int rank_of(const struct tally_metric *metric)
+{
+    if (metric->threshold[0] == '\0') return 2;
+    return text_same(metric->outcome, "met") || text_same(metric->outcome, REVIEW_NOT_JUDGED);
+}
+
+/* Prints the rows that matter most, and counts the others. */
+static void print_first_metrics(struct output *output, const struct review_metrics *metrics)
+{
+    enum { ROWS_MAX = 6, UNLIMITED_ROWS_MAX = 4, RANKS = 3 };
+    json_t *table = json_pack("[[sssss]]", "TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD");
+    size_t left[RANKS] = {0};
+
+    for (int rank = 0; rank < RANKS; rank++) {
+        for (size_t i = 0; i < metrics->count; i++) {
+            if (rank_of(&metrics->items[i]) != rank) continue;
+            if (json_array_size(table) <= (rank == 2 ? UNLIMITED_ROWS_MAX : ROWS_MAX))
+                out_push(table, cells_of(&metrics->items[i]));
+            else
+                left[rank]++;
+        }
+    }
+    out_table(output, "  metrics", table);
+    if (left[0] + left[1] > 0)
+        out_line(output, "", "and %zu more with a threshold, %zu of them not met",
+                 left[0] + left[1], left[0]);
+    if (left[2] > 0) out_line(output, "", "and %zu more without a threshold", left[2]);
+    if (metrics->omitted > 0)
+        out_line(output, "", "up to %u more metrics are not shown; see the evaluation's report",
+                 metrics->omitted);
 }
 
 /* ---- what other people decided and wrote ---- */
@@ -434,20 +474,51 @@ static void print_page(struct output *output, const struct review_request *reque
     print_warnings(output, request);
     if (request->last_approval != NULL) print_renewal(output, request);
     if (has_documents && is_requested) print_purpose(output, request);
-    if (!review_is_unchanged(request)) print_comparison(output, request);
+    if (has_table) print_metrics(output, &request->metrics);
+    if (!review_is_unchanged(request)) {
+        print_in_use(output, request->active);
+        print_comparison(output, request, DIFF_REVIEW);
+    }
 
-    if (has_documents) print_card(output, request);
+    if (has_documents) print_card(output, request, false);
     dossier_print_origin(output, request->facts);
     print_licences(output, request->facts);
     dossier_print_results(output, request->facts, has_table);
     dossier_print_history(output, request->facts);
-    if (has_table) print_metrics(output, &request->metrics);
 
     print_decisions(output, request);
     if (has_documents) print_other_comments(output, request);
     print_discussion(output, request);
     print_policy(output, request);
     if (!request->is_past) print_next_steps(output, request);
+}
+
+/* The page for a terminal begins with the answer, which the details below do not repeat. */
+static void print_folded_page(struct output *output, const struct review_request *request)
+{
+    const bool has_documents = request->documents != NULL;
+    const bool has_table = request->metrics.count > 0;
+
+    print_heading(output, &request->heading);
+    review_answer_print(output, request);
+    print_in_use(output, request->active);
+    if (has_table) print_first_metrics(output, &request->metrics);
+    review_answer_print_runs(output, request->facts);
+    if (!request->is_past) print_next_steps(output, request);
+    out_line(output, NULL, "%s", "");
+
+    out_line(output, "details",
+             "add --full to see every input, tensor, setting, metric, run, "
+             "report and requirement, and the model card");
+    if (has_documents && !hash_is_zero(&request->heading.act.event))
+        print_purpose(output, request);
+    if (request->last_approval != NULL) print_renewal(output, request);
+    if (!review_is_unchanged(request)) print_comparison(output, request, DIFF_FOLDED);
+    if (has_documents) print_card(output, request, true);
+    dossier_print_folded(output, request->facts, has_table);
+    print_decisions(output, request);
+    if (has_documents) print_other_comments(output, request);
+    print_discussion(output, request);
 }
 
 static void print_brief(struct output *output, const struct review_request *request)
@@ -529,22 +600,48 @@ static struct output output_with_names(const struct output *output, const struct
     return with_names;
 }
 
-enum tally_err review_print(struct output *output, const struct review_query *query,
-                            const struct review *review, struct tally_diag *diag)
+static void print_summary(struct output *output, const struct review_query *query,
+                          const struct review *review)
 {
-    struct output with_names = output_with_names(output, review);
+    const size_t count = review->requests_count;
+    const bool has_pages = count == 1 || query->version != NULL;
 
+    if (count + review->duties_count + review->stuck_count > 1)
+        review_answer_print_totals(output, review);
+    for (size_t i = 0; i < review->duties_count; i++) print_duty(output, &review->duties[i]);
+    if (count > 1) review_answer_print_list(output, review);
+    if (!has_pages && count > 0)
+        out_line(output, "review", "to review one, run for example: tally pending %s",
+                 review->requests[0].heading.arguments);
+    for (size_t i = 0; has_pages && i < count; i++) {
+        if (count > 1) out_line(output, NULL, "%s", "");
+        print_folded_page(output, &review->requests[i]);
+    }
+}
+
+static void print_all(struct output *output, const struct review *review)
+{
     for (size_t i = 0; i < review->requests_count; i++) {
         const struct review_request *request = &review->requests[i];
 
         if (i > 0) out_line(output, NULL, "%s", "");
         if (request->facts != NULL)
-            print_page(&with_names, request);
+            print_page(output, request);
         else
-            print_brief(&with_names, request);
+            print_brief(output, request);
     }
-    for (size_t i = 0; i < review->duties_count; i++)
-        print_duty(&with_names, &review->duties[i]);
+    for (size_t i = 0; i < review->duties_count; i++) print_duty(output, &review->duties[i]);
+}
+
+enum tally_err review_print(struct output *output, const struct review_query *query,
+                            const struct review *review, struct tally_diag *diag)
+{
+    struct output with_names = output_with_names(output, review);
+
+    if (query->summarised)
+        print_summary(&with_names, query, review);
+    else
+        print_all(&with_names, review);
     if (found_nothing(query, review)) print_nothing_found(output, query);
     for (size_t i = 0; i < review->stuck_count; i++)
         print_stuck(&with_names, &review->stuck[i]);
@@ -578,7 +675,8 @@ static void print_policy_version(struct output *output, uint64_t version, const 
                  verb);
 }
 
-static void print_then(struct output *output, const struct decided_review *decided)
+static void print_then(struct output *output, const struct decided_review *decided,
+                       bool summarised)
 {
     const struct review_decision *decision = decided->decisions.chosen;
     const struct review *review = decided->review;
@@ -590,7 +688,10 @@ static void print_then(struct output *output, const struct decided_review *decid
     out_line(output, "  note", "the following review is as it was just before %s",
              decided->size < decision->index ? "the batch of that record" : "that record");
     out_line(output, NULL, "%s", "");
-    print_page(output, request);
+    if (summarised)
+        print_folded_page(output, request);
+    else
+        print_page(output, request);
     if (decision->kind == REVIEW_PROMOTION && !meets_policy(request))
         out_line(output, "  note",
                  "the rules allowed the promotion; these lines do not count its recipe, its "
@@ -620,11 +721,11 @@ static void print_now(struct output *output, const struct decided_review *decide
 }
 
 enum tally_err decided_print(struct output *output, const struct decided_review *decided,
-                             struct tally_diag *diag)
+                             bool summarised, struct tally_diag *diag)
 {
     struct output with_names = output_with_names(output, decided->review);
 
-    print_then(&with_names, decided);
+    print_then(&with_names, decided, summarised);
     out_line(output, NULL, "%s", "");
     print_now(&with_names, decided);
     return review_names_error(decided->review->names, diag);

@@ -8,7 +8,8 @@
 struct output;
 
 /* Print a request that has `facts` as a review page, and any other as an entry of a list.
- * `query` is the one that read the review. Errors: those of looking up people's names
+ * `query` is the one that read the review. If it is `summarised`, the text begins with the
+ * answer and folds the details. Errors: those of looking up people's names
  * (review_names.h); the text is then complete, but shows ids in place of names. */
 TALLY_NODISCARD enum tally_err review_print(struct output *output,
                                             const struct review_query *query,
@@ -18,6 +19,6 @@ TALLY_NODISCARD enum tally_err review_print(struct output *output,
  * the same. */
 TALLY_NODISCARD enum tally_err decided_print(struct output *output,
                                              const struct decided_review *decided,
-                                             struct tally_diag *diag);
+                                             bool summarised, struct tally_diag *diag);
 
 #endif

@@ -1,6 +1,7 @@
 /* The command 'tally pending', which lists the approval requests and tasks that are waiting for
  * one principal or for anyone, and shows the review page of an open or a decided request. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "client/workflow/workflow.h"
 #include "command/options.h"
@@ -61,7 +62,7 @@ static enum tally_err print_from_mirror(struct cli *cli, struct mirror *mirror,
     if (as_json)
         err = decided_json(&decided, &json, &diag);
     else
-        err = decided_print(cli->output, &decided, &diag);
+        err = decided_print(cli->output, &decided, query->summarised, &diag);
     review_close(decided.review);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return as_json ? out_json(cli->output, json) : TALLY_OK;
@@ -116,11 +117,18 @@ static enum tally_err print_pending(struct cli *cli, const struct review_query *
 
 /* ---- the command ---- */
 
+static bool is_summarised(struct cli *cli)
+{
+    if (cli_flag(cli, "json") || cli_flag(cli, "full")) return false;
+    return isatty(fileno(cli->output->out)) == 1;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     struct review_query query = {.environment = workflow_environment(&cli->context),
                                  .all = cli_flag(cli, "all"),
                                  .brief = !cli_flag(cli, "json"),
+                                 .summarised = is_summarised(cli),
                                  .with_documents = !cli_flag(cli, "no-documents"),
                                  .documents = cli_text(cli, "documents"),
                                  .documents_client = cli->context.documents};
@@ -157,6 +165,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG(
         "all", "also show requests that you have approved or for which your approval would not "
                "count"),
+    OPTION_FLAG("full", "at a terminal, print every line instead of a summary, as in a pipe"),
     OPTION_FLAG("decided", "show the version's review as it was at its last promotion, "
                            "rejection or withdrawn request, and what has happened since"),
     OPTION_NUMBER("record", "N", 1, INT64_MAX,
@@ -186,6 +195,9 @@ const struct cli_command command_pending = {
         "With a version, or if only one request is listed, it prints the review page, which "
         "docs/reference/review.md describes. --json always has all of its facts. Your own "
         "requests that can no longer be completed are listed separately.\n\n"
+        "At a terminal, a list begins with totals and gives each request a short entry with "
+        "its warnings. A review page begins with what is missing, the stops, the warnings and "
+        "the scores, and folds the details.\n\n"
         "The output is an unverified response from one node. 'tally report bundle' proves "
         "the same facts from the whole log.",
     .examples = "tally pending --key=alice\ntally pending credit-scorer/7\n"
