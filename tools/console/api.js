@@ -115,10 +115,10 @@ export async function* backwards(filter = {}, firstPart = 10000) {
 /**
  * Like backwards(), for the records that the server finds (tools/tally/server/console/search.h). A row has `cosigned`
  * if `person` signed it but is not its actor.
- * @param {{text?: string, person?: string, subject?: string, type?: string, only?: string, limit?: number}} query
+ * @param {Record<string, string | number>} query
  */
 export async function* searchRecords(query) {
-  for (let to; to !== 0;) {
+  for (let { to } = query; to !== 0;) {
     const { records, next } = await askJson('search', { limit: 50, ...query, to });
     const rows = records.map(({ record, cosigned }) => ({ ...rowOf(record), cosigned }));
     yield { rows: await markUndone(rows), from: next };

@@ -289,6 +289,8 @@ def test_pages(browser, log):
     search(str(item["index"]), f"Record {item['index']}", "Model created")
     search(item["event"]["event_hash"], f"Record {item['index']}", "Model created")
     check("Not registered" not in browser.ask("document.body.innerText"), "an event's hash is taken for an artifact's")
+    search(digest("nothing"), "Not registered")
+    search("99999999", "No record matches.")
     search("no/such", "No name matches.", "No record matches.")
     browser.load(f"{URL}#/subject/principal%2Fbo")
     browser.shows("Show earlier records", within="#actions")

@@ -1,6 +1,6 @@
 // The search page: finds subjects and records by a name, a person, a hash or a number, and artifacts by their files,
 // which are hashed here. The server searches, and the browser verifies each record that it shows.
-import { askJson, every, markUndone, rowOf, searchRecords, withoutRetracted } from '../api.js';
+import { askJson, every, rowOf, searchRecords, withoutRetracted } from '../api.js';
 import { later } from '../ui/dom.js';
 import { startHashing } from '../ui/hashing.js';
 import { readChosen, readDrop, weightsName } from '../verify/manifest.js';
@@ -12,7 +12,6 @@ import { warningList } from '../ui/state.js';
 import { hash, moment } from '../ui/words.js';
 
 const ABSENT = 23; // the exit status for an artifact that was never registered
-const NOT_FOUND = 404;
 const INPUTS = ['base_model.registered', 'dataset.registered', 'code.registered'];
 const KINDS = { base: 'Base model', dataset: 'Data set', principal: 'Person or service' };
 const HEADINGS = ['Name', 'Details', 'Registered (UTC)'];
@@ -70,16 +69,15 @@ async function namesPage(query) {
 
 /** The exact names, the other names, and then the versions. @param {string} text @param {{rows: Name[], from: number}} first */
 async function* allNames(text, first) {
-  const rows = [];
   let page = first;
   while (page.from !== 0) {
     yield page;
     page = await namesPage({ text, to: page.from });
   }
-  rows.push(...page.rows); // their `from` would end the list
+  const held = page.rows; // their `from` would end the list
   for (let to; to !== 0; to = page.from) {
     page = await namesPage({ text, versions: 1, to });
-    yield { rows: [...rows.splice(0), ...page.rows], from: page.from };
+    yield { rows: [...held.splice(0), ...page.rows], from: page.from };
   }
 }
 
@@ -94,16 +92,15 @@ async function byName(text) {
   ];
 }
 
-/** The record with this number or event hash, if there is one. @param {{index: string} | {event: string}} key */
-async function oneRecord(key) {
-  try {
-    const row = rowOf(await askJson('record', key));
-    return card(`Record ${row.index}`, recordList([{ rows: await markUndone([row]), from: 0 }]));
-  } catch (error) {
-    if (error.status === NOT_FOUND) return null;
-    throw error;
-  }
-}
+/** @param {any[]} rows One record, or none. */
+const recordCard = (rows) => rows.length > 0 && card(`Record ${rows[0].index}`, recordList([{ rows, from: 0 }]));
+
+/** The newest record that a query selects, as a list. @param {object} query @returns {Promise<any[]>} */
+const newestOf = async (query) => (await searchRecords({ ...query, limit: 1 }).next()).value.rows;
+
+/** @param {number} number */
+const byNumber = async (number) =>
+  recordCard((await newestOf({ to: number + 1 })).filter(({ index }) => index === number));
 
 // Returns the answer of each environment that knows this manifest root, and what is registered with it. The cost does
 // not depend on the number of versions.
@@ -135,7 +132,7 @@ async function amongVersions(text) {
 }
 
 async function byHash(text) {
-  const [{ answers, rows }, record] = await Promise.all([byRoot(text), oneRecord({ event: text })]);
+  const [{ answers, rows }, record] = await Promise.all([byRoot(text), newestOf({ event: text }).then(recordCard)]);
   const line = ({ approved, environment, why, warnings }) => [
     environment,
     approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
@@ -153,7 +150,7 @@ function results(text) {
   const isHash = /^[0-9a-f]{64}$/.test(text);
   const [, index] = /^(?:record |#)?(\d{1,15})$/.exec(text) ?? [];
   return [
-    index && later(oneRecord({ index: String(Number(index)) })),
+    index && later(byNumber(Number(index))),
     later(isHash ? byHash(text) : byName(text)),
     card(
       { title: ['Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`], id: 'records' },

@@ -150,6 +150,20 @@ static enum tally_err read_parameters(struct search *search, struct newest_filte
     return err == TALLY_OK ? search_text_read(call, &search->text) : err;
 }
 
+/* An unknown hash is an empty result, and no error. */
+static enum tally_err visit_event(struct search *search, const struct tally_hash *hash)
+{
+    struct call *call = search->call;
+    const struct tally_get_result *found = NULL;
+    enum tally_err err = cluster_calls->event(call->client, hash->bytes, &found, &call->diag);
+    bool stop = false;
+
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    err = visit(search, bytes_of(found->record.data, found->record.size), &stop);
+    cluster_calls->free_result(found);
+    return err;
+}
+
 enum tally_err search_records(struct call *call)
 {
     struct search search = {.call = call, .limit = call_number(call, "limit", SEARCH_PAGE_MAX)};
@@ -157,15 +171,20 @@ enum tally_err search_records(struct call *call)
                                  .to = call_number(call, "to", 0),
                                  .visit = visit,
                                  .context = &search};
+    struct tally_hash event;
+    const bool by_hash = call_hash(call, "event", &event);
     uint64_t next = 0;
     enum tally_err err = read_parameters(&search, &query.filters[0]);
 
     if (err == TALLY_OK && search.person != NULL) err = read_keys(&search);
     if (err != TALLY_OK) return err;
+    if (by_hash && (query.to != 0 || call_text(call, "type") || call_text(call, "subject")))
+        return call_fail(call, TALLY_E_INVALID, "'event' excludes 'subject', 'type' and 'to'");
     search.scratch = region_open();
     search.out = call_stream(call, "application/json");
     (void)fputs("{\"records\":[", search.out);
-    err = newest_read(cluster_of(call->client), &query, &next, &call->diag);
+    err = by_hash ? visit_event(&search, &event)
+                  : newest_read(cluster_of(call->client), &query, &next, &call->diag);
     (void)fprintf(search.out, "],\"next\":%llu}\n", (unsigned long long)next);
     region_close(search.scratch);
     return err;

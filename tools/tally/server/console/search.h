@@ -15,6 +15,7 @@ enum { SEARCH_PAGE_MAX = 200 };
  *   person   this principal is its actor, or else has signed it, which sets `cosigned`
  *   subject  it is about this subject or one below it
  *   type     it has this event type
+ *   event    its event has this hash; this excludes `subject`, `type` and `to`
  *   only     it is an event ("events") or a denied event ("denied")
  *   limit    the number of records, at most 200
  *   to       the `next` of the previous page, which is 0 on the last page
