@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: the console counts models, versions and places, not rows, and its groups lose no row. Method: its module runs under
-Node.js on seeded lists of what serves, and a plain scan of the same lists gives the expected numbers."""
+"""Goal: the console counts models, versions and places, not rows, and its groups lose no row. Method: its module runs
+under Node.js on seeded lists of what serves, and a plain scan of the same lists gives the expected numbers."""
 
 import json
 import pathlib
@@ -73,7 +73,7 @@ def compare(seed, rows, found):
 def main():
     lists = [generated(seed) for seed in range(SEEDS)]
     with tempfile.TemporaryDirectory() as folder:
-        module = shutil.copy(pathlib.Path(SOURCE, "tools/console/pages/affected.js"), pathlib.Path(folder, "affected.mjs"))
+        module = shutil.copy(pathlib.Path(SOURCE, "tools/console/pages/affected.js"), f"{folder}/affected.mjs")
         answers = by_modules("affected.mjs", module, lines=map(json.dumps, lists))
     for seed, (rows, answer) in enumerate(zip(lists, answers, strict=True)):
         compare(seed, rows, json.loads(answer))

@@ -150,7 +150,7 @@ def inventory(pages):
         return browser.ask("[...document.querySelectorAll('.entry')].map((one) => one.dataset.model)")
 
     facts = HTML.format("title"), HTML.format("use"), "in production since", NAME, "(mit)", "(cc-by-4.0)", "Quality"
-    totals = ["2", "1", "0", "1", "2"]
+    totals = ["2", "1", "0", "1", "1"]  # the version that was rolled back needs no action
     check(listed("inventory", "Version 2 at north", "unverified") == ["scorer", "scorer-b"], "a model is missing")
     check(pages.texts(".totals b") == totals, f"the totals are {pages.texts('.totals b')}")
     check(not pages.texts(".model-details:not([hidden])"), "details are unfolded from the start")

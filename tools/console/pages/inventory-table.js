@@ -49,7 +49,7 @@ function servingCell({ uses, status, serving_count: count }) {
 
 /** A badge for each cause of the model's actions. @param {Json} item @param {number} now */
 function concernsCell(item, now) {
-  /** @type {Json[]} */
+  /** @type {Json[][]} */
   const [uses, actions] = [item.uses, item.actions];
   const has = (/** @type {string} */ cause) => actions.some((action) => action.cause === cause);
   const days = uses.map((use) => daysLeft(use, now, actions)).filter(Boolean);
