@@ -77,7 +77,7 @@ if(sources)
   file(CONFIGURE OUTPUT ${generated}/server/console/pages_table.h CONTENT "${table}static const struct page pages[] = {${pages}};\n"
     @ONLY)
   include(embed.cmake)
-  embed_texts(evidence/page styles.h edition1.css edition2.css edition3.css edition5.css)
+  embed_texts(evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css)
   add_library(tally_cli STATIC ${sources})
   target_include_directories(tally_cli SYSTEM PRIVATE ${generated})
   target_include_directories(tally_cli PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/tally)

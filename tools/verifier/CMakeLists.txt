@@ -74,7 +74,8 @@ set(patterns
   lib/client/workflow/register/{adapter_text,contents,description,differences,folder,prompts,register}.c
   lib/client/documents/{document,documents}.c
   lib/client/gate/{cache,gate,gate_files,identities,kept,layers,result}.c
-  lib/{config/config,ledger/replay/replay,ledger/views/service_periods,ledger/views/serving}.c
+  lib/{config/config,ledger/replay/replay}.c
+  lib/ledger/views/{service_periods,serving,undeployed_periods}.c
   tools/tally/{cli/cli_values,log/export/fork,log/recoveries,output/out,output/output}.c
   tools/tally/status/{answer,remedies}.c
   tools/tally/{compare,evidence/pack,evidence/page}/*.c
@@ -90,7 +91,7 @@ foreach(pattern ${patterns})
   list(APPEND files ${found})
 endforeach()
 include(${top}/tools/embed.cmake)
-embed_texts(evidence/page styles.h edition1.css edition2.css edition3.css edition5.css)
+embed_texts(evidence/page styles.h edition1.css edition2.css edition3.css edition5.css edition6.css)
 add_executable(tally-verify.wasm ${files})
 target_include_directories(tally-verify.wasm PRIVATE platform ${top}/lib ${top}/lib/include ${top}/tools/tally)
 # size_t has 32 bits here, so a size from a file must not be narrowed unnoticed.

@@ -181,6 +181,21 @@ test('a live version that may not run is in the headline, whatever the other ans
   assert.doesNotMatch(JSON.stringify(await ofPack([{ ...live, must_stop: false }])), /still live/i);
 });
 
+test('a yes at the checkpoint does not hide a stop in the interval', async () => {
+  for (const [effect, missing, tone, label] of [
+    ['ran', 0, 'bad', /^Ran while stopped/],
+    ['possible', 0, 'warn', /^May have run/],
+    ['not_in_service', 1, 'warn', /^May have run/],
+    ['not_in_service', 0, 'good', /^Yes/],
+  ]) {
+    const interval = { summary: 'The answer.', missing_stops: missing, stops: [{ versions: [{ effect }] }] };
+    const verdict = await ofPack([entry()], { interval });
+    assert.equal(verdict.tone, tone);
+    assert.match(verdict.label, label);
+    assert.equal(verdict.statements[3].text, interval.summary);
+  }
+});
+
 test('only a person whose vote is known to have counted is called an approver', async () => {
   assert.deepEqual((await ofPack([entry({ votes_counted: true })])).notes, ['approved by ann']);
   assert.deepEqual((await ofPack([entry({ votes_counted: false })])).notes, ['approved after ann voted for it']);

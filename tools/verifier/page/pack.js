@@ -1,5 +1,5 @@
 // The verdict on a verified pack: three statements, which say that it is unaltered, for what it is complete, and what
-// may run. The single answers follow if there are several.
+// may run. A pack for an interval adds a fourth. The single answers follow if there are several.
 import { REASONS, approvalOf, filesClause, generalLimits, headlineOf, lineOf } from './answers.js';
 import { capital, counted, listOf, nameOf, timeOf } from './words.js';
 
@@ -111,6 +111,23 @@ function eligibilityOf({ subject, as_of: time, matches }, answers) {
   return { term: answers.every(isRefusal) ? 'May not run' : 'Expired', text };
 }
 
+// ---- what ran in the interval ----
+
+/**
+ * The answers are as of the checkpoint, so a yes must not hide a stop that applied in the pack's interval.
+ * @type {(interval: any, grade: Pick<Verdict, 'tone' | 'label'>) => Pick<Verdict, 'tone' | 'label'>}
+ */
+function withInterval(interval, grade) {
+  if (!interval || grade.tone === 'bad') return grade;
+  /** @type {{versions: {effect: string}[]}[]} */
+  const stops = interval.stops;
+  const effects = new Set(stops.flatMap(({ versions }) => versions.map(({ effect }) => effect)));
+  if (effects.has('ran')) return { tone: 'bad', label: 'Ran while stopped' };
+  if (effects.has('possible') || interval.missing_stops > 0)
+    return { tone: 'warn', label: 'May have run while stopped' };
+  return grade;
+}
+
 // ---- the whole verdict ----
 
 /** @type {(subject: string, answers: Answer[]) => Pick<Verdict, 'tone' | 'label'>} */
@@ -138,7 +155,7 @@ function detailsOf(answers) {
 }
 
 /** @type {(json: any) => string[]} */
-function packLimits({ documents, recoveries, omitted, service }) {
+function packLimits({ documents, recoveries, omitted, service, interval }) {
   const count = (/** @type {string} */ wanted) =>
     documents.filter((/** @type {any} */ { state }) => state === wanted).length;
   const [absent, erased] = [count('absent'), count('erased')];
@@ -148,6 +165,7 @@ function packLimits({ documents, recoveries, omitted, service }) {
     service
       ? 'Service at an endpoint that the pack does not list, or that its page marks as unproven.'
       : 'Where and when a version was in service. A pack of this edition has no service periods; ask for a new one.',
+    ...(interval ? ['That the pack has every stop that applied in its interval, or every end of one.'] : []),
     'The files of the base model and of the training data, and any weights that a provider hosts.',
     ...(left > 0 ? [`At least ${counted(left, 'record')} about the pack’s subjects that it omits.`] : []),
     ...(absent > 0 ? [`${capital(counted(absent, 'document'))} that the records name and the pack lacks.`] : []),
@@ -171,12 +189,13 @@ export function ofPack(findings) {
       incident: each.warnings.includes('incident'),
       until: each.valid_until,
     }));
-  const { tone, label } = gradeOf(json.subject, answers);
+  const { tone, label } = withInterval(json.interval, gradeOf(json.subject, answers));
+  const account = json.interval ? [{ term: 'In the interval', text: json.interval.summary }] : [];
   const unaltered = { term: 'Unaltered', text: `The pack matches the signed records; ${filesClause(findings)}.` };
   return {
     tone,
     label: headlineOf(label, answers),
-    statements: [unaltered, completenessOf(json), eligibilityOf(json, answers)],
+    statements: [unaltered, completenessOf(json), eligibilityOf(json, answers), ...account],
     ...detailsOf(answers),
     unverified: [...generalLimits(findings, json.as_of), ...packLimits(json)],
   };

@@ -15,7 +15,7 @@ import { nameOf, personOf, timeOf } from './words.js';
  * @property {Tone} tone
  * @property {string} label A few words.
  * @property {string} [sentence]
- * @property {Statement[]} [statements] A verified pack has three of them instead of the sentence.
+ * @property {Statement[]} [statements] A verified pack has three or four instead of the sentence.
  * @property {Line[]} [lines] The single answers of a pack that has several.
  * @property {string[]} notes Reasons and warnings, in the words of `tally verify`.
  * @property {string[]} [unverified] What the verdict does not cover.

@@ -539,7 +539,8 @@ REPORT(command_report_pack, "pack", pack_options,
        "--from and --to, the pack covers the records in that "
        "interval and those that they and the verdicts depend on. Where routine records such as "
        "passed evaluations are too many, the pack omits older ones and says so. It omits no "
-       "failure, breach or stop of the interval.",
+       "failure, breach or stop of the interval. The page for an interval opens with what ran "
+       "then, and with the stops that applied.",
        " credit-scorer/7 --out=scorer-evidence");
 REPORT(command_report_derived, "derived", derived_options,
        "list every version that uses a base, a data set, code or a version",

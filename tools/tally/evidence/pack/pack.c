@@ -16,6 +16,7 @@
 #include "base/fail.h"
 #include "base/map.h"
 #include "base/text/decimal.h"
+#include "evidence/pack/pack_account.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_folder.h"
 #include "evidence/pack/pack_service.h"
@@ -430,6 +431,7 @@ enum tally_err pack_read_attachments(struct pack *pack)
 
         err = verdicts != TALLY_OK ? verdicts : documents;
     }
+    if (err == TALLY_OK && pack->edition >= 6) pack->account = pack_account_find(pack);
     arena_close(pack->scratch);
     pack->scratch = NULL;
     return err;

@@ -9,7 +9,8 @@
  * versions that were in use when its version was approved. From edition 4 on, it has a diff
  * file (pack_hunks.h), instructions for its reader, and the policy that was in force when it
  * was written. From edition 5 on, it shows service periods. It may then omit routine records,
- * and its page says so.
+ * and its page says so. From edition 6 on, it shows aliases and observations, and a pack for an
+ * interval begins with its account (pack_account.h).
  *
  * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
@@ -42,7 +43,7 @@ enum {
     /* The edition of the page generator, which each page states. Any change to the output for
      * the same records needs a new edition. Older editions must stay, because packs are kept
      * for years. */
-    PACK_EDITION = 5,
+    PACK_EDITION = 6,
     PACK_RECORDS_MAX = 60000,
     PACK_CLASS_MAX = 5000,    /* the writer shortens a class with so many optional records */
     PACK_SUBJECTS_MAX = 64,   /* that one file proves to be complete */
@@ -67,6 +68,9 @@ struct pack_record {
     struct bytes leaf;
     const struct replay_item *item; /* decoded, once all receipts are verified */
     enum pack_use use;              /* the highest one, from edition 3 and feature level 4 on */
+    /* What the status proofs tell, if pack_has_account() holds. */
+    bool misses_limit;   /* a result misses a limit of its version's newest approval */
+    const char *only_in; /* the environment to which an emergency limits a quarantine */
 };
 
 struct pack_subject {
@@ -102,6 +106,7 @@ struct pack_verdict {
     uint8_t approved_class;
     bool approved_as_unknown;
     const struct pack_terms *terms; /* from edition 5 on; NULL: the proof does not tell */
+    const struct pack_eligibility *eligibility; /* likewise, if pack_has_account() holds */
 };
 
 struct pack {
@@ -127,7 +132,14 @@ struct pack {
     const struct pack_document *documents; /* by record; see pack_documents.h */
     struct pack_hunks *hunks;              /* of the caller; see pack_hunks.h */
     const struct pack_service *service;    /* NULL below edition 5; see pack_service.h */
+    const struct pack_account *account;    /* NULL below edition 6; see pack_account.h */
 };
+
+/* Does the page begin with what ran in the pack's interval, and with the stops of that time? */
+static inline bool pack_has_account(const struct pack *pack)
+{
+    return pack->edition >= 6 && (pack->question.has_from || pack->question.has_to);
+}
 
 /* The content of PACK_GUIDE. It is verified, so changing it needs a new edition. */
 extern const char pack_guide[];
@@ -174,6 +186,8 @@ TALLY_NODISCARD enum tally_err pack_read(struct output *output, struct pack *pac
 TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack *pack);
 /* The part of it that reads the status proofs (pack_verdicts.c). */
 TALLY_NODISCARD enum tally_err pack_read_verdicts(struct pack *pack);
+/* Return the record with this index, or NULL if the pack lacks it. */
+struct pack_record *pack_record_at(const struct pack *pack, uint64_t index);
 /* Return the highest use that a verdict makes of the result in this record. */
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
 

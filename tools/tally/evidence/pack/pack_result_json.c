@@ -4,6 +4,7 @@
 
 #include "base/count.h"
 #include "base/text/out_values.h"
+#include "evidence/pack/pack_account.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
 #include "evidence/pack/pack_service.h"
@@ -145,6 +146,72 @@ static json_t *service_json(const struct pack *pack)
     return object;
 }
 
+static json_t *end_json(uint64_t until_ms)
+{
+    return until_ms == PACK_NEVER ? json_null() : out_json_time(until_ms);
+}
+
+static json_t *runner_json(const struct pack_runner *runner)
+{
+    return json_pack("{s:s?, s:s, s:o}", "version", runner->version, "environment",
+                     runner->environment, "manifest_root", out_json_hash(runner->root->bytes));
+}
+
+static json_t *other_periods_json(const struct pack_account *account)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; account != NULL && i < account->runners_count; i++) {
+        for (uint32_t k = 0; k < account->runners[i].runs_count; k++) {
+            const struct pack_run *run = &account->runners[i].runs[k];
+
+            if (run->way == PACK_DEPLOYED) continue;
+            json_t *object = runner_json(&account->runners[i]);
+
+            out_put(object, "kind", json_string(pack_way_names[run->way]));
+            out_put(object, "place", json_string(run->place));
+            out_put(object, "replicas", out_json_number(run->replicas));
+            out_put(object, "from", out_json_time(run->range.from_ms));
+            out_put(object, "until", end_json(run->range.until_ms));
+            out_push(list, object);
+        }
+    }
+    return list;
+}
+
+static json_t *stop_json(const struct pack_stop *stop)
+{
+    json_t *versions = json_array();
+
+    for (uint32_t i = 0; i < stop->cases_count; i++) {
+        json_t *object = runner_json(stop->cases[i].runner);
+
+        out_put(object, "effect", json_string(pack_effect_names[stop->cases[i].effect]));
+        out_put(object, "until", end_json(stop->cases[i].range.until_ms));
+        out_push(versions, object);
+    }
+    return json_pack("{s:s, s:s, s:o, s:o, s:o}", "kind", pack_stop_names[stop->kind],
+                     "subject", stop->record->item->event.subject, "record",
+                     out_json_number(stop->record->index), "from", out_json_time(stop->from_ms),
+                     "versions", versions);
+}
+
+static json_t *interval_json(const struct pack *pack)
+{
+    const struct pack_account *account = pack->account;
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (!pack_has_account(pack)) return json_null();
+    json_t *object = json_object(), *stops = json_array();
+
+    for (uint32_t i = 0; i < account->stops_count; i++)
+        out_push(stops, stop_json(account->stops[i]));
+    out_put(object, "summary", json_string(pack_account_text(account, text)));
+    out_put(object, "missing_stops", out_json_number(account->missing_count));
+    out_put(object, "stops", stops);
+    return object;
+}
+
 json_t *pack_result_json(const struct pack_result *result)
 {
     const struct pack *pack = result->pack;
@@ -171,5 +238,7 @@ json_t *pack_result_json(const struct pack_result *result)
     out_put(object, "omitted", ok ? omitted_json(pack) : json_array());
     out_put(object, "ignored", texts_json(pack, findings->ignored, findings->ignored_count));
     out_put(object, "service", ok ? service_json(pack) : json_null());
+    out_put(object, "other_periods", other_periods_json(ok ? pack->account : NULL));
+    out_put(object, "interval", ok ? interval_json(pack) : json_null());
     return object;
 }

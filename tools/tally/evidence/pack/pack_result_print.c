@@ -7,6 +7,7 @@
 #include "base/count.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "evidence/pack/pack_account.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_result.h"
 #include "evidence/pack/pack_service.h"
@@ -157,6 +158,15 @@ static void print_complete(struct output *output, const struct pack *pack)
 
 /* ---- qualifications and details ---------------------------------------------------------- */
 
+/* The verdict is as of the checkpoint, and must not be taken for one about the interval. */
+static void print_account(struct output *output, const struct pack *pack)
+{
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (pack_has_account(pack))
+        out_line(output, "interval", "%s", pack_account_text(pack->account, text));
+}
+
 static void print_warnings(struct output *output, const struct pack_verdict *verdict)
 {
     for (size_t i = 0; i < verdict->answer->warnings_count; i++)
@@ -237,6 +247,7 @@ void pack_result_print(struct output *output, const struct pack_result *result)
     out_line(output, "unaltered", "no file was changed, and the page matches the records");
     print_complete(output, pack);
     print_verdict(output, pack);
+    print_account(output, pack);
     for (uint32_t i = 0; i < pack->verdicts_count; i++)
         print_warnings(output, &pack->verdicts[i]);
     recoveries_print(output->out, &result->recoveries);

@@ -10,6 +10,8 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "evidence/pack/pack.h"
+#include "evidence/pack/pack_account.h"
+#include "evidence/pack/pack_eligibility.h"
 #include "evidence/pack/pack_folder.h"
 #include "evidence/pack/pack_terms.h"
 #include "formats/event/event_types.h"
@@ -17,6 +19,7 @@
 #include "formats/note/tlogproof.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_classes.h"
+#include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/proof/status_members.h"
 #include "governance/state/subject.h"
@@ -47,7 +50,7 @@ bool pack_asks(const struct pack *pack, const char *version, const char *environ
 /* ---- how the ledger judges the results --------------------------------------------------- */
 
 /* The index is the first member of a record. */
-static struct pack_record *find_record(const struct pack *pack, uint64_t index)
+struct pack_record *pack_record_at(const struct pack *pack, uint64_t index)
 {
     if (pack->count == 0) return NULL;
     return bsearch(&index, pack->records, pack->count, sizeof *pack->records,
@@ -56,7 +59,7 @@ static struct pack_record *find_record(const struct pack *pack, uint64_t index)
 
 static void raise_use(const struct pack *pack, uint64_t index, enum pack_use use)
 {
-    struct pack_record *record = find_record(pack, index);
+    struct pack_record *record = pack_record_at(pack, index);
 
     if (record != NULL && use > record->use) record->use = use;
 }
@@ -79,6 +82,55 @@ static void take_ended(const struct pack *pack, const struct verdict *verdict,
     }
 }
 
+static void take_emergencies(const struct pack *pack, const struct findings *findings)
+{
+    for (uint32_t i = 0; pack_has_account(pack) && i < findings->count; i++) {
+        const struct finding *finding = &findings->items[i];
+        struct pack_record *record = pack_record_at(pack, finding->index);
+
+        if (record != NULL && finding->kind == FINDING_QUARANTINE && finding->label[0] != '\0')
+            record->only_in = region_strdup(pack->region, finding->label);
+    }
+}
+
+static enum tally_err take_miss(const struct inquiry *inquiry, const struct terms *terms,
+                                struct pack_record *record)
+{
+    const struct event *event = &record->item->event;
+    const struct policy_result result = {.kind = (enum policy_evidence_kind)event->judged.kind,
+                                         .suite = event->judged.suite,
+                                         .test_digest = event->judged.suite_digest,
+                                         .metrics = event->metrics};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < terms->requirements.count && err == TALLY_OK; i++) {
+        const struct requirement *clause = &terms->requirements.items[i];
+        struct threshold_miss miss = {.outcome = THRESHOLD_MET};
+
+        if (requirement_limits(clause, (uint8_t)result.kind, text_bytes(result.suite)) &&
+            requirement_accepts_tests(clause, &result.test_digest))
+            err = evidence_compare(inquiry, terms, clause, result, &miss);
+        record->misses_limit |= miss.outcome == THRESHOLD_MISSED;
+    }
+    return err;
+}
+
+/* A record does not show that it missed a limit, and the state forgets old failures. */
+static enum tally_err take_misses(const struct inquiry *inquiry, const struct pack *pack,
+                                  const struct verdict *verdict)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) {
+        const struct event *event = &pack->records[i].item->event;
+
+        if (event->type == EVENT_EVALUATION_RECORDED && pack_may_pass(event) &&
+            strcmp(event->subject, verdict->version) == 0)
+            err = take_miss(inquiry, &verdict->terms, &pack->records[i]);
+    }
+    return err;
+}
+
 /* The proof in a pack also has the version's older findings, which the verdict did not need. */
 static enum tally_err take_older(const struct entries *entries, const struct pack *pack,
                                  const struct verdict *verdict)
@@ -89,6 +141,7 @@ static enum tally_err take_older(const struct entries *entries, const struct pac
     const enum tally_err err = content_get(entries, verdict->registration.keys.items, &content);
 
     if (err == TALLY_OK) take_ended(pack, verdict, &content.findings);
+    if (err == TALLY_OK) take_emergencies(pack, &content.findings);
     return err;
 }
 
@@ -99,8 +152,10 @@ static void take_uses(const struct pack *pack, const struct verdict *verdict)
 
     for (uint32_t i = 0; verdict->stage.approved && i < verdict->terms.passes_count; i++)
         raise_use(pack, verdict->terms.passes[i].index, PACK_RELIED_ON);
-    for (uint32_t i = 0; i < own->registration.keys.count; i++)
+    for (uint32_t i = 0; i < own->registration.keys.count; i++) {
         take_ended(pack, verdict, &own->contents[i].findings);
+        take_emergencies(pack, &own->contents[i].findings);
+    }
     for (uint32_t i = 0; i < concerns->count; i++)
         if (concerns->items[i].reason == REASON_EVALUATION_FAILED)
             raise_use(pack, concerns->items[i].finding->index, PACK_FAILURE);
@@ -151,6 +206,21 @@ static enum tally_err take_class(struct inquiry *inquiry, const struct verdict *
     return err;
 }
 
+/* A proof with history also has the cleared failures of the version's inputs. */
+static enum tally_err take_clearings(struct inquiry *inquiry, const struct pack *pack,
+                                     const struct pack_verdict *verdict)
+{
+    struct verdict found;
+
+    inquiry->with_history = true;
+    const enum tally_err err =
+        verdict_find(inquiry, verdict->version, text_bytes(verdict->environment), &found);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < found.concerns.clearings_count; i++)
+        raise_use(pack, found.concerns.clearings[i].finding->index, PACK_ENDED_FAILURE);
+    return err;
+}
+
 /* Sets what a verdict's version inherits, and the uses of the records, from its proof. */
 static enum tally_err take_results(struct tally_status *status, const struct pack *pack,
                                    struct pack_verdict *verdict)
@@ -169,16 +239,22 @@ static enum tally_err take_results(struct tally_status *status, const struct pac
     if (err == TALLY_OK) take_uses(pack, &found);
     if (err == TALLY_OK && pack->edition >= 5)
         verdict->terms = pack_terms_copy(&found, pack->region);
+    if (err == TALLY_OK && pack_has_account(pack)) {
+        verdict->eligibility = pack_eligibility_copy(&found, pack->region);
+        err = take_misses(&inquiry, pack, &found);
+    }
     if (err == TALLY_OK && pack->edition >= 5) err = take_class(&inquiry, &found, verdict);
     if (err == TALLY_OK) err = take_ancestors(&inquiry, &found, pack->region, verdict);
     if (err == TALLY_OK) err = take_older(&entries, pack, &found);
+    if (err == TALLY_OK && pack_has_account(pack))
+        err = take_clearings(&inquiry, pack, verdict);
     /* A proof has only the entries that its answer needed. */
     return err == TALLY_E_PROOF ? TALLY_OK : err;
 }
 
 enum pack_use pack_use_of(const struct pack *pack, uint64_t index)
 {
-    const struct pack_record *record = find_record(pack, index);
+    const struct pack_record *record = pack_record_at(pack, index);
 
     return record == NULL ? PACK_UNUSED : record->use;
 }

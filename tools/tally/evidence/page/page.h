@@ -368,6 +368,8 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 void page_opening(struct page *page);        /* page_opening.c */
 void page_recoveries(struct page *page);     /* page_opening.c */
+void page_account(struct page *page);        /* page_account.c */
+void page_other_periods(struct page *page);  /* page_account.c */
 void page_service(struct page *page);        /* page_service.c */
 void page_changes(struct page *page);        /* page_changes.c */
 void page_documents(struct page *page);      /* page_documents.c */

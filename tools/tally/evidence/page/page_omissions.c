@@ -69,6 +69,15 @@ void page_omissions(struct page *page)
             "such as most earlier deployments, closed incidents and ended breaches. If there "
             "are too many, it also omits older failures that no verdict counts any more, "
             "and the passes that cleared them.</p>\n");
+    if (page->pack->account != NULL)
+        page_put(page,
+                 "<p>It keeps the records of the periods of aliases, and up to %d observations "
+                 "that show where an artifact ran without being live.%s</p>\n",
+                 PACK_CLASS_MAX,
+                 pack_has_account(page->pack)
+                     ? " It also keeps the first and the newest failure of each test that was "
+                       "failing when the interval began, and the pass that ended them."
+                     : "");
     page_put(page, "<p>A deployment that is in the pack only to prove service periods comes "
                    "without the records of its version.</p>\n");
     page_put(page,

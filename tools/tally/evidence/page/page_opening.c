@@ -1,5 +1,6 @@
 /* Writes the top of the page: its head, its title and the facts about the pack. From edition 2
- * on, the verdict, the summary and the results come before those facts.
+ * on, the verdict, the summary and the results come before those facts. From edition 6 on,
+ * the account of an interval comes first.
  *
  * The verdict comes only from the status proofs, never from the records, which are a selection.
  * The summary sorts the records into rows by how they relate to the pack's version. */
@@ -638,8 +639,8 @@ static void put_limit(FILE *to, bool has, uint64_t time_ms)
 static void put_head(struct page *page)
 {
     /* An edition adds its rules to those of the earlier ones. */
-    static const char *const styles[] = {edition1_css, edition2_css, edition3_css, NULL,
-                                         edition5_css};
+    static const char *const styles[] = {edition1_css, edition2_css, edition3_css,
+                                         NULL,         edition5_css, edition6_css};
     const struct pack_question *question = &page->pack->question;
 
     page_put(page, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
@@ -721,6 +722,8 @@ void page_recoveries(struct page *page)
 static void put_service_first(struct page *page)
 {
     if (page->pack->edition < 5) return;
+    if (pack_has_account(page->pack))
+        page_put(page, "<h2>Status on %s UTC</h2>\n", PAGE_TIME(page->pack->time_ms));
     if (page->pack->verdicts_count > 0) put_totals(page);
     page_put(page,
              "<p class=hint>The <a href=\"#verdict\">verdicts and their warnings</a> follow "
@@ -740,6 +743,7 @@ void page_opening(struct page *page)
     }
     page_recoveries(page);
     page_put(page, "</header>\n");
+    page_account(page);
     /* An environment can have so many verdicts that they would fill the first page. */
     if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION) {
         page_verdict(page);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "evidence/pack/pack_account.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "governance/state/subject.h"
@@ -79,8 +80,16 @@ static struct positions between(const struct page *page, const struct positions 
 static struct positions during(const struct page *page, const struct positions *list,
                                const struct service_period *period)
 {
-    return between(page, list, period->from.index,
-                   period->end == SERVICE_NOT_ENDED ? UINT64_MAX : period->until.index);
+    struct positions part =
+        between(page, list, period->from.index,
+                period->end == SERVICE_NOT_ENDED ? UINT64_MAX : period->until.index);
+
+    /* Later records must not displace those of the interval. */
+    while (pack_has_account(page->pack) && part.count > 0 &&
+           page->events[part.items[part.count - 1]].time_ms >=
+               page->pack->account->range.until_ms)
+        part.count--;
+    return part;
 }
 
 /* Says how many records exceed the limit, and returns that number. */
@@ -138,6 +147,22 @@ static void put_dated(struct page *page, const struct page_event *entry)
     page_put(page, "</dd>\n");
 }
 
+/* Only failed results are folded, because automation can record any number of them. */
+static void put_all_findings(struct page *page, struct positions found)
+{
+    uint32_t results = 0;
+
+    for (uint32_t i = 0; i < found.count; i++)
+        results += page->events[found.items[i]].type == EVENT_EVALUATION_RECORDED;
+    (void)put_skipped(page, results, FINDINGS_MAX, "earlier failure");
+    for (uint32_t i = 0; i < found.count; i++) {
+        const struct page_event *entry = &page->events[found.items[i]];
+
+        if (entry->type != EVENT_EVALUATION_RECORDED || results-- <= FINDINGS_MAX)
+            put_dated(page, entry);
+    }
+}
+
 static void put_findings(struct section *section, const char *label, const char *subject,
                          const struct service_period *period)
 {
@@ -145,6 +170,10 @@ static void put_findings(struct section *section, const char *label, const char 
     const struct positions found = during(page, MAP_GET(&section->findings, subject), period);
 
     if (found.count > 0) page_put(page, "<dt>%s</dt>\n", label);
+    if (page->pack->account != NULL) {
+        put_all_findings(page, found);
+        return;
+    }
     for (uint32_t i = put_skipped(page, found.count, FINDINGS_MAX, "earlier record");
          i < found.count; i++)
         put_dated(page, &page->events[found.items[i]]);
@@ -326,6 +355,12 @@ static void put_endpoint(struct section *section, const struct pack_endpoint *en
     page_put(page, "</table>\n");
 }
 
+static bool has_others(const struct pack *pack)
+{
+    return pack->account != NULL && (pack->account->runs_counts[PACK_ALIASED] > 0 ||
+                                     pack->account->runs_counts[PACK_OBSERVED] > 0);
+}
+
 void page_service(struct page *page)
 {
     const struct pack_service *service = page->pack->service;
@@ -336,14 +371,16 @@ void page_service(struct page *page)
     index_records(&section);
     page_put(page, "<section id=service>\n<h2>What ran, and when</h2>\n");
     if (service->endpoints_count == 0)
-        page_put(page, "<p>This pack shows no service period%s.</p>\n",
+        page_put(page, "<p>This pack shows no %s%s.</p>\n",
+                 has_others(page->pack) ? "deployment" : "service period",
                  question->has_from || question->has_to ? " in its interval" : "");
     for (uint32_t i = 0; i < service->endpoints_count; i++)
         put_endpoint(&section, &service->endpoints[i]);
-    page_put(
-        page,
-        "<p class=hint>Service periods are as deployers recorded them, in UTC. They do not "
-        "show whether a version was allowed to run throughout, and do not include aliases "
-        "or observations. Service at an endpoint that is not listed is unproven: a pack "
-        "cannot rule it out.</p>\n</section>\n");
+    if (has_others(page->pack)) page_other_periods(page);
+    page_put(page,
+             "<p class=hint>Service periods are as deployers recorded them, in UTC. They do "
+             "not show whether a version was allowed to run throughout%s. Service at an "
+             "endpoint that is not listed is unproven: a pack cannot rule it out.</p>\n"
+             "</section>\n",
+             page->pack->account != NULL ? "" : ", and do not include aliases or observations");
 }

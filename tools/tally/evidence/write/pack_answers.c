@@ -70,11 +70,36 @@ static void choose_class(struct pack_work *work, const struct entries *entries,
         pack_choose_subject(work, classes.value.stated_by);
 }
 
+static bool has_interval(const struct pack_work *work)
+{
+    return work->report->has_from || work->report->has_to;
+}
+
+/* Adds what the account of the interval reads about a version, beyond the records of its
+ * answer. A cleared failure can be that of a copy. */
+static void choose_account(struct pack_work *work, const struct concerns *concerns,
+                           struct pack_asked *asked)
+{
+    for (uint32_t i = 0; i < concerns->provenance.count; i++) {
+        const struct provenance_item *item = &concerns->provenance.items[i];
+
+        if (provenance_is_ancestor(item) &&
+            event_subject_kind(item->subject, NULL) == SUBJECT_VERSION)
+            asked->was_stopped |= pack_choose_failures(work, item->subject);
+    }
+    for (uint32_t i = 0; i < concerns->clearings_count; i++)
+        asked->was_stopped |=
+            pack_choose_failures(work, concerns->clearings[i].finding->subject);
+    if (asked->environment[0] != '\0')
+        pack_choose_approval(work, asked->version, asked->environment, work->from);
+}
+
 /* Of the evaluations that an answer reads, these are required: the open failures, and those on
  * which the approval was based. */
-static void choose_grounds(struct pack_work *work, const char *version, const char *environment)
+static void choose_grounds(struct pack_work *work, struct pack_asked *asked)
 {
     const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    const char *version = asked->version, *environment = asked->environment;
     struct inquiry inquiry;
     struct verdict verdict;
 
@@ -86,6 +111,7 @@ static void choose_grounds(struct pack_work *work, const char *version, const ch
         pack_choose(work, verdict.concerns.items[i].finding->index);
     for (uint32_t i = 0; i < verdict.terms.passes_count; i++)
         pack_choose(work, verdict.terms.passes[i].index);
+    if (has_interval(work)) choose_account(work, &verdict.concerns, asked);
     choose_class(work, entries, &verdict.concerns.provenance);
 }
 
@@ -117,7 +143,7 @@ static void choose_for_version(struct pack_work *work, const char *version,
     struct pack_asked *asked = REGION_MAP_PUT(report->region, &work->asked, name);
 
     *asked = (struct pack_asked){region_strdup(report->region, version), environment,
-                                 state.manifest_root};
+                                 state.manifest_root, false};
     const struct eligibility_question question = question_of(work, asked);
 
     /* The verifier takes the version's root from its registration. */
@@ -125,7 +151,7 @@ static void choose_for_version(struct pack_work *work, const char *version,
     if (work->err != TALLY_OK) return;
     work->err = replay_eligibility(report->replay, &question, &eligibility, &work->diag);
     if (work->err == TALLY_OK) choose_for_answer(work, &eligibility);
-    choose_grounds(work, version, environment);
+    choose_grounds(work, asked);
 }
 
 /* ---- the questions ----------------------------------------------------------------------- */
@@ -148,6 +174,24 @@ static void choose_for_artifact(struct pack_work *work, const struct tally_hash 
         return;
     for (uint32_t i = 0; i < versions.count; i++)
         choose_for_version(work, versions.items[i], environment);
+}
+
+/* Only the account of an interval needs a verdict for it. */
+void pack_choose_observed(struct pack_work *work, const struct tally_hash *root)
+{
+    const char *environment = asked_environment(work->report);
+    struct content content;
+
+    if (has_interval(work)) choose_for_artifact(work, root, environment);
+    if (!pack_work_ok(work,
+                      content_get_current(replay_entries(work->report->replay, &work->diag),
+                                          root, &content)) ||
+        content.versions.count == 0)
+        return;
+    const char *version = region_strdup(work->report->region, content.versions.items[0]);
+
+    if (has_interval(work)) choose_for_version(work, version, environment);
+    pack_choose_subject(work, version);
 }
 
 static void choose_for_observed(struct pack_work *work, const struct eligibility *eligibility)
@@ -229,7 +273,7 @@ static enum tally_err prove_answer(struct pack_work *work, const struct pack_ask
     struct bytes file;
 
     /* The ended findings of hundreds of versions would make an environment's pack huge. */
-    question.with_history = report->subject != NULL;
+    question.with_history = report->subject != NULL || asked->was_stopped;
     arena_reset(work->other);
     enum tally_err err = replay_prove_answer(report->replay, &question, PROOF_LIMIT_FULL,
                                              work->other, &extra, &work->diag);

@@ -44,6 +44,7 @@ struct deployed {
     struct needs *needs;
     const struct report *report;
     text_set endpoints; /* those that were visited */
+    text_set observed;  /* likewise, for their observations */
     text_set targets;   /* likewise, the manifest roots that rollbacks restored */
 };
 
@@ -83,6 +84,35 @@ static void need_endpoint(void *context, const struct replay_item *item)
                need_target, context);
 }
 
+/* Visits the matching observations until the interval ends, although the scope of a pack skips
+ * those before it. */
+static void need_observations(struct needs *needs, struct mirror_query query,
+                              needs_visit *visit, void *context)
+{
+    struct arena *arena = arena_or_stop();
+
+    query.type = EVENT_DEPLOYMENT_OBSERVED;
+    query.allowed = true;
+    query.to = needs->to;
+    const struct mirror_matches matches = needs_find(needs, query, arena);
+
+    for (size_t i = 0; i < matches.count; i++)
+        needs_record(needs, matches.items[i].index, visit, context);
+    arena_close(arena);
+}
+
+static void need_observed_endpoint(void *context, const struct replay_item *item)
+{
+    struct deployed *deployed = context;
+
+    if (!text_set_add(deployed->report->region, &deployed->observed, item->event.subject))
+        return;
+    need_observations(deployed->needs,
+                      (struct mirror_query){MIRROR_SUBJECT, .text = item->event.subject}, NULL,
+                      NULL);
+    need_endpoint(context, item);
+}
+
 static void need_artifact(void *context, const struct replay_item *item)
 {
     const struct deployed *deployed = context;
@@ -94,13 +124,14 @@ static void need_artifact(void *context, const struct replay_item *item)
     query.type = EVENT_DEPLOYMENT_ROLLED_BACK;
     needs_each(deployed->needs, query, need_endpoint, context);
     query.type = EVENT_MONITORING_REPORTED;
-    if (strcmp(item->event.subject, deployed->report->subject) == 0)
-        needs_query(deployed->needs, query);
+    if (strcmp(item->event.subject, deployed->report->subject) != 0) return;
+    needs_query(deployed->needs, query);
+    need_observations(deployed->needs, query, need_observed_endpoint, context);
 }
 
 /* Selects what pack_in_use_learn() reads: the model's versions, approvals and retractions, and
  * the changes of each endpoint that has served one of them. The bundle has the model's aliases.
- * It also selects the version's monitoring reports. */
+ * It also selects the version's monitoring reports, and the endpoints that observed it. */
 static void need_uses(struct report *report, struct needs *needs)
 {
     char prefix[LIMIT_SUBJECT_SIZE + 16];
@@ -116,14 +147,15 @@ static void need_uses(struct report *report, struct needs *needs)
     needs_each(needs, query, need_artifact, &deployed);
 }
 
-/* Selects the deployments of the pack's environment, also those after its interval. */
+/* Selects the deployments of the pack's environment, also those after its interval, and its
+ * observations. */
 static void need_endpoints(struct report *report, struct needs *needs)
 {
     struct deployed deployed = {.needs = needs, .report = report};
     const struct mirror_query query = {MIRROR_INPUT_SUBJECT, .text = pack_subject_of(report),
                                        .type = EVENT_ENDPOINT_REGISTERED, .allowed = true};
 
-    needs_each(needs, query, need_endpoint, &deployed);
+    needs_each(needs, query, need_observed_endpoint, &deployed);
 }
 
 void pack_needs(struct report *report, struct needs *needs)

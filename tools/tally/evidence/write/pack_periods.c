@@ -102,9 +102,8 @@ static uint32_t end_of(const struct pack_chain *chain, const struct service_peri
 
 /* ---- required records -------------------------------------------------------------------- */
 
-/* Adds the version's newest approval in the environment before a record. */
-static void choose_approval(struct pack_work *work, const char *version,
-                            const char *environment, uint64_t before)
+void pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
+                          uint64_t before)
 {
     struct mirror_matches matches = {.count = 0};
     struct replay_item item;
@@ -130,7 +129,7 @@ static void choose_target(struct pack_work *work, const struct pack_chain *chain
 {
     const struct pack_candidate *target = rollback->target;
 
-    choose_approval(work, target->version, chain->environment, rollback->index);
+    pack_choose_approval(work, target->version, chain->environment, rollback->index);
     for (const struct pack_candidate *other = target->before; other != NULL;
          other = other->before)
         if (other->last_index > target->first_index) pack_choose(work, other->first_index);
@@ -149,8 +148,8 @@ static void choose_period(struct pack_work *work, const struct pack_chain *chain
     if (period->end != SERVICE_NOT_ENDED) pack_choose(work, period->until.index);
     if (link->target != NULL) choose_target(work, chain, link);
     if (version != NULL && rollout < work->from)
-        choose_approval(work, version, chain->environment,
-                        max_u64(period->from.index, work->from));
+        pack_choose_approval(work, version, chain->environment,
+                             max_u64(period->from.index, work->from));
 }
 
 void pack_choose_periods(struct pack_work *work)

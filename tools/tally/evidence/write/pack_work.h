@@ -14,6 +14,7 @@
 #include "formats/event/erasure_index.h"
 #include "formats/record/proof_extra.h"
 #include "ledger/views/service_periods.h"
+#include "ledger/views/undeployed_periods.h"
 #include "report/report.h"
 
 enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
@@ -22,6 +23,7 @@ enum { PACK_CHANGES_MAX = 8 }; /* change requests that precede a version */
 struct pack_asked {
     const char *version, *environment;
     struct tally_hash root;
+    bool was_stopped; /* pack_choose_failures() holds for it or for an input */
 };
 
 /* The registration and the deployment events of an endpoint, in order. A mirror passes all of
@@ -64,11 +66,15 @@ struct pack_work {
     const char **proof_names;
     uint32_t proofs_count;
     MAP_OF(const char *) incidents; /* opened in the interval -> the subject that it is about */
+    MAP_OF(bool) stopped;           /* the results of pack_choose_failures() */
     bool has_links;
     struct links links;               /* the changes of membership, once they were read */
     struct service_periods service;   /* of the whole log */
     MAP_OF(struct pack_chain) chains; /* by endpoint */
     struct pack_restored restored;    /* complete for the rollbacks of the listed endpoints */
+    struct undeployed_periods undeployed; /* until the interval ended */
+    MAP_OF(struct pack_slots *) slots;    /* by endpoint or model; see pack_undeployed.c */
+    uint32_t observations_count;          /* that were added for those slots */
     struct erasure_index erasures;
     struct pack_in_use uses; /* of a version's pack */
     struct arena *item, *other;
@@ -132,8 +138,16 @@ void pack_learn_live(struct pack_work *work, const struct replay_item *item);
 void pack_choose_live(struct pack_work *work);
 /* Find the pack's questions, and add the records on which their answers depend. */
 void pack_choose_answers(struct pack_work *work);
+/* Add the version of an artifact that was observed in the pack's environment, if it has one. */
+void pack_choose_observed(struct pack_work *work, const struct tally_hash *root);
 /* Keep a status proof of each answer, if the ledger can give one. */
 void pack_prove_answers(struct pack_work *work);
+
+/* ---- pack_failures.c ---- */
+
+/* Add the failures of a version that applied in the interval, and the passes that ended them.
+ * Returns whether there are any, or a quarantine that may have applied. */
+bool pack_choose_failures(struct pack_work *work, const char *version);
 
 /* ---- pack_periods.c ---- */
 
@@ -143,11 +157,26 @@ TALLY_NODISCARD enum tally_err pack_learn_link(struct pack_work *work,
                                                const struct replay_item *item);
 /* Does the page list the periods of this endpoint? */
 bool pack_lists_chain(const struct pack_work *work, const struct pack_chain *chain);
+/* Add the version's newest approval in the environment before a record, if it has one. */
+void pack_choose_approval(struct pack_work *work, const char *version, const char *environment,
+                          uint64_t before);
 /* Add the beginning, the end and the approval of each period that the pack is asked for. */
 void pack_choose_periods(struct pack_work *work);
 /* Offer the deployments that prove these periods complete, once the required records are
  * chosen. */
 void pack_offer_proofs(struct pack_work *work);
+
+/* ---- pack_undeployed.c ---- */
+
+/* Take the allowed events in order. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err pack_learn_undeployed(struct pack_work *work,
+                                                     const struct replay_item *item);
+/* Does the pack cover a period of an alias or of an observation? */
+bool pack_has_undeployed(const struct pack_work *work);
+/* Add the records of these periods. */
+void pack_choose_undeployed(struct pack_work *work);
+/* Add what may have ended the alias or the observation of a chosen record. */
+void pack_complete_slot(struct pack_work *work, const struct event *event);
 
 /* ---- pack_write.c ---- */
 

@@ -14,6 +14,7 @@
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "diff/diff.h"
+#include "evidence/pack/pack_account.h"
 #include "evidence/pack/pack_archive.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_hunks.h"
@@ -278,6 +279,14 @@ static void note_expired(const struct report *report, const struct pack *pack)
                         pack->verdicts[i].version, pack->verdicts[i].environment);
 }
 
+static void note_account(const struct report *report, const struct pack *pack)
+{
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    if (pack_has_account(pack))
+        output_note(report->output, "interval: %s", pack_account_text(pack->account, text));
+}
+
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
     struct pack_hunks hunks = {.proposer = &diff_lines};
@@ -304,6 +313,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
         tally_diag_set(&report->refusal, "%s: %s", findings.faults[0].file,
                        findings.faults[0].text);
     if (err == TALLY_OK) note_expired(report, &pack);
+    if (err == TALLY_OK) note_account(report, &pack);
     if (err == TALLY_OK) err = pack_page(&pack, &page);
     if (err == TALLY_OK) err = pack_hunks_file(&hunks, report->arena, &diff);
     pack_hunks_free(&hunks);

@@ -39,6 +39,7 @@ static enum tally_err work_open(struct report *report)
     work->periods = (struct service_periods){.arena = region_arena(report->region),
                                              .keeps_ambiguous = true};
     work->service.arena = region_arena(report->region);
+    work->undeployed.arena = region_arena(report->region);
     work->prover = prover_open(report);
     work->item = arena_or_stop();
     work->other = arena_or_stop();
@@ -123,6 +124,7 @@ static enum tally_err learn_record(struct pack_work *work, const struct replay_i
     if (work->report->subject != NULL &&
         pack_in_use_learn(&work->uses, item->record.index, &item->event) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
+    if (pack_learn_undeployed(work, item) != TALLY_OK) return TALLY_E_NO_MEMORY;
     if (pack_service_is_link(&item->event)) return pack_learn_link(work, item);
     pack_restored_add(work->report->region, &work->restored, item->record.index, &item->event);
     /* A recovery may have lost records about any subject and of any interval. */
@@ -296,6 +298,7 @@ static void choose_supporting(struct pack_work *work, uint32_t position)
         pack_choose_subject(work, subject);
     if (event->type == EVENT_VERSION_REGISTERED) choose_retraction(work, event->subject);
     choose_erasures(work, event);
+    pack_complete_slot(work, event);
     if (event->on_behalf_of[0] != '\0') pack_choose_subject(work, event->on_behalf_of);
     pack_choose_subject(work, event->subject);
     choose_authority(work, &item);
@@ -397,6 +400,7 @@ static void choose_required(struct pack_work *work)
 {
     pack_choose_answers(work);
     pack_choose_periods(work); /* after the answers, because a successor needs no verdict */
+    pack_choose_undeployed(work);
     pack_choose_listed(work, work->changes, work->changes_count);
     /* The meaning of an override depends on the feature level. */
     pack_choose_listed(work, work->upgrades, work->upgrades_count);
@@ -418,7 +422,7 @@ static bool tells_service(const struct pack_work *work)
     if (work->report->subject == NULL && work->count > 0) return true;
     MAP_EACH (&work->chains, chain)
         if (pack_lists_chain(work, chain)) return true;
-    return false;
+    return pack_has_undeployed(work);
 }
 
 static enum tally_err pack_state(struct report *report)

@@ -1,0 +1,549 @@
+/* Goal: a pack for an interval begins with what ran then and with the stops that applied then,
+ * and states nothing that the ledger contradicts. Method: stories and seeded random histories
+ * in a ledger in memory. A history notes, day by day, what served and which stops were open,
+ * and checks its notes against `tally check`. The packs of its intervals must agree with them.
+ * */
+#include <check.h>
+#include <jansson.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/count.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "evidence/pack/pack_account.h"
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_random.h"
+
+#define AS          cli_fleet_as
+#define PRODUCTION  "--environment=production"
+#define FORMAT(...) region_printf(region, __VA_ARGS__)
+#define EVALUATE    "evaluate --category=quality --tests=report --suite="
+#define DAY_MS      UINT64_C(86400000)
+#define DAY_0_MS    UINT64_C(1699920000000) /* the beginning of the ledger's first day */
+
+static struct region *region;
+static const char *opening; /* the page's first section, without markup */
+static json_t *verified;    /* the output of `tally verify --json` */
+static uint32_t packs_count;
+
+static void setup(void)
+{
+    region = region_open();
+    cli_fleet_open();
+}
+
+static void teardown(void)
+{
+    json_decref(verified);
+    verified = NULL;
+    cli_people_close();
+    region_close(region);
+}
+
+static void read_opening(const char *folder)
+{
+    const char *from = (const char *)cli_run_read(PACK_FILE(folder, PACK_PAGE)).data;
+    char *to = region_strdup(region, from);
+
+    from = strstr(from, "<section");
+    ck_assert(text_begins(from, "<section id=interval>"));
+    for (opening = to; !text_begins(from, "</section>"); from++) {
+        if (text_begins(from, "\xc2\xa0<a class=mark")) from = strstr(from, "</a>");
+        if (*from == '<') from = strchr(from, '>');
+        if (*from != '>') *to++ = *from;
+    }
+    *to = '\0';
+}
+
+static void verify(const char *folder)
+{
+    ck_assert_msg(cli_run("verify --json --trust=trust %s", folder) == 0, "%s", cli_run_out);
+    json_decref(verified);
+    verified = json_loads(cli_run_out, 0, NULL);
+    read_opening(folder);
+}
+
+static void says(const char *text)
+{
+    ck_assert_msg(strstr(opening, text) != NULL, "no '%s' in:\n%.3000s", text, opening);
+}
+
+static void omits(const char *text)
+{
+    ck_assert_msg(strstr(opening, text) == NULL, "'%s' is in:\n%.3000s", text, opening);
+}
+
+/* Writes and verifies the pack of the days from `first` to `last`. Returns its folder. */
+static const char *make(const char *options, uint32_t first, uint32_t last)
+{
+    const char *folder = FORMAT("pack%u", packs_count++);
+
+    if (!cli_run_exists("log")) cli_fleet_export();
+    const int status = cli_run(
+        "report pack --from-log=log --trust=trust --jobs=1 --out=%s %s --from=%s --to=%s",
+        folder, options, OUT_TIME_MS(DAY_0_MS + first * DAY_MS),
+        OUT_TIME_MS(DAY_0_MS + (last + 1) * DAY_MS));
+    const char *notes = region_strdup(region, cli_run_err);
+
+    ck_assert_msg(status == 0, "%s: %s", options, notes);
+    verify(folder);
+    const char *summary =
+        json_string_value(json_object_get(json_object_get(verified, "interval"), "summary"));
+
+    says(summary);
+    ck_assert_ptr_nonnull(strstr(notes, summary));
+    return folder;
+}
+
+static uint64_t record(const char *who, const char *line)
+{
+    const uint64_t index = ledger_size(ledger_cluster.run.ledger);
+
+    AS(who, 0, "%s", line);
+    return index;
+}
+
+static void go_live(const char *version, uint32_t seed, const char *options)
+{
+    cli_fleet_register(version, seed, options);
+    cli_fleet_approve(version);
+    cli_fleet_deploy(version, "--add");
+}
+
+/* ---- stories ----------------------------------------------------------------------------- */
+
+START_TEST(later_failures_do_not_displace_a_stop)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_wait(1);
+    AS("evaluator", 0, "quarantine --version=a/1 --cause=safety");
+    cli_fleet_wait(2);
+    AS("everyone", 0, "release --version=a/1 --report=report --with=approver");
+    cli_fleet_wait(2);
+    for (int i = 0; i < 10; i++)
+        AS("evaluator", 0, EVALUATE "nightly --version=a/1 --result=%s",
+           i % 2 == 0 ? "failed" : "passed");
+    cli_fleet_wait(1);
+    const char *folder = make(_i == 0 ? PRODUCTION : "--version=a/1", 2, 2);
+
+    says("1 version ran while a stop applied.");
+    says("model/a/version/1 was quarantined (cause: safety) on 2023-11-15");
+    says("before the interval");
+    says(
+        "ran while stopped at endpoint/e, between 2023-11-16 00:00:00 and 2023-11-17 00:00:00");
+    omits("failed");
+    ck_assert_int_eq(cli_run("verify --trust=trust %s", folder), 0);
+    cli_must_print("1 version ran while a stop applied.");
+    make(PRODUCTION, 4, 4);
+    says("This pack shows nothing that ran while a stop applied, but it cannot prove");
+}
+END_TEST
+
+static void go_live_after_a_test(void)
+{
+    cli_run_write_text(
+        "own.yaml", "name: own\nroles: [admin, approver]\nrules:\n  - {id: 1100, permit: all}\n"
+                    "  - {id: 1200, require: gate, events: [stage.transitioned], clauses: ["
+                    "{evidence: {kind: quality, suite: s, metrics: [{name: auc, at_least: 0.8}]"
+                    "}}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    cli_fleet_register("a/1", 1, "");
+    AS("evaluator", 0, EVALUATE "s --version=a/1 --metrics=auc=0.9");
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+}
+
+/* The state keeps only eight failures of a test, and no record says that it missed a limit. */
+START_TEST(a_missed_limit_is_a_stop)
+{
+    go_live_after_a_test();
+    for (int i = 0; i < (_i == 0 ? 2 : 24); i++) {
+        cli_fleet_wait(2);
+        AS("evaluator", 0, EVALUATE "s --version=a/1 --metrics=auc=0.%d%02d",
+           i % 2 == 0 ? 5 : 9, i);
+    }
+    make(PRODUCTION, 5, 5);
+    says(_i == 0 ? "1 version ran while a stop applied"
+                 : "1 version ran while a stop may have");
+    says("ended on 2023-11-20");
+}
+END_TEST
+
+START_TEST(a_retracted_result_is_a_stop)
+{
+    go_live_after_a_test();
+    cli_fleet_wait(1);
+    AS("evaluator", 0, "evaluate retract --version=a/1 --suite=s --cause=mistake");
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make(PRODUCTION, 4, 4);
+    says("1 version ran while a stop applied.");
+    says("A result of model/a/version/1 was retracted");
+}
+END_TEST
+
+START_TEST(stops_of_inputs_are_grouped_by_cause)
+{
+    for (uint32_t i = 1; i <= 4; i++) go_live(FORMAT("a/%u", i), i, "");
+    go_live("c/1", 5, "--trained-on=d");
+    cli_fleet_wait(1);
+    AS("author", 0,
+       "dataset withdraw --dataset=d --scope=all --records-count=1 --effective=2023-11-16");
+    cli_fleet_wait(40);
+    const uint64_t revocation =
+        record("everyone", "base status --base=b --status=revoked --with=admin");
+
+    cli_fleet_wait(2);
+    AS("author", 0, "model create --model=later --owner=author --risk-tier=low");
+    make(PRODUCTION, 3, 3);
+    says("1 version ran in the grace period of withdrawn data.");
+    omits("revoked");
+    const char *folder = make(PRODUCTION, 42, 42);
+
+    says("5 versions of 2 models ran while a stop applied.");
+    says("Revocations15 versions of 2 models ran while stopped");
+    says("Withdrawals of data11 version ran while stopped");
+
+    /* A sender who omits the revocation cannot make the page deny it. */
+    struct output output = {.out = stdout, .err = stderr, .json = true};
+    struct pack pack = {.directory = folder,
+                        .trust = region_copy(region, cli_run_read("trust")),
+                        .region = region,
+                        .findings = region_zalloc(region, 1, sizeof *pack.findings),
+                        .edition = PACK_EDITION,
+                        .question = {"environment/production", true, false, DAY_0_MS, 0}};
+    char text[PACK_ACCOUNT_TEXT_SIZE];
+
+    ck_assert_int_eq(unlink(PACK_FILE(folder, PACK_PATH(revocation))), 0);
+    ck_assert_int_eq(pack_read(&output, &pack), TALLY_OK);
+    ck_assert_int_eq(pack_read_attachments(&pack), TALLY_OK);
+    opening = pack_account_text(pack.account, text);
+    says("The pack lacks the records of 1 open stop that its proofs name.");
+}
+END_TEST
+
+START_TEST(service_without_an_approval_is_a_stop)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_register("a/2", 2, "");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a2 --replica=one");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=bytes --replica=two");
+    cli_fleet_wait(103);
+    cli_fleet_register("a/3", 3, "");
+    make(PRODUCTION, 102, 102);
+    says("2 versions of 1 model ran while a stop applied. Another 1 unidentified artifact ran");
+    says("The approval of model/a/version/1 expired on 2024-02-22");
+    says("model/a/version/2 ran while stopped at endpoint/e (observed)");
+    make("--version=a/2 --state=mirror", 102, 102);
+    says("1 version ran while a stop applied.");
+}
+END_TEST
+
+START_TEST(copies_and_overrides)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_register("c/1", 1, "");
+    cli_fleet_wait(1);
+    AS("evaluator", 0, "quarantine --version=c/1 --cause=safety");
+    cli_fleet_wait(2);
+    if (_i == 1)
+        AS("everyone", 0, "override --file=report --with=approver --subject=model/c/version/1");
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make(PRODUCTION, 2, 2);
+    says("model/c/version/1 was quarantined");
+    says("model/a/version/1, which shares content with it, ran while");
+    says(_i == 0 ? "1 version ran while a stop applied"
+                 : "1 version ran while a stop may have");
+    make(PRODUCTION, 5, 5);
+    says(_i == 0 ? "1 version ran while a stop applied" : "This pack shows nothing that ran");
+}
+END_TEST
+
+START_TEST(a_compromised_vote_is_a_stop)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_wait(2);
+    AS("admin", 0,
+       "key revoke --principal=approver --public-key=approver.pub --compromised-since=1 "
+       "--with=everyone");
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make(PRODUCTION, 1, 1);
+    says("This pack shows nothing that ran");
+    make(PRODUCTION, 3, 3);
+    says("1 version ran while a stop applied.");
+    says("A key of approver was reported as compromised");
+}
+END_TEST
+
+/* ---- random histories -------------------------------------------------------------------- */
+
+enum { DAYS = 36, VERSIONS = 3, REPLICAS = 2, PACKS = 4 };
+enum { QUARANTINE, FAILURE, WITHDRAWAL, DATA, SLOTS }; /* the stops that a version can have */
+
+static const char *const names[VERSIONS] = {"a/1", "a/2", "c/1"};
+static const char *const folders[VERSIONS] = {"a1", "a2", "c1"};
+static const char *const subjects[VERSIONS] = {"model/a/version/1", "model/a/version/2",
+                                               "model/c/version/1"};
+
+/* The state after the one step of a day, which is taken late in that day. */
+static struct day {
+    uint64_t stops[VERSIONS][SLOTS];          /* their records; 0: none is open */
+    int live, aliased[2], replicas[REPLICAS]; /* versions; -1: none */
+} days[DAYS + 1];
+
+static bool is_stopped(const struct day *day, int version)
+{
+    for (int slot = 0; slot < SLOTS; slot++)
+        if (day->stops[version][slot] != 0) return true;
+    return false;
+}
+
+static bool serves(const struct day *day, int version, enum pack_way way)
+{
+    if (way == PACK_DEPLOYED) return day->live == version;
+    if (way == PACK_ALIASED) return day->aliased[version / 2] == version;
+    return day->live != version && (day->replicas[0] == version || day->replicas[1] == version);
+}
+
+/* The versions a/2 and c/1 are trained on the data set. */
+static void toggle_data(struct day *day)
+{
+    const bool is_open = day->stops[1][DATA] != 0;
+    const uint64_t index = record(
+        "everyone", is_open ? "dataset release --dataset=d --report=report --with=approver"
+                            : "dataset quarantine --dataset=d --cause=privacy");
+
+    day->stops[1][DATA] = day->stops[2][DATA] = is_open ? 0 : index;
+}
+
+static void toggle_stop(struct day *day, int version, int slot)
+{
+    uint64_t *stop = &day->stops[version][slot];
+    const char *name = names[version];
+    const uint64_t open = *stop;
+
+    *stop = 0;
+    if (slot == QUARANTINE && open == 0) {
+        *stop = record("evaluator", FORMAT("quarantine --version=%s --cause=safety", name));
+    } else if (slot == QUARANTINE) {
+        AS("everyone", 0, "release --version=%s --report=report --with=approver", name);
+    } else if (slot == FAILURE) {
+        const uint64_t index =
+            record("evaluator", FORMAT(EVALUATE "s --version=%s --result=%s", name,
+                                       open == 0 ? "failed" : "passed"));
+
+        *stop = open == 0 ? index : 0;
+    } else if (open == 0) {
+        *stop =
+            record("approver", FORMAT("withdraw --version=%s --approval " PRODUCTION, name));
+    } else if (is_stopped(day, version)) {
+        *stop = open;
+    } else {
+        cli_fleet_approve(name);
+    }
+}
+
+static void change_service(struct day *day, int version, uint64_t action, int replica)
+{
+    const char model = names[version][0];
+
+    if (action == 0) {
+        AS("everyone", 0, "observe --endpoint=e --method=files --root=%s --replica=r%d",
+           folders[version], replica);
+        day->replicas[replica] = version;
+    } else if (action == 1 && day->replicas[replica] >= 0) {
+        AS("everyone", 0, "observe --endpoint=e --stopped --replica=r%d", replica);
+        day->replicas[replica] = -1;
+    } else if (action == 2 && day->aliased[version / 2] == version) {
+        AS("everyone", 0, "alias remove --model=%c --alias=best " PRODUCTION, model);
+        day->aliased[version / 2] = -1;
+    } else if (action == 2 && !is_stopped(day, version)) {
+        AS("everyone", 0, "alias set --model=%c --version=%s --alias=best " PRODUCTION, model,
+           names[version]);
+        day->aliased[version / 2] = version;
+    } else if (!is_stopped(day, version) && day->live != version) {
+        cli_fleet_deploy(names[version], "");
+        day->live = version;
+    }
+}
+
+static void live_randomly(uint64_t *seed)
+{
+    days[0] = (struct day){.live = 0, .aliased = {-1, -1}, .replicas = {-1, -1}};
+    for (int i = 0; i < VERSIONS; i++) {
+        cli_fleet_register(names[i], 1 + (uint32_t)i, i == 0 ? "" : "--trained-on=d");
+        cli_fleet_approve(names[i]);
+    }
+    cli_fleet_deploy(names[0], "");
+    for (struct day *day = days + 1; day <= days + DAYS; day++) {
+        const int version = (int)policy_random_draw(seed, VERSIONS);
+        const uint64_t action = policy_random_draw(seed, 12);
+
+        *day = day[-1];
+        cli_fleet_wait(1);
+        if (action < DATA)
+            toggle_stop(day, version, (int)action);
+        else if (action == DATA)
+            toggle_data(day);
+        else
+            change_service(day, version, action % 4, (int)policy_random_draw(seed, REPLICAS));
+        for (int i = 0; i < VERSIONS; i++)
+            ck_assert_int_eq(
+                cli_run("check " PRODUCTION " --version=%s --cluster=u", names[i]) != 0,
+                is_stopped(day, i));
+    }
+    cli_fleet_wait(1);
+    cli_fleet_register("c/2", 9, "");
+}
+
+static bool has_text(const json_t *object, const char *key, const char *text)
+{
+    return text_same(json_string_value(json_object_get(object, key)), text);
+}
+
+/* Adds "RECORD VERSION" for each version that the pack shows as running under a stop. */
+static json_t *shown_stops(void)
+{
+    json_t *shown = json_object(), *stop, *version;
+    size_t i, k;
+
+    json_array_foreach(json_object_get(json_object_get(verified, "interval"), "stops"), i, stop)
+        json_array_foreach(json_object_get(stop, "versions"), k, version)
+    {
+        if (has_text(version, "effect", "not_in_service")) continue;
+        ck_assert_msg(has_text(version, "effect", "ran"), "%s", opening);
+        json_object_set_new(
+            shown,
+            FORMAT("%lld %s", (long long)json_integer_value(json_object_get(stop, "record")),
+                   json_string_value(json_object_get(version, "version"))),
+            json_true());
+    }
+    return shown;
+}
+
+static uint32_t count_shown_periods(int version, enum pack_way way)
+{
+    json_t *period;
+    uint32_t count = 0;
+    size_t i;
+
+    json_array_foreach(json_object_get(verified, "other_periods"), i, period) count +=
+        has_text(period, "version", subjects[version]) &&
+        has_text(period, "kind", pack_way_names[way]);
+    return count;
+}
+
+/* Adds the stops under which a version ran, and returns whether it ran at all. */
+static bool scan_version(int version, uint32_t first, uint32_t last, json_t *stops)
+{
+    bool ran = false;
+
+    for (enum pack_way way = 0; way < PACK_WAYS; way++) {
+        uint32_t periods = 0;
+
+        /* The state of the day before lasts into the interval. */
+        for (uint32_t i = first - 1; i <= last; i++) {
+            if (!serves(&days[i], version, way)) continue;
+            ran = true;
+            periods += i < first || !serves(&days[i - 1], version, way);
+            for (int slot = 0; slot < SLOTS; slot++)
+                if (days[i].stops[version][slot] != 0)
+                    json_object_set_new(stops,
+                                        FORMAT("%llu %s",
+                                               (unsigned long long)days[i].stops[version][slot],
+                                               subjects[version]),
+                                        json_true());
+        }
+        if (way != PACK_DEPLOYED)
+            ck_assert_msg(count_shown_periods(version, way) == periods, "%s has %u of %s:\n%s",
+                          names[version], periods, pack_way_names[way], opening);
+    }
+    return ran;
+}
+
+static const char *count_text(const bool counted[VERSIONS])
+{
+    const int versions = counted[0] + counted[1] + counted[2];
+    const int models = (counted[0] || counted[1]) + counted[2];
+
+    if (versions == 1) return "1 version";
+    return FORMAT("%d versions of %d model%s", versions, models, models == 1 ? "" : "s");
+}
+
+/* `only` is the version of the pack, or -1. Returns the number of stops. */
+static size_t check_pack(int only, uint32_t first, uint32_t last, const char *source)
+{
+    bool ran[VERSIONS] = {false}, stopped[VERSIONS] = {false};
+    json_t *expected = json_object();
+
+    make(FORMAT("%s%s", only < 0 ? PRODUCTION : FORMAT("--version=%s", names[only]), source),
+         first, last);
+    for (int i = 0; i < VERSIONS; i++) {
+        const size_t before = json_object_size(expected);
+
+        if (only < 0 || only == i) ran[i] = scan_version(i, first, last, expected);
+        stopped[i] = json_object_size(expected) > before;
+    }
+    json_t *shown = shown_stops();
+    const size_t count = json_object_size(expected);
+
+    ck_assert_msg(json_equal(shown, expected), "days %u to %u have %s:\n%s", first, last,
+                  json_dumps(expected, 0), opening);
+    says(FORMAT("shows %s in service", count_text(ran)));
+    says(count == 0 ? "shows nothing that ran while a stop applied"
+                    : FORMAT("%s ran while a stop applied.", count_text(stopped)));
+    json_decref(shown);
+    json_decref(expected);
+    return count;
+}
+
+START_TEST(the_account_agrees_with_a_scan)
+{
+    uint64_t seed = 1 + (uint64_t)_i;
+    size_t stops = 0;
+
+    live_randomly(&seed);
+    for (int i = 0; i < PACKS; i++) {
+        const uint32_t first = 1 + (uint32_t)policy_random_draw(&seed, DAYS - 3);
+        const uint32_t last = first + (uint32_t)policy_random_draw(&seed, 4);
+        const char *source = i % 2 == 0 ? "" : " --state=mirror";
+        int version = (int)policy_random_draw(&seed, VERSIONS);
+
+        if (!serves(&days[last], version, PACK_ALIASED) &&
+            !serves(&days[last], version, PACK_OBSERVED))
+            version = days[last].live;
+        stops += check_pack(-1, first, last, source);
+        stops += check_pack(version, first, last, source);
+    }
+    stops += check_pack(-1, 1, DAYS, "");
+    ck_assert_uint_gt(stops, 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("pack_account");
+    TCase *stories = tcase_create("stories"), *random = tcase_create("random");
+
+    tcase_add_checked_fixture(stories, setup, teardown);
+    tcase_add_loop_test(stories, later_failures_do_not_displace_a_stop, 0, 2);
+    tcase_add_loop_test(stories, a_missed_limit_is_a_stop, 0, 2);
+    tcase_add_test(stories, stops_of_inputs_are_grouped_by_cause);
+    tcase_add_test(stories, service_without_an_approval_is_a_stop);
+    tcase_add_test(stories, a_retracted_result_is_a_stop);
+    tcase_add_loop_test(stories, copies_and_overrides, 0, 2);
+    tcase_add_test(stories, a_compromised_vote_is_a_stop);
+    suite_add_tcase(suite, stories);
+    tcase_add_checked_fixture(random, setup, teardown);
+    tcase_add_loop_test(random, the_account_agrees_with_a_scan, 0, 3);
+    suite_add_tcase(suite, random);
+    return check_main(suite);
+}
