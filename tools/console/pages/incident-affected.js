@@ -44,13 +44,31 @@ async function idleStates(version, places) {
   return shown.map(({ answer, where }) => h.div(stateBadge(answer), h.div({ class: 'note' }, `Not serving in ${where.join(', ')}`)));
 }
 
+/** Groups the rows that differ only in their replica. @param {any[]} places @returns {any[][]} */
+function foldReplicas(places) {
+  const groups = new Map();
+  for (const [i, row] of places.entries()) {
+    const key = row.how === 'observed' ? JSON.stringify([row.endpoint, row.may_run, row.why, row.warning]) : i;
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(row);
+  }
+  return [...groups.values()];
+}
+
+/** @param {any[]} replicas */
+const placeItem = ([row, ...others]) =>
+  h.li(
+    stateBadge(row, { serving: true, rolledBack: row.rolledBack }),
+    h.div({ class: 'note' }, servedPlace(row), others.length > 0 && `, and ${counted(others.length, 'other replica')}`),
+  );
+
 /** @param {Incident} incident @param {Affected} affected */
 function versionRow({ id, closed, stops }, { version, why, places }) {
   const revoked = stops.find((row) => row.subject === version && row.type === 'version.revoked');
   const [quarantined] = quarantinesOf(version, stops);
   const state = [
     (revoked || quarantined) && h.li(findingBadge(revoked ?? quarantined)),
-    places.map((row) => h.li(stateBadge(row, { serving: true, rolledBack: row.rolledBack }), h.div({ class: 'note' }, servedPlace(row)))),
+    foldReplicas(places).map(placeItem),
     h.li(later(idleStates(version, places))),
   ];
   const actions = [

@@ -14,7 +14,7 @@ import { hash, moment } from '../ui/words.js';
 /** @typedef {any} Row A record as rowOf() returns it. */
 
 const CHECKPOINT_MS = 15000;
-const ACTIONS = 10;
+const ACTIONS = 8;
 const STATES = new Map([
   ['suspended', 'The roles cannot be used until the principal is reinstated.'],
   ['compromised', 'The registration depends on a compromised key, so the roles cannot be used.'],

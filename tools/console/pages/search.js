@@ -228,7 +228,7 @@ export async function searchPage(text = '') {
     event.preventDefault();
     go(field.value);
   };
-  const shown = h.div(text.trim() && results(text.trim().toLowerCase()));
+  const shown = h.div({ class: 'results' }, text.trim() && results(text.trim().toLowerCase()));
   return [
     pageHeader('Search', { subtitle: 'Search the whole log for a name such as scorer/7, a person, or any text of a record.' }),
     h.form({ class: 'search', onsubmit: submit }, field, h.button({ class: 'primary' }, 'Search')),

@@ -56,7 +56,10 @@ export function completeness(subject, rows, abridged = false) {
 
 // `rows` are newest first. The query for the subject fails if the ledger does not know it.
 async function readHistory(subject) {
-  const [part] = await Promise.all([readAbridged(subject), askJson('subject', { subject })]);
+  const known = askJson('subject', { subject }).catch((error) => {
+    throw error.status === 404 ? new Error(`${subject} was not found in the ledger; search for a part of its name`) : error;
+  });
+  const [part] = await Promise.all([readAbridged(subject), known]);
   return { rows: part ?? (await every({ subject })), abridged: part !== null };
 }
 
@@ -81,18 +84,16 @@ export async function subjectPage(address) {
   const [{ rows, abridged }, { serving }] = await Promise.all([readHistory(subject), readServing()]);
   if (rows.some((row) => row.allowed && row.type === 'incident.opened' && row.subject === subject))
     return incidentPage(subject, rows, serving, completeness(subject, rows, abridged));
-  const [parts, incidents] = await Promise.all([
-    readInherited(subject, rows).then((inherited) => summary(subject, rows, serving, inherited)),
-    openIncidentsOf(subject, rows, serving),
-  ]);
-  const [header, ...cards] = parts.flat(Infinity);
+  const [inherited, incidents] = await Promise.all([readInherited(subject, rows), openIncidentsOf(subject, rows, serving)]);
+  const [header, ...cards] = (await summary(subject, rows, serving, inherited)).flat(Infinity);
   const impact = hasUsers(subject) && isRegistered(rows) ? impactCards(subject) : [];
-  // After a finding, the first question is what it affects.
-  const affected = rows.some((row) => row.allowed && FINDINGS.includes(row.type)) ? impact.splice(0, 1) : [];
+  // After a finding, the first question is what it affects. That long list must not hide the inherited findings.
+  const hasFinding = rows.some((row) => row.allowed && FINDINGS.includes(row.type));
+  const affected = hasFinding && inherited.length === 0 ? impact.splice(0, 1) : [];
   return [
     header,
-    affected,
     incidents,
+    affected,
     cards,
     subject.startsWith('endpoint/') && isRegistered(rows) && [periodsCard({ endpoint: subject }), monitoringCard(subject)],
     impact,
