@@ -139,7 +139,9 @@ class Pages:
         self.browser.ask("HTMLAnchorElement.prototype.click = () => {}")
         self.browser.click(f".page-header button:nth-child({1 if kind == 'csv' else 2})")
         self.browser.wait("saved")
-        return self.browser.ask("delete HTMLAnchorElement.prototype.click; saved.text()")
+        encoding = "utf-16le" if kind == "csv" else "utf-8"
+        text = f"saved.arrayBuffer().then((bytes) => new TextDecoder('{encoding}').decode(bytes))"
+        return self.browser.ask("delete HTMLAnchorElement.prototype.click; " + text)
 
 
 def inventory(pages):
@@ -176,7 +178,7 @@ def inventory(pages):
     browser.ask("{ const form = document.querySelector('.filters'); form.tier.value = 'low'; form.requestSubmit(); }")
     browser.wait("location.hash === '#/inventory/tier=low'")
     pages.settle("1 model matches")
-    rows = list(csv.DictReader(pages.download("csv").splitlines()))
+    rows = list(csv.DictReader(pages.download("csv").splitlines(), delimiter="\t"))
     check({row["model"] for row in rows} == {"model/scorer"}, f"the CSV file ignores the filter: {rows}")
     with pages.fetching("v1/inventory", "real(url.replace(/limit=\\d+/, 'limit=1'))"):
         check(listed("inventory", "Showing the first 1 of 2") == ["scorer"], "the first page")

@@ -109,6 +109,26 @@ START_TEST(the_expiry_of_a_recipe_is_listed_once)
 }
 END_TEST
 
+START_TEST(an_approved_successor_clears_the_expiry_of_a_recipe)
+{
+    open_pipeline();
+    cli_run_write_text("t.yaml",
+                       "models: [m, n]\nenvironment: production\nbases: [b]\ncode: [t]\n"
+                       "data: [d]\nservice: ci\nexpires: 90d\n"
+                       "suites: [{category: quality, suite: s, tests: report,\n"
+                       "          metrics: [{name: auc, at_least: 0.8}]}]\n");
+    team_do("ann", "recipe propose --recipe=s --file=s.yaml");
+    team_do("val", "recipe approve --recipe=s");
+    team_do("eve", "recipe approve --recipe=s");
+    team_do("ann", "recipe propose --recipe=t --file=t.yaml");
+    team_do("val", "recipe approve --recipe=t");
+    ck_assert_str_eq(console_lists(8), "recipe;");
+    team_do("eve", "recipe approve --recipe=t");
+    ck_assert_str_eq(console_lists(8), "");
+    team_close();
+}
+END_TEST
+
 #define PASS "evaluate m/1 --result=passed --tests=report "
 
 /* The two maximum ages disagree on whether a deadline in 8 to 20 days is near. */
@@ -151,6 +171,7 @@ int main(void)
     TCase *tests = tcase_create("recipes");
 
     tcase_add_test(tests, the_expiry_of_a_recipe_is_listed_once);
+    tcase_add_test(tests, an_approved_successor_clears_the_expiry_of_a_recipe);
     tcase_add_test(tests, a_deadline_is_near_only_for_its_own_period);
     suite_add_tcase(suite, tests);
     return check_main(suite);

@@ -77,8 +77,8 @@ const DEADLINES = new Map([
     'recipe',
     [
       'Recipe expires',
-      'It then approves no further versions. Propose a successor, and withdraw this one:',
-      'recipe withdraw --recipe={name}',
+      'It then approves no further versions. Propose a successor, and have it approved:',
+      'recipe propose --recipe=NAME --file=RECIPE',
     ],
   ],
   ['proposal', ['Proposed recipe expires', 'It still lacks an approval:', 'recipe approve --recipe={name}']],

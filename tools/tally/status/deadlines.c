@@ -243,6 +243,33 @@ static enum tally_err add_requests_and_duties(struct listing *listing)
     return pages.err;
 }
 
+static bool lists_models(const struct recipe *recipe, const struct recipe *old)
+{
+    for (uint32_t i = 0; i < old->models.count; i++) {
+        bool listed = false;
+
+        for (uint32_t k = 0; k < recipe->models.count; k++)
+            listed |= strcmp(recipe->models.items[k], old->models.items[i]) == 0;
+        if (!listed) return false;
+    }
+    return true;
+}
+
+/* Does an approved recipe for the same models and environment expire later? */
+static bool has_successor(const struct validity_list *recipes, const struct validity_item *old)
+{
+    for (uint32_t i = 0; i < recipes->count; i++) {
+        const struct validity_item *next = &recipes->items[i];
+
+        if (next->deadline.kind == DEADLINE_RECIPE && next->recipe.missing == 0 &&
+            next->deadline.due_ms > old->deadline.due_ms &&
+            strcmp(next->record.event.environment, old->record.event.environment) == 0 &&
+            lists_models(&next->record.event.recipe, &old->record.event.recipe))
+            return true;
+    }
+    return false;
+}
+
 /* A lapse has no time, and the status lists it instead. */
 static enum tally_err add_records(struct listing *listing, enum event_type type)
 {
@@ -265,7 +292,8 @@ static enum tally_err add_records(struct listing *listing, enum event_type type)
         }
         if ((deadline->kind == DEADLINE_RECIPE || deadline->kind == DEADLINE_DELEGATION) &&
             listing->now_ms >=
-                nearness_begins_ms(record->time_ms, deadline->due_ms, longest_ms))
+                nearness_begins_ms(record->time_ms, deadline->due_ms, longest_ms) &&
+            !(is_recipe && has_successor(&list, &list.items[i])))
             err = add_row(listing, deadline->kind, deadline->due_ms, record->event.subject, "");
     }
     return err;
