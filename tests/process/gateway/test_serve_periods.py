@@ -208,7 +208,7 @@ def at_terminal(ledger: Ledger, words: list[str]) -> str:
 def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
     """The answer counts the rows that a pipe gets, and those rows follow it unchanged."""
     texts = {
-        "live --periods": ["throughout: 3 of 7", "quarantined: 3 rows, about 2 models", "2 alias, 1 observed"],
+        "live --periods": ["said no: 3 of 7", "quarantined: 3 rows, about 2 models", "2 alias, 1 observed"],
         "live": ["may not run: 3 of 3", "quarantined: 3 rows"],
         "derived --base=small": ["serve but may not run: 2 of 3", "quarantined: 2 rows, about 2 models"],
         "changes --model=twin": ["1 version.registered"],

@@ -97,7 +97,7 @@ function versionTable(incident, versions, serving) {
 
 /**
  * A check warns of an incident about a declared input, or about the code of an ancestor.
- * @param {{use: string, link: string}} user @param {string} about
+ * @param {{use: string, link: string, relation: string?}} user @param {string} about
  */
 function useText({ use, link, relation }, about) {
   const isWarned = !relation && (about.startsWith('code/') ? link !== 'by_others' : link === 'declared');

@@ -167,7 +167,7 @@ static const struct summarised_kind {
     void (*add)(struct summary *summary, const struct row *row); /* or NULL */
 } kinds[] = {
     {&report_live, "rows", "whose artifact may not run", NULL, add_live},
-    {&report_periods, "service periods", "that were not allowed throughout", NULL, add_period},
+    {&report_periods, "service periods", "in which a check said no", NULL, add_period},
     {&report_derived, "versions", "that serve but may not run", NULL, add_derived},
     {&report_overdue, "overdue tasks", NULL, NULL, add_duty},
     {&report_denied, "denied events", NULL, NULL, add_denial},
