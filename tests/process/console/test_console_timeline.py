@@ -231,6 +231,18 @@ def undone_releases(pages: Pages, ledger: Ledger) -> None:
     check(len(pages.texts(".callout .undone")) == 1, "only the first of two releases is undone")
 
 
+def undeployed_periods(pages: Pages, ledger: Ledger) -> None:
+    """The browser verifies the records of an alias and of observations, whose replicas share a row."""
+    ledger.record("deployer", "alias set", model="ranker", alias="best", version="ranker/1", environment="production")
+    for replica in "one", "two":
+        ledger.record("deployer", "observe", endpoint="north", root="c", method="files", replica=replica)
+    ledger.publish()
+    ask = "fetch('v1/service-periods?model=ranker').then((response) => response.json())"
+    pages.browser.wait(ask + ".then((page) => page.undeployed_periods[0]?.replicas === 2)")
+    pages.open("model/ranker", "behind the alias best in production", "only observed on up to 2 replicas at north")
+    pages.expect("#periods td .mark", *["proof"] * 4)
+
+
 def main() -> None:
     if CHROMIUM is None:
         print("skipped: there is no Chromium")
@@ -252,6 +264,7 @@ def main() -> None:
                 policy_in_force(pages, ledger)
                 monitoring(pages)
                 undone_releases(pages, ledger)
+                undeployed_periods(pages, ledger)
                 changed_period(pages)
                 complaints = [text for text in browser.complaints if "status of 503" not in text]  # a slow first start
                 check(not complaints, f"the pages complain: {complaints}")
