@@ -90,7 +90,10 @@ export function currentAndEarlier(rows) {
   const kindOf = (/** @type {Row} */ { type, payload }) => `${type} ${payload.kind}`;
   const newest = new Map([...rows].reverse().map((row) => [kindOf(row), row]));
   const isCurrent = (/** @type {Row} */ row) =>
-    newest.get(kindOf(row)) === row || row.judged?.deciding || row.judged?.blocks || /_FAILED$/.test(row.payload.verdict);
+    newest.get(kindOf(row)) === row ||
+    row.judged?.deciding ||
+    row.judged?.blocks ||
+    /_FAILED$/.test(row.payload.verdict);
   return [rows.filter(isCurrent), rows.filter((row) => !isCurrent(row))];
 }
 

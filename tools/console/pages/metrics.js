@@ -151,8 +151,13 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer, 
     judgement(row),
     measured && h.p({ class: 'judgement' }, 'Measured model: ', h.bdi(inert(decodedName(measured)))),
     faults.length > 0 && callout('danger', 'Verification failed', faults),
-    listed.length > 0 && metricTable(listed.filter((metric) => !folded.includes(metric)), labels),
-    folded.length > 0 && fold(`${counted(folded.length, 'more metric')} without a threshold`, () => metricTable(folded, labels)),
+    listed.length > 0 &&
+      metricTable(
+        listed.filter((metric) => !folded.includes(metric)),
+        labels,
+      ),
+    folded.length > 0 &&
+      fold(`${counted(folded.length, 'more metric')} without a threshold`, () => metricTable(folded, labels)),
     charts,
     otherTests &&
       h.p({ class: 'note' }, `${labels.other} was evaluated with different tests, so no value is compared.`),

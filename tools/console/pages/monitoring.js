@@ -104,7 +104,10 @@ const reportRow = (report) =>
 
 // ---- the card ----
 
-/** @param {Report[]} reports Of one endpoint and kind, the latest period first. @param {boolean} cut There may be more. */
+/**
+ * @param {Report[]} reports Of one endpoint and kind, the latest period first.
+ * @param {boolean} cut There may be more.
+ */
 function trend(reports, cut) {
   const [{ subject, payload }] = reports;
   const breaches = reports.filter(({ breach }) => breach).length;

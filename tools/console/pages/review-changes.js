@@ -80,7 +80,10 @@ function changeOf({ change = '', reason }) {
 /** @param {Input} input */
 const hasFinding = ({ state = 'fine' }) => state !== 'fine' && state !== 'retired';
 
-/** The label of the folded inputs names their licences, and what their rows would warn of. @param {Licensed[]} inputs @param {string} adjective */
+/**
+ * The label of the folded inputs names their licences, and what their rows would warn of.
+ * @param {Licensed[]} inputs @param {string} adjective
+ */
 function foldLabel(inputs, adjective) {
   const licences = [...new Set(inputs.flatMap(({ stated }) => stated?.payload.licence ?? []))].sort();
   const unlicensed = inputs.filter(({ subject, stated }) => !stated && !subject.startsWith('model/')).length;
@@ -127,7 +130,9 @@ function inputTable(inputs, compared, facts) {
     findings > ROWS_FIRST && h.p(badge('danger', `${findings} inputs have findings`)),
     shown.length > 0 && stepwiseTable(headings, shown, line, ROWS_FIRST),
     folded.size > 0 &&
-      fold(foldLabel(quiet, compared ? 'unchanged' : 'inherited'), () => stepwiseTable(headings, quiet, line, ROWS_FIRST)),
+      fold(foldLabel(quiet, compared ? 'unchanged' : 'inherited'), () =>
+        stepwiseTable(headings, quiet, line, ROWS_FIRST),
+      ),
     !hasData && h.p({ class: 'quiet' }, 'No training data is declared.'),
     facts?.data_class && h.p('The data class of this version is ', h.b(inert(facts.data_class)), '. ', unverified()),
   ];

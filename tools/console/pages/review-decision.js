@@ -81,7 +81,9 @@ export function stillNeeded({ open }) {
     others > 0 && `fails ${counted(others, 'requirement')} that no vote can meet`,
   ].filter(Boolean);
   if (parts.length > 0) return h.b({ class: others > 0 && 'no' }, `This request ${parts.join(', and ')}.`);
-  return h.b(open.policy_lacks.some(Boolean) ? 'This request does not meet the policy.' : 'This request meets the policy.');
+  return h.b(
+    open.policy_lacks.some(Boolean) ? 'This request does not meet the policy.' : 'This request meets the policy.',
+  );
 }
 
 /** @param {{text: string, lacks: string}} unmet */

@@ -29,7 +29,9 @@ const recordsOf = ({ evidence, related }) => [...evidence, ...related].sort((a, 
 export function missesCallout({ warnings }, suites) {
   /** @param {import('./runs.js').Suite} suite */
   const isWarned = ({ name }) =>
-    warnings.some(({ type, text }) => type === 'passed_after_misses' && text.toLowerCase().includes(` ${name.toLowerCase()} was `));
+    warnings.some(
+      ({ type, text }) => type === 'passed_after_misses' && text.toLowerCase().includes(` ${name.toLowerCase()} was `),
+    );
   const lines = suites
     .filter((suite) => missesIn(allRuns(suite)).length > 0 && !allRuns(suite)[0].missed && !isWarned(suite))
     .map((suite) => h.li(`${suite.name}: ${countsText(suite)}.`));

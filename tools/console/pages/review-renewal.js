@@ -92,7 +92,10 @@ export function laterRecords(review, since, told, limits = []) {
       line.className = 'danger';
       line.firstElementChild?.replaceWith(icon('danger'));
     }
-    if (count > 1) line.querySelector('.row.note')?.append(h.span(`The server counts ${limits.length > 0 ? 'at least ' : ''}${count} such records.`));
+    if (count > 1)
+      line
+        .querySelector('.row.note')
+        ?.append(h.span(`The server counts ${limits.length > 0 ? 'at least ' : ''}${count} such records.`));
     return line;
   }
   return [

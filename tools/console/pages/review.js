@@ -67,7 +67,10 @@ function header(review) {
   });
 }
 
-/** What the request lacks, and how its scores compare with the limits. @param {Review} review @param {Evaluation[]} evaluations */
+/**
+ * What the request lacks, and how its scores compare with the limits.
+ * @param {Review} review @param {Evaluation[]} evaluations
+ */
 function answerLine(review, evaluations) {
   const limited = evaluations.flatMap(({ metrics }) => metrics.filter(({ threshold }) => threshold));
   const count = (/** @type {string} */ wanted) => limited.filter(({ outcome }) => outcome === wanted).length;
@@ -85,7 +88,9 @@ function answerLine(review, evaluations) {
 /** The first warning of each type is never folded. @param {Review['warnings']} warnings */
 function warningsCallout(warnings) {
   if (warnings.length <= WARNINGS_MAX)
-    return warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings));
+    return (
+      warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings))
+    );
   const types = [...new Set(warnings.map(({ type }) => type))];
   const groups = types.map((type) => warnings.filter((warning) => warning.type === type));
   return callout(
@@ -175,7 +180,10 @@ function summary({ model, asked, change }) {
   );
 }
 
-/** The address names the page, so buttons take the place of links to its sections. @param {Review} review @param {boolean} hasRuns */
+/**
+ * The address names the page, so buttons take the place of links to its sections.
+ * @param {Review} review @param {boolean} hasRuns
+ */
 function contents({ ended, unavailable }, hasRuns) {
   const sections = {
     ...(hasRuns && { 'Test runs': 'other-results' }),
@@ -208,6 +216,15 @@ function baselineText({ other, ended, unavailable, environment }) {
   return ['Compared with ', subjectLink(other.version), `, which ${relation}`];
 }
 
+/**
+ * The page counts the version's own runs itself, so a node's bound on runs affects only the rest.
+ * @param {string} text
+ */
+function limitNote(text) {
+  const ofRuns = 'The warnings, and the runs under other names, cover only recent runs and the newest failures.';
+  return h.p({ class: 'note' }, text.startsWith('the history covers recent runs') ? ofRuns : capitalised(inert(text)));
+}
+
 /** @param {Review} review @param {Evaluation[]} evaluations @param {import('./runs.js').Suite[]} suites */
 function results(review, evaluations, suites) {
   const { version, other, told, ended } = review;
@@ -227,7 +244,7 @@ function results(review, evaluations, suites) {
       .sort((a, b) => rank(a) - rank(b))
       .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row), { brief: true })),
     runsSummary(suites),
-    (review.facts?.limits ?? []).map((/** @type {string} */ text) => h.p({ class: 'note' }, capitalised(inert(text)))),
+    (review.facts?.limits ?? []).map(limitNote),
     evaluations.length === 0 && callout('warning', `No evaluation of this version ${ended ? 'was' : 'is'} recorded`),
     told?.metrics_omitted &&
       h.p(

@@ -31,12 +31,16 @@ const SERIES = ['The newest tests', 'Other tests of this suite', 'The same weigh
 const measureKey = ({ name, group = '', threshold }) =>
   JSON.stringify([name.replace(/,none$/, ''), group, threshold === 'max_gap']);
 
-/** What the runs measure: first what has a limit, and then their overall metrics. @param {Suite} suite @param {Run[]} runs */
+/**
+ * What the runs measure: first what has a limit, and then their overall metrics.
+ * @param {Suite} suite @param {Run[]} runs
+ */
 function measuresOf({ limits }, runs) {
   const overall = runs.flatMap(({ row }) => row.payload.metrics ?? []).filter(({ group }) => !group);
   /** @type {Map<string, Metric>} */
   const measures = new Map();
-  for (const metric of [...limits, ...overall]) if (!measures.has(measureKey(metric))) measures.set(measureKey(metric), metric);
+  for (const metric of [...limits, ...overall])
+    if (!measures.has(measureKey(metric))) measures.set(measureKey(metric), metric);
   return [...measures.values()];
 }
 
@@ -60,11 +64,18 @@ function charts(suite) {
   /** A miss is drawn even if it lacks the value. @param {Metric} [measure] Without it, only the outcomes are drawn. */
   function chart(measure) {
     const points = runs
-      .map((run) => ({ time: run.row.time, value: measure && valueIn(run.row, measure), series: seriesOf(run), breach: run.missed }))
+      .map((run) => ({
+        time: run.row.time,
+        value: measure && valueIn(run.row, measure),
+        series: seriesOf(run),
+        breach: run.missed,
+      }))
       .filter(({ value, breach }) => !measure || breach || value !== undefined);
     const limits = suite.limits
       .filter((limit) => measure && measureKey(limit) === measureKey(measure))
-      .flatMap((limit) => [boundOf(limit) ?? []].flat().map((value) => ({ value, text: `Limit: ${limitText(limit)}` })));
+      .flatMap((limit) =>
+        [boundOf(limit) ?? []].flat().map((value) => ({ value, text: `Limit: ${limitText(limit)}` })),
+      );
     const description = `${runCount(runs)} over time, ${grouped(missesIn(runs).length)} marked; the table below lists them`;
     return trendChart(measure ? metricName(measure) : 'Outcomes', points, { limits, description });
   }
@@ -74,7 +85,8 @@ function charts(suite) {
   const count = Math.max(1, Math.min(CHARTS_MAX, measures.filter(({ threshold }) => threshold).length));
   const rest = measures.slice(count);
   const series = [...new Set(runs.map(seriesOf))].sort();
-  const grid = (/** @type {Metric[]} */ some) => h.div({ class: 'charts' }, some.length > 0 ? some.map(chart) : chart());
+  const grid = (/** @type {Metric[]} */ some) =>
+    h.div({ class: 'charts' }, some.length > 0 ? some.map(chart) : chart());
   return [
     grid(measures.slice(0, count)),
     h.ul(
@@ -91,7 +103,9 @@ function charts(suite) {
 /** @param {Run} run @param {Suite} suite */
 function valuesOf({ row }, { limits }) {
   const limited = new Set(limits.map(measureKey));
-  const all = (row.payload.metrics ?? []).filter((/** @type {any} */ one) => !one.group || limited.has(measureKey(one)));
+  const all = (row.payload.metrics ?? []).filter(
+    (/** @type {any} */ one) => !one.group || limited.has(measureKey(one)),
+  );
   const first = all.filter((/** @type {any} */ metric) => limited.has(measureKey(metric)));
   const shown = first.length > 0 ? first : all.slice(0, VALUES_MAX);
   return [
@@ -101,7 +115,10 @@ function valuesOf({ row }, { limits }) {
       ` ${decimalText(metric.value)}`,
     ]),
     all.length > shown.length &&
-      h.a({ class: 'note plain', href: `#/record/${row.index}` }, ` and ${counted(all.length - shown.length, 'more value')}`),
+      h.a(
+        { class: 'note plain', href: `#/record/${row.index}` },
+        ` and ${counted(all.length - shown.length, 'more value')}`,
+      ),
   ];
 }
 
@@ -109,8 +126,14 @@ function valuesOf({ row }, { limits }) {
 function whyMissed({ row, exceeded, told }) {
   if (row.judged?.note) return null;
   if (exceeded.length > 0)
-    return exceeded.map((limit) => h.div({ class: 'note' }, 'The limit of ', metricName(limit), ` is ${limitText(limit)}.`));
-  return told?.missed && row.payload.result !== 'RESULT_FAILED' && h.div({ class: 'note' }, `${capitalised(inert(told.missed))}.`);
+    return exceeded.map((limit) =>
+      h.div({ class: 'note' }, 'The limit of ', metricName(limit), ` is ${limitText(limit)}.`),
+    );
+  return (
+    told?.missed &&
+    row.payload.result !== 'RESULT_FAILED' &&
+    h.div({ class: 'note' }, `${capitalised(inert(told.missed))}.`)
+  );
 }
 
 /** @param {Suite} suite @param {Run[]} runs @param {number} first */
@@ -165,7 +188,10 @@ export function runsSummary(suites) {
   function line(suite) {
     const runs = allRuns(suite);
     const [last] = missesIn(runs);
-    const when = last === runs[0] ? h.b({ class: 'no' }, ' The newest run is among them.') : last && [' The last of those was on ', moment(last.row.time), '.'];
+    const when =
+      last === runs[0]
+        ? h.b({ class: 'no' }, ' The newest run is among them.')
+        : last && [' The last of those was on ', moment(last.row.time), '.'];
     return h.li(h.b(suite.name), `: ${countsText(suite)}.`, when);
   }
   const rest = repeated.slice(SUITES_MAX);

@@ -130,7 +130,8 @@ export const allRuns = ({ counted, older, others }) =>
 export const missesIn = (runs) => runs.filter(({ missed }) => missed);
 
 /** "1,022 runs", or "3 older runs". @param {Run[]} runs */
-export const runCount = ({ length }, adjective = '') => `${grouped(length)} ${adjective}${length === 1 ? 'run' : 'runs'}`;
+export const runCount = ({ length }, adjective = '') =>
+  `${grouped(length)} ${adjective}${length === 1 ? 'run' : 'runs'}`;
 
 /** "5 failed, 1 inconclusive" @param {Run[]} runs @param {boolean} [undercounted] */
 function outcomesText(runs, undercounted = false) {

@@ -59,13 +59,19 @@ function inputFact(label, inputs) {
   const line = ({ subject, state = 'fine' }) =>
     h.div({ 'data-key': subject }, subjectLink(subject), state !== 'fine' && [' ', badge(toneOf(state), state)]);
   if (inputs.length <= INPUTS_FIRST)
-    return { label, view: inputs.length > 0 && [...inputs].sort((a, b) => a.subject.localeCompare(b.subject)).map(line) };
+    return {
+      label,
+      view: inputs.length > 0 && [...inputs].sort((a, b) => a.subject.localeCompare(b.subject)).map(line),
+    };
   const states = [...new Set(inputs.map(({ state = 'fine' }) => state))];
   /** @param {string} wanted */
   function group(wanted) {
     const same = inputs.filter(({ state = 'fine' }) => state === wanted);
     const [first, ...rest] = same;
-    const summary = wanted === 'fine' ? `${rest.length} more without findings` : badge(toneOf(wanted), `${rest.length} more: ${wanted}`);
+    const summary =
+      wanted === 'fine'
+        ? `${rest.length} more without findings`
+        : badge(toneOf(wanted), `${rest.length} more: ${wanted}`);
     return [line(first), rest.length > 0 && fold(summary, () => stepwiseList(rest, line, FOLDED_FIRST))];
   }
   return { label, view: states.sort((a, b) => Number(a === 'fine') - Number(b === 'fine')).map(group) };

@@ -89,14 +89,20 @@ function testCards({ subject, rows, facts, abridged }, runs, states) {
   const summary = runsSummary(suites);
   return {
     summary: summary && card({ title: 'Tests', id: 'tests' }, summary),
-    details: runsCard(suites, shown, { abridged, limits: `Each run is compared with today's limits for ${environment}` }),
+    details: runsCard(suites, shown, {
+      abridged,
+      limits: `Each run is compared with today's limits for ${environment}`,
+    }),
   };
 }
 
 /** @param {Version} version */
 function evidenceCard({ rows, subject, abridged }) {
   const evaluations = evaluationsOf(rows);
-  const [current, earlier] = currentAndEarlier([...resultsOf(rows, 'risk.assessed'), ...resultsOf(rows, 'attestation.attached')]);
+  const [current, earlier] = currentAndEarlier([
+    ...resultsOf(rows, 'risk.assessed'),
+    ...resultsOf(rows, 'attestation.attached'),
+  ]);
   /** @param {import('./registry.js').Row} row */
   function section(row) {
     const { tier, kind, verdict } = row.payload;
@@ -120,7 +126,8 @@ function evidenceCard({ rows, subject, abridged }) {
       evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` }, reportsOf(one.row), { brief: true }),
     ),
     current.map(section),
-    earlier.length > 0 && fold(`${label} of assessments and attestations`, () => stepwiseList(earlier, section, RESULTS_FIRST)),
+    earlier.length > 0 &&
+      fold(`${label} of assessments and attestations`, () => stepwiseList(earlier, section, RESULTS_FIRST)),
     evaluations.length + current.length === 0 && h.p({ class: 'quiet' }, 'No result has been recorded.'),
   );
 }
@@ -193,7 +200,14 @@ export async function versionPage(subject) {
     openIncidents(setbacks, `#/${model}/incidents`),
     withSidebar(
       [
-        [stateCard(states), tests.summary, tests.details, setbackCards(setbacks), evidenceCard(version), modelCard(version)],
+        [
+          stateCard(states),
+          tests.summary,
+          tests.details,
+          setbackCards(setbacks),
+          evidenceCard(version),
+          modelCard(version),
+        ],
         [periodsCard({ version: subject }), impactCards(subject), historyCard(version)],
       ],
       [

@@ -40,7 +40,10 @@ export function stepwiseList(items, view, first) {
   return [place, stepwise(place, items, view, first)];
 }
 
-/** @template T @param {string[]} headings @param {T[]} items @param {(item: T) => unknown[]} cells @param {number} first */
+/**
+ * @template T
+ * @param {string[]} headings @param {T[]} items @param {(item: T) => unknown[]} cells @param {number} first
+ */
 export function stepwiseTable(headings, items, cells, first) {
   const table = dataTable(headings, []);
   return [table, stepwise(table.tBodies[0], items, (item) => dataRow(headings, cells(item)), first)];

@@ -87,10 +87,15 @@ export function trendChart(caption, points, { limits = [], description } = {}) {
     { class: latest ? 'chart trend' : 'chart trend outcomes' },
     h.figcaption(
       h.span(caption),
-      limits.map(({ text }) => h.span({ class: 'note limit-key' }, svg.svg({ 'aria-hidden': 'true' }, limitLine('50%')), text)),
+      limits.map(({ text }) =>
+        h.span({ class: 'note limit-key' }, svg.svg({ 'aria-hidden': 'true' }, limitLine('50%')), text),
+      ),
       latest && h.span({ class: 'note' }, 'latest ', h.b(latest)),
     ),
-    h.div({ class: 'value-axis note', 'aria-hidden': 'true' }, latest && [h.span(high), compare(low, high) !== 0 && h.span(low)]),
+    h.div(
+      { class: 'value-axis note', 'aria-hidden': 'true' },
+      latest && [h.span(high), compare(low, high) !== 0 && h.span(low)],
+    ),
     svg.svg(
       { role: 'img', 'aria-label': label.filter(Boolean).join('. ') },
       limits.map((limit) => limitLine(y(limit))),
