@@ -39,13 +39,13 @@ export async function checkLong(subject) {
 }
 
 /** Says what a page has left out, and offers to read it. @param {string} subject */
-export function abridgedNote(subject) {
+export function abridgedNote(subject, unread = 'older results and reports') {
   function readAll() {
     wanted.add(subject);
     dispatchEvent(new Event('hashchange'));
   }
   return h.span(
-    'This history is long, so older results and reports were not read, and your browser has no proof that nothing is omitted. ',
+    `This history is long, so ${unread} were not read, and your browser has no proof that nothing is omitted. `,
     h.button({ type: 'button', id: 'read-all', onclick: readAll }, 'Read and verify all records'),
   );
 }

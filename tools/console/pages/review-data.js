@@ -82,12 +82,13 @@ const referred = (row, rel) =>
 
 /**
  * Adds the results that were recorded for other versions, and that the newest request names or a node has judged.
- * @param {Row[]} rows @param {any} facts @param {Row | undefined} asked
+ * @param {Row[]} rows @param {any} facts @param {Row | undefined} asked @param {Row[]} read As for findRecords().
  */
-async function withEvidence(rows, facts, asked = rows.find((row) => row.type === 'approval.requested')) {
+async function withEvidence(rows, facts, asked = rows.find((row) => row.type === 'approval.requested'), read = []) {
   const known = new Set(rows.map(({ hash }) => hash));
   const named = [...(asked?.payload.evidence ?? []), ...judgedIn(facts).map(({ event }) => event)];
-  const shared = await recordsOf(named.filter((hash) => !known.has(hash)));
+  const missing = named.filter((hash) => !known.has(hash));
+  const shared = await findRecords(missing, read);
   return markJudged([...rows, ...shared], facts).sort((a, b) => b.index - a.index);
 }
 
@@ -211,7 +212,8 @@ async function otherOf(request) {
  * @param {Row} decision @param {any[]} listed @param {Row[]} rows
  */
 async function recordsAfter(decision, listed, rows) {
-  const since = (await recordsOf(listed.map(({ event }) => event))).filter(({ index }) => index > decision.index);
+  const hashes = listed.map(({ event }) => event);
+  const since = (await findRecords(hashes, rows)).filter(({ index }) => index > decision.index);
   const isListed = (/** @type {Row} */ row) =>
     since.some(
       ({ subject, type, index, payload }) =>
@@ -276,9 +278,10 @@ export async function readReview(name, number, environment, record) {
   const purpose = findPurpose(model, ended?.index);
   purpose.catch(() => {}); // its readers report a failure
   const facts = told || ended ? told?.facts : await askJson('version', { version }).catch(() => undefined);
+  const reading = Promise.resolve(part ? readRuns(version, end) : NO_FURTHER_RUNS);
   const [runs, evidence, other, causes, answer, last, later] = await Promise.all([
-    part ? readRuns(version, end) : NO_FURTHER_RUNS,
-    withEvidence(rows, facts, request.asked),
+    reading,
+    reading.then((read) => withEvidence(rows, facts, request.asked, read.rows)),
     otherOf(request),
     referred(request.asked, 'REL_CAUSED_BY'),
     request.open ? undefined : askJson('check', { version, environment }).catch(() => undefined),

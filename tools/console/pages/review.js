@@ -240,10 +240,10 @@ function results(review, evaluations, suites) {
       id: 'evaluations',
       aside: h.span({ class: 'note' }, baselineText(review)),
     },
+    runsSummary(suites),
     [...evaluations]
       .sort((a, b) => rank(a) - rank(b))
       .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row), { brief: true })),
-    runsSummary(suites),
     (review.facts?.limits ?? []).map(limitNote),
     evaluations.length === 0 && callout('warning', `No evaluation of this version ${ended ? 'was' : 'is'} recorded`),
     told?.metrics_omitted &&
@@ -364,7 +364,12 @@ async function verify({ review, faults, misreported }, comparison, page, status)
     }
     if (outdated) return tell('said', 'outdated', 'The version has new records. Reload the page.');
     if (review.abridged)
-      return tell('said', 'abridged', `The ${records} records that this page uses are verified. `, abridgedNote(review.version));
+      return tell(
+        'said',
+        'abridged',
+        `The ${records} records that this page uses are verified, apart from the older runs in its counts and charts. `,
+        abridgedNote(review.version, 'other old records'),
+      );
     if (unwitnessed)
       return tell(
         'said',

@@ -15,7 +15,7 @@ import { counted, moment } from './words.js';
 /** So many series have a style of their own, and the others share one. */
 export const SERIES_MAX = 3;
 
-const MARKED_MAX = 60; // points of a series; a longer one marks only its breaches
+const MARKED_MAX = 60; // points of a chart; a longer one marks only its breaches
 
 /** @param {number} series */
 const seriesClass = (series) => `series series-${Math.min(series, SERIES_MAX)}`;
@@ -70,7 +70,7 @@ export function trendChart(caption, points, { limits = [], description } = {}) {
     const own = points.filter((point) => point.series === series);
     const joined = own.filter(({ value }) => !latest || value !== undefined);
     const parts =
-      joined.length > MARKED_MAX
+      points.length > MARKED_MAX && joined.length > 2
         ? [polyline(joined.map((point) => [x(point), y(point)]))]
         : [
             joined.slice(1).map((to, i) => svg.line({ x1: x(joined[i]), y1: y(joined[i]), x2: x(to), y2: y(to) })),

@@ -32,6 +32,7 @@ enum {
     ROWS_MAX = 400,
     TENSOR_ROWS_MAX = 10,
     FILES_MAX = 200,
+    INPUTS_MAX = 8,  /* of a folded review */
     VALUE_MAX = 300, /* characters of a hyper-parameter */
 };
 
@@ -808,26 +809,33 @@ const char *diff_inherited_text(const json_t *input, char to[DIFF_LINE_SIZE])
     return to;
 }
 
-static void print_changed_inputs(struct output *output, const json_t *inputs)
+/* Prints at most `most` of the inputs that differ, and counts the others. */
+static void print_changed_inputs(struct output *output, const json_t *inputs, size_t most)
 {
     const json_t *items = json_object_get(inputs, "items");
     char inherited[DIFF_LINE_SIZE];
+    size_t count = 0;
 
     if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
     JSON_EACH (items, input) {
         json_t *change = diff_input_change(input);
+        const json_t *way = json_object_get(input, "inherited");
+        const bool has_moved =
+            way != NULL && !json_equal(way, json_object_get(input, "was_inherited"));
+        const bool is_shown = (change != NULL || has_moved) && ++count <= most;
 
-        if (change != NULL)
+        if (is_shown && change != NULL)
             out_line(output, "  changes", "%s%s", json_string_value(change),
                      out_is(input, "change", "added") ? diff_inherited_text(input, inherited)
                                                       : "");
-        else if (json_object_get(input, "inherited") != NULL &&
-                 !json_equal(json_object_get(input, "inherited"),
-                             json_object_get(input, "was_inherited")))
+        else if (is_shown)
             out_line(output, "  inputs", "still depends on %s%s", out_text_in(input, "subject"),
                      diff_inherited_text(input, inherited));
         json_decref(change);
     }
+    if (count > most)
+        out_line(output, "  changes", "%zu more %s", count - most,
+                 count - most == 1 ? "input differs" : "inputs differ");
     if (!out_is(inputs, "reason", ""))
         out_line(output, "  inputs", "cannot tell whether others differ: %s",
                  out_text_in(inputs, "reason"));
@@ -927,10 +935,11 @@ static void print_training(struct output *output, const json_t *training)
         out_line(output, "  note", "%s", json_string_value(item));
 }
 
-void diff_print_origins(struct output *output, const json_t *diff)
+void diff_print_origins(struct output *output, const json_t *diff, enum diff_form form)
 {
     if (json_object_get(diff, "from") != NULL)
-        print_changed_inputs(output, json_object_get(diff, "inputs"));
+        print_changed_inputs(output, json_object_get(diff, "inputs"),
+                             form == DIFF_FOLDED ? INPUTS_MAX : SIZE_MAX);
     if (json_object_get(diff, "training") != NULL)
         print_training(output, json_object_get(diff, "training"));
 }

@@ -14,7 +14,7 @@ struct output;
 
 enum diff_form {
     DIFF_REVIEW, /* cut long parts, and name the command that shows them */
-    DIFF_FOLDED, /* the same, and only count the tensors and the settings that are null */
+    DIFF_FOLDED, /* the same, and only count tensors, null settings and further inputs */
     DIFF_WHOLE,
     DIFF_LINES, /* the same, but show JSON files by line */
 };
@@ -29,7 +29,7 @@ const struct json_t *diff_shown_content(const struct json_t *file);
 /* Prints the summary, the tensors, and each file that differs. */
 void diff_print(FILE *out, const struct json_t *diff, enum diff_form form);
 /* Prints the members `inputs` and `training`. */
-void diff_print_origins(struct output *output, const struct json_t *diff);
+void diff_print_origins(struct output *output, const struct json_t *diff, enum diff_form form);
 /* Describes an item of `inputs`, as in "no longer trained on dataset/d"; NULL if it is kept. */
 struct json_t *diff_input_change(const struct json_t *input);
 /* Does diff_print_origins() print this description? `diff` may be NULL. */

@@ -164,7 +164,7 @@ static void print_comparison(struct output *output, const struct review_request 
     if (request->active != NULL)
         print_changes(output, &request->active->changes, request->diff);
     diff_print(output->out, request->diff, form);
-    diff_print_origins(output, request->diff);
+    diff_print_origins(output, request->diff, form);
 }
 
 /* ---- the model card and the licences ---- */
@@ -503,6 +503,7 @@ static void print_folded_page(struct output *output, const struct review_request
     review_answer_print(output, request);
     print_in_use(output, request->active);
     if (has_table) print_first_metrics(output, &request->metrics);
+    if (!has_table && request->has_metrics) out_line(output, "  metrics", "none is recorded");
     review_answer_print_runs(output, request->facts);
     if (!request->is_past) print_next_steps(output, request);
     out_line(output, NULL, "%s", "");

@@ -37,7 +37,7 @@ static enum tally_err run(struct cli *cli)
              out_text_in(json_object_get(diff, "to"), "version"),
              from == NULL ? "nothing" : out_text_in(from, "version"));
     diff_print(cli->output->out, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);
-    diff_print_origins(cli->output, diff);
+    diff_print_origins(cli->output, diff, DIFF_WHOLE);
     return TALLY_OK;
 }
 
