@@ -164,6 +164,7 @@ def test_pages(history):
             check_page(browser, suites)
             browser.ask(f"location.hash = '#/model/{model}/version/1'")
             browser.shows(f"{len(suites['nightly'])} runs", within="#tests")
+            browser.shows("evaluated version 1 for quality", within="#history")
             check_page(browser, suites)
         browser.click(".suite > .fold:last-child > summary")
         browser.shows("Showing 20 of 40.", within=".suite > .fold:last-child")

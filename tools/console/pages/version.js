@@ -146,7 +146,9 @@ function historyCard({ subject, rows, abridged }) {
   const type = `${registry.DEPLOYMENT_TYPES},${registry.INCIDENT_TYPES}`;
   const list = historyList(async (to = undefined) => {
     const page = await registry.recordPage({ subject, related: 1, type }, to);
-    const own = rows.filter(({ index }) => index >= page.next && index < (to ?? Infinity));
+    const own = rows
+      .filter(({ index }) => index >= page.next && index < (to ?? Infinity))
+      .map((row) => ({ concerns: subject, ...row })); // the records of an abridged history lack it
     return { rows: [...own, ...page.rows].sort((a, b) => b.index - a.index), next: page.next };
   });
   const href = historyAddress(registry.modelOf(subject), { version: registry.numberOf(subject) });
