@@ -34,7 +34,7 @@ static bool is_list(const struct review_query *query, const struct review *revie
 
 static bool is_brief(const struct review_query *query, const struct review *review)
 {
-    enum { SUMMARISED_MAX = 200 }; /* requests of a list whose histories are searched */
+    enum { SUMMARISED_MAX = 25 }; /* requests of a list whose histories are searched */
 
     if (query->without_facts) return true;
     return is_list(query, review) &&
