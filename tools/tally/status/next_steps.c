@@ -397,11 +397,14 @@ static enum tally_err add_expiry(struct plan *plan)
 {
     const struct next_steps_query *query = plan->query;
     const uint64_t end_ms = plan->answer->valid_until_ms;
+    /* The period is measured by the node's clock, unless an older node omits its time. */
+    const uint64_t now_ms =
+        plan->answer->as_of_ms != 0 ? plan->answer->as_of_ms : query->now_ms;
     struct validity_list approvals = {.count = 0};
     enum tally_err err = TALLY_OK;
 
-    if (end_ms == 0 || query->now_ms < nearness_begins_ms(plan->answer->check.time_ms, end_ms,
-                                                          NEARNESS_MS_MAX))
+    if (end_ms == 0 ||
+        now_ms < nearness_begins_ms(plan->answer->check.time_ms, end_ms, NEARNESS_MS_MAX))
         return TALLY_OK;
     if (has_cause(plan->steps, "data_withdrawal"))
         err = validity_read(query->cluster, EVENT_STAGE_TRANSITIONED, query->version,
