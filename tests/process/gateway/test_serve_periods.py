@@ -215,6 +215,7 @@ def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
         "overdue --max-age=1s": [],
         "bundle m/2": ["1 version.quarantined"],
         "access": [],
+        "inventory": ["that need attention: 2 of", "refused: 2 rows, about 2 models", "2 serving what may not run"],
         "denied": ["denied events: 0"],
     }
     for kind, expected in texts.items():

@@ -95,6 +95,8 @@ struct report {
     struct spool rows;     /* until they are printed */
     struct spool further;  /* the rows that follow them; see `further_key` */
     uint64_t printed;      /* rows of both kinds; in JSON, those of the present list */
+    /* A kind without a layout fills this as it adds its rows. NULL for the other kinds. */
+    struct summary *summary;
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;

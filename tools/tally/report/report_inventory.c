@@ -7,6 +7,7 @@
 
 #include "base/text/text.h"
 #include "report/inventory/model_inventory.h"
+#include "report/summary/summary_kinds.h"
 
 static enum tally_err inventory_begin(struct report *report)
 {
@@ -19,12 +20,32 @@ static enum tally_err inventory_begin(struct report *report)
     filter->model = text_or_null(report->scopes[REPORT_MODEL].subject);
     if (environment[0] != '\0') filter->environment = environment + strlen("environment/");
     report->documents.wanted = false; /* the inventory looks up the few that it needs */
+    report->summary = region_alloc(report->region, sizeof *report->summary);
+    *report->summary = summary_of_kind(report->kind, report->region);
     return TALLY_OK;
 }
 
 static enum tally_err add_json(struct report *report, const struct model_item *item)
 {
     return report_add_json(report, model_item_json(item));
+}
+
+static void summarise(struct summary *summary, const struct model_item *item)
+{
+    summary_begin_row(summary);
+    if (item->refused_count > 0)
+        summary_count(summary, "serving what may not run");
+    else
+        summary_count(summary, item->serving_count > 0 ? "serving" : "not serving");
+    for (uint32_t i = 0; i < item->actions.count; i++) {
+        const struct model_action *action = &item->actions.items[i];
+
+        summary_note(summary, (struct summary_note){
+                                  .cause = action->cause,
+                                  .subject = item->model != NULL ? item->model : "no model",
+                                  .example = action->purpose,
+                              });
+    }
 }
 
 static enum tally_err add_printed(struct report *report, const struct model_item *item)
@@ -34,6 +55,7 @@ static enum tally_err add_printed(struct report *report, const struct model_item
     struct output memory = {.out = open_memstream(&text, &size)};
 
     if (memory.out == NULL) return TALLY_E_NO_MEMORY;
+    summarise(report->summary, item);
     if (report->csv)
         model_item_csv(&(struct csv){.out = memory.out, .form = report->csv_form}, item,
                        report_moment(report));

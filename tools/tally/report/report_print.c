@@ -354,9 +354,12 @@ static enum tally_err print_summarised(struct report *report, const struct sourc
     struct summary summary = summary_of_kind(report->kind, report->region);
     char reason[REASON_SIZE];
     const char *why = incomplete(report, source, reason);
-    enum tally_err err =
-        each_entry(report, summarise_entry, &(struct summarising){report, &summary});
+    enum tally_err err = TALLY_OK;
 
+    if (report->summary != NULL)
+        summary = *report->summary;
+    else
+        err = each_entry(report, summarise_entry, &(struct summarising){report, &summary});
     if (err != TALLY_OK) return err;
     summary_print_answer(report->output, &summary);
     if (summary.rows == 0) return TALLY_OK;

@@ -178,6 +178,7 @@ static const struct summarised_kind {
     {&report_exports, "recorded exports", NULL, NULL, NULL},
     {&report_times, "events with a distant claimed time", NULL, "claimed", NULL},
     {&report_access, "rows about access", NULL, "what", NULL},
+    {&report_inventory, "rows", "that need attention", NULL, NULL},
     {&report_compute, "pairs of a model and a base", NULL, NULL, NULL},
 };
 
