@@ -283,6 +283,98 @@ START_TEST(a_compromised_vote_is_a_stop)
 }
 END_TEST
 
+#define NOTHING_RAN "This pack shows nothing that ran"
+
+/* The quarantined version runs itself, or is the source of the one that does. A proof lacks the
+ * ended findings of a source, so it cannot tell whether the emergency was used. */
+START_TEST(an_emergency_stops_only_its_environment)
+{
+    cli_fleet_register("a/1", 1, "");
+    AS("author", 0, "request --version=a/1 --environment=staging");
+    AS("approver", 0, "approve --version=a/1 --environment=staging");
+    AS("everyone", 0, "promote --version=a/1 --environment=staging");
+    if (_i == 0) {
+        cli_fleet_approve("a/1");
+        cli_fleet_deploy("a/1", "");
+    } else {
+        go_live("c/1", 2, "--quantises=a/1");
+    }
+    AS("everyone", 0, "incident open --incident=i --severity=high --kind=harm");
+    AS("everyone", 0,
+       "breakglass open --incident=i --environment=staging --actions=quarantine --uses-max=1 "
+       "--expires=2023-11-15T10:00Z --review-due=2023-11-20");
+    AS("everyone", 0, "quarantine --version=a/1 --cause=safety --emergency=i");
+    cli_fleet_wait(3);
+    AS("everyone", 0, "release --version=a/1 --report=report --with=approver");
+    make(PRODUCTION, 1, 1);
+    says(_i == 0 ? NOTHING_RAN : "1 version ran while a stop may have applied.");
+}
+END_TEST
+
+/* The data set becomes an input of a/1 only after its quarantine has ended. */
+START_TEST(a_later_input_was_no_certain_stop)
+{
+    go_live("a/1", 1, "");
+    AS("everyone", 0, "dataset quarantine --dataset=d --cause=privacy");
+    cli_fleet_wait(3);
+    AS("everyone", 0, "dataset release --dataset=d --report=report --with=approver");
+    cli_fleet_register("a/2", 1, "--trained-on=d");
+    make(PRODUCTION, 1, 1);
+    omits("ran while stopped");
+}
+END_TEST
+
+START_TEST(a_later_policy_does_not_shorten_a_past_grace_period)
+{
+    go_live("a/1", 1, "--trained-on=d");
+    AS("author", 0,
+       "dataset withdraw --dataset=d --scope=all --records-count=1 --effective=2023-11-15");
+    cli_fleet_wait(20);
+    cli_run_write_text("own.yaml", "name: own\nroles: [admin, approver]\nkeep_withdrawn: 2d\n"
+                                   "rules:\n  - {id: 1100, permit: all}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(20);
+    cli_fleet_register("a/2", 2, "");
+    make(PRODUCTION, 10, 10);
+    omits("ran while stopped");
+    make(PRODUCTION, 25, 25);
+    says("1 version ran while a stop");
+    make(PRODUCTION, 35, 35);
+    says("1 version ran while a stop applied.");
+}
+END_TEST
+
+START_TEST(a_vote_for_another_environment_is_no_stop)
+{
+    go_live("a/1", 1, "");
+    AS("author", 0, "request --version=a/1 --environment=staging");
+    const uint64_t vote = record("approver", "approve --version=a/1 --environment=staging");
+
+    AS("admin", 0,
+       "key revoke --principal=approver --public-key=approver.pub --compromised-since=%llu "
+       "--with=everyone",
+       (unsigned long long)vote);
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make("--version=a/1", 0, 1);
+    says(NOTHING_RAN);
+}
+END_TEST
+
+/* An observation names only an artifact, which may be approved as another version. */
+START_TEST(an_observed_artifact_can_have_another_approval)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1");
+    AS("author", 0, "register --model=c --version=1 --base=base/b a1");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a1 --replica=one");
+    cli_fleet_wait(3);
+    cli_fleet_register("a/2", 2, "");
+    make(_i == 0 ? "--version=c/1" : "--version=c/1 --state=mirror", 1, 1);
+    says(NOTHING_RAN);
+}
+END_TEST
+
 /* ---- random histories -------------------------------------------------------------------- */
 
 enum { DAYS = 36, VERSIONS = 3, REPLICAS = 2, PACKS = 4 };
@@ -541,6 +633,11 @@ int main(void)
     tcase_add_test(stories, a_retracted_result_is_a_stop);
     tcase_add_loop_test(stories, copies_and_overrides, 0, 2);
     tcase_add_test(stories, a_compromised_vote_is_a_stop);
+    tcase_add_loop_test(stories, an_emergency_stops_only_its_environment, 0, 2);
+    tcase_add_test(stories, a_later_input_was_no_certain_stop);
+    tcase_add_test(stories, a_later_policy_does_not_shorten_a_past_grace_period);
+    tcase_add_test(stories, a_vote_for_another_environment_is_no_stop);
+    tcase_add_loop_test(stories, an_observed_artifact_can_have_another_approval, 0, 2);
     suite_add_tcase(suite, stories);
     tcase_add_checked_fixture(random, setup, teardown);
     tcase_add_loop_test(random, the_account_agrees_with_a_scan, 0, 3);

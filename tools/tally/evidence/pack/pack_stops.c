@@ -2,12 +2,13 @@
  *
  * The first pass lists the records that begin a stop, and indexes those that can end one. The
  * second follows each runner's inputs. A stop is certain for a version if it was recorded
- * against the version or an input, until the record that ends it. It is only possible if it was
- * recorded against a copy of their content, or if the status proof contradicts the records.
+ * against the version or a named input, until the record that ends it. It is only possible if
+ * it was recorded against an inherited input or a copy of their content, unless the status
+ * proof confirms it, or if that proof contradicts the records.
  *
  * The rules deny an approval while a finding is in effect, so an approval also ends every
  * earlier one. That covers the exemptions which the records do not show.
- * write/pack_interval.c selects the records that these rules read. */
+ * write/pack_failures.c selects the records that these rules read. */
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -44,6 +45,7 @@ struct known_subject {
     struct known_stops copied; /* against other subjects with some of its content */
     bool has_copied;
     const struct pack_runner *visitor; /* the last runner of which it is an input */
+    bool is_named; /* by the registration of that runner or of another such input */
 };
 
 struct search {
@@ -86,6 +88,7 @@ static void add_input(struct search *search, const char *name)
 
     if (subject == NULL || subject->visitor == search->runner) return;
     subject->visitor = search->runner;
+    subject->is_named = false;
     REGION_APPEND(search->region, search->inputs, search->inputs_count, subject);
 }
 
@@ -380,7 +383,7 @@ static void add_named_inputs(struct search *search, const struct event *event)
     add_input(search, run);
 }
 
-/* A status proof also has the inherited inputs. */
+/* A status proof also has the inherited inputs, but does not tell since when they are. */
 static void find_inputs(struct search *search)
 {
     const struct pack_eligibility *eligibility = search->runner->eligibility;
@@ -388,11 +391,13 @@ static void find_inputs(struct search *search)
     search->inputs = NULL;
     search->inputs_count = 0;
     add_input(search, search->runner->version);
-    for (uint32_t i = 0; eligibility != NULL && i < eligibility->inputs_count; i++)
-        add_input(search, eligibility->inputs[i]);
-    for (uint32_t i = 0; eligibility == NULL && i < search->inputs_count; i++)
+    for (uint32_t i = 0; i < search->inputs_count; i++) {
+        search->inputs[i]->is_named = true;
         if (search->inputs[i]->registration != NULL)
             add_named_inputs(search, &search->inputs[i]->registration->item->event);
+    }
+    for (uint32_t i = 0; eligibility != NULL && i < eligibility->inputs_count; i++)
+        add_input(search, eligibility->inputs[i]);
 }
 
 /* ---- the end of a stop ------------------------------------------------------------------- */
@@ -497,7 +502,8 @@ static enum pack_effect effect_on(const struct pack_case *found, struct pack_ran
                                                                     : EFFECT_POSSIBLE;
 }
 
-/* The stop applies until `ending`, which may be NULL, and is certain until `certain_ms`. */
+/* The stop applies until `ending`, which may be NULL. It is certain from found.certain.from_ms
+ * until `certain_ms`. */
 static void add_case(struct search *search, struct pack_stop *stop, struct pack_case found,
                      const struct pack_record *ending, uint64_t certain_ms)
 {
@@ -510,7 +516,7 @@ static void add_case(struct search *search, struct pack_stop *stop, struct pack_
         max_u64(stop->from_ms, registration == NULL ? 0 : time_of(registration));
     found.range.until_ms = time_of(ending);
     found.certain =
-        pack_range_common(found.range, (struct pack_range){found.grace_until_ms, certain_ms});
+        pack_range_common(found.range, (struct pack_range){found.certain.from_ms, certain_ms});
     found.ended_by = ending == NULL ? 0 : ending->index;
     if (!pack_ranges_overlap(found.range, interval)) return;
     for (uint32_t i = 0; i < runner->runs_count; i++) {
@@ -526,13 +532,37 @@ static void add_case(struct search *search, struct pack_stop *stop, struct pack_
     REGION_APPEND(search->region, stop->cases, stop->cases_count, found);
 }
 
-static uint64_t grace_end_of(const struct known_stop *known,
-                             const struct pack_open_finding *open)
+/* A proof has the deadline under the newest policy. If that has shortened the grace period, the
+ * stop is certain only from the original deadline on. */
+static void set_grace(const struct known_stop *known, const struct pack_open_finding *open,
+                      struct pack_case *found)
 {
-    if (known->stop.kind != STOP_DATA_WITHDRAWAL) return 0;
-    if (open != NULL && open->deadline_ms != 0) return open->deadline_ms;
-    return later_by(known->stop.record->item->event.bytes_changed.effective_ms,
-                    known->grace_ms);
+    if (known->stop.kind != STOP_DATA_WITHDRAWAL) return;
+    const uint64_t effective_ms = known->stop.record->item->event.bytes_changed.effective_ms;
+    const uint64_t original_ms = later_by(effective_ms, known->grace_ms);
+
+    found->grace_until_ms =
+        open != NULL && open->deadline_ms != 0 ? open->deadline_ms : original_ms;
+    if (found->grace_until_ms > effective_ms)
+        found->certain.from_ms = max_u64(original_ms, found->grace_until_ms);
+}
+
+/* Do the records alone show that a finding was binding for the runner? */
+static bool surely_binds(const struct search *search, const struct known_stop *known,
+                         const char *through)
+{
+    const struct pack_record *record = known->stop.record;
+    const struct event *event = &record->item->event;
+    const struct pack_record *cause = referred(search, event, REL_CAUSED_BY);
+
+    if (!text_same(through, event->subject) || !MAP_GET(&search->subjects, through)->is_named)
+        return false;
+    if (known->stop.kind == STOP_FAILURE) return is_surely_failure(record);
+    if (event->type != EVENT_VERSION_QUARANTINED || event_ref(event, REL_CAUSED_BY) == NULL)
+        return true;
+    return cause != NULL &&
+           (cause->item->event.type != EVENT_BREAKGLASS_OPENED ||
+            text_same(cause->item->event.environment, search->runner->environment));
 }
 
 /* A revocation, a quarantine, a withdrawal of data or a failure. */
@@ -542,13 +572,12 @@ static void examine_finding(struct search *search, struct known_stop *known,
     const struct pack_record *record = known->stop.record;
     const struct pack_eligibility *eligibility = search->runner->eligibility;
     const struct pack_open_finding *open = pack_eligibility_finding(eligibility, record->index);
-    const struct pack_case found = {.through = through,
-                                    .grace_until_ms = grace_end_of(known, open)};
     const struct endings endings = endings_of(search, known);
     const struct pack_record *shown = earlier(endings.full, endings.partial);
-    const bool is_sure = text_same(through, record->item->event.subject) &&
-                         (known->stop.kind != STOP_FAILURE || is_surely_failure(record));
+    const bool is_sure = surely_binds(search, known, through);
+    struct pack_case found = {.through = through};
 
+    set_grace(known, open, &found);
     if (open != NULL && !open->is_binding) return;
     if (record->only_in != NULL && !text_same(record->only_in, search->runner->environment))
         return;
@@ -638,8 +667,12 @@ static void examine_compromise(struct search *search, struct pack_stop *stop)
     const struct pack_record *ending = next_approval(search, stop->record->index, 0);
     bool has_signed = false;
 
-    for (uint32_t i = 0; i < search->own->votes.count; i++)
-        has_signed |= is_signed_by(search->own->votes.items[i], stop->record);
+    for (uint32_t i = 0; i < search->own->votes.count; i++) {
+        const struct pack_record *vote = search->own->votes.items[i];
+
+        has_signed |= text_same(vote->item->event.environment, runner->environment) &&
+                      is_signed_by(vote, stop->record);
+    }
     if (has_signed || (is_proven && ending == NULL))
         add_case(search, stop, (struct pack_case){.through = runner->version}, ending,
                  has_signed && is_proven && ending == NULL ? PACK_NEVER : 0);

@@ -194,6 +194,23 @@ void pack_choose_observed(struct pack_work *work, const struct tally_hash *root)
     pack_choose_subject(work, version);
 }
 
+void pack_choose_twin(struct pack_work *work, const char *environment)
+{
+    const struct entries *entries = replay_entries(work->report->replay, &work->diag);
+    struct names versions;
+
+    if (!pack_work_ok(
+            work, verdict_versions(entries, &work->root, text_bytes(environment), &versions)) ||
+        versions.count == 0 || names_have(&versions, work->report->subject))
+        return;
+    const char *oldest =
+        region_strdup(work->report->region, versions.items[versions.count - 1]);
+
+    pack_choose_subject(work, oldest);
+    pack_choose_approval(work, oldest, environment, work->from);
+    pack_choose_approval(work, oldest, environment, work->to);
+}
+
 static void choose_for_observed(struct pack_work *work, const struct eligibility *eligibility)
 {
     for (uint32_t i = 0; i < eligibility->records_count; i++)

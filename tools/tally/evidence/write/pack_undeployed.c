@@ -192,7 +192,8 @@ static void choose_replicas(struct pack_work *work, struct pack_slots *slots)
 
 void pack_choose_undeployed(struct pack_work *work)
 {
-    text_set roots = {0};
+    struct region *region = work->report->region;
+    text_set roots = {0}, environments = {0};
 
     for (uint32_t i = 0; i < work->undeployed.count; i++) {
         const struct undeployed_period *period = work->undeployed.items[i];
@@ -202,9 +203,15 @@ void pack_choose_undeployed(struct pack_work *work)
             pack_choose(work, period->from.index);
             continue;
         }
+        const struct pack_chain *chain = MAP_GET(&work->chains, period->subject);
+
         choose_replicas(work, *MAP_GET(&work->slots, period->subject));
-        if (work->report->subject == NULL && roots.map.count < PACK_CLASS_MAX &&
-            text_set_add(work->report->region, &roots, OUT_HEX(period->manifest_root.bytes)))
-            pack_choose_observed(work, &period->manifest_root);
+        if (work->report->subject == NULL) {
+            if (roots.map.count < PACK_CLASS_MAX &&
+                text_set_add(region, &roots, OUT_HEX(period->manifest_root.bytes)))
+                pack_choose_observed(work, &period->manifest_root);
+        } else if (chain != NULL && text_set_add(region, &environments, chain->environment)) {
+            pack_choose_twin(work, chain->environment);
+        }
     }
 }

@@ -140,6 +140,9 @@ void pack_choose_live(struct pack_work *work);
 void pack_choose_answers(struct pack_work *work);
 /* Add the version of an artifact that was observed in the pack's environment, if it has one. */
 void pack_choose_observed(struct pack_work *work, const struct tally_hash *root);
+/* If the artifact of the pack's version was approved in an environment only as other versions,
+ * add the first of those, so that its observations there do not seem to lack an approval. */
+void pack_choose_twin(struct pack_work *work, const char *environment);
 /* Keep a status proof of each answer, if the ledger can give one. */
 void pack_prove_answers(struct pack_work *work);
 
